@@ -99,7 +99,7 @@ pub use oncesink_engine::{
     BadRecord, Batch, BatchLimits, Checked, Class, CommitFailure, ConfigSource, Counts, DataError,
     DeadLetter, Encoded, Ended, Failure, Headers, LiveSink, Part, Pattern, Promise, Reason, Record, Records,
     SinkError, SinkSettings, SinkTask, Slice, SliceBuilder, SliceEnd, Statements, TopicIds, TopicPartition,
-    Topics, Uuid, Written, check, command_hints, kafka, metrics, position, run,
+    Topics, Touches, Uuid, Written, check, command_hints, kafka, metrics, position, run,
 };
 #[doc(hidden)]
 pub use oncesink_sql::offsets;

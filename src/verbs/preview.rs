@@ -99,7 +99,7 @@ fn show(sink: &str, record: &Record<'_>, target: &str, becomes: Result<Option<Pr
             Ok(Some(Preview::Row(cells))) => Becomes::Row(json(cells)),
             Ok(Some(Preview::Delete(cells))) => Becomes::Delete(json(cells)),
             Ok(None) => Becomes::Skipped,
-            Err(bad) => Becomes::Bad { reason: bad.reason.code(), column: bad.column, message: bad.message },
+            Err(bad) => Becomes::Bad { reason: bad.code(), column: bad.column, message: bad.message },
         },
     }
 }

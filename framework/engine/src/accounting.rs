@@ -10,7 +10,6 @@ use std::sync::Arc;
 
 use crate::batch::Batch;
 use crate::config::OnBadRecord;
-use crate::error::Reason;
 
 /// What became of some records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -59,7 +58,7 @@ pub struct TopicBooks {
     pub(crate) read: usize,
     pub(crate) counts: Counts,
     /// Records kept as dead letters, by what is wrong with them.
-    pub(crate) dead_lettered: BTreeMap<Reason, usize>,
+    pub(crate) dead_lettered: BTreeMap<&'static str, usize>,
 }
 
 impl TopicBooks {
@@ -85,7 +84,7 @@ fn opened(batch: &Batch, policy: OnBadRecord) -> BTreeMap<Arc<str>, TopicBooks> 
             OnBadRecord::Stop => {}
             OnBadRecord::DeadLetter => {
                 for (_, bad) in part.bad_records() {
-                    *books.dead_lettered.entry(bad.reason).or_default() += 1;
+                    *books.dead_lettered.entry(bad.code()).or_default() += 1;
                 }
             }
             OnBadRecord::Skip => books.counts.skipped += part.bad(),
@@ -170,6 +169,7 @@ mod tests {
     use super::*;
     use crate::batch::{Part, SliceBuilder};
     use crate::error::BadRecord;
+    use crate::error::Reason;
     use crate::record::TopicPartition;
 
     fn batch(parts: &[(&str, i32, i64)]) -> Batch {
@@ -256,8 +256,8 @@ mod tests {
             |books: &[TopicBooks]| books.iter().map(|books| (books.read, books.counts)).collect::<Vec<_>>();
         let dead = Written::records(3).books(&batch, OnBadRecord::DeadLetter).unwrap();
         assert_eq!(sum(&dead), [(5, counts(3, 0)), (2, counts(0, 0))]);
-        assert_eq!(dead[0].dead_lettered, BTreeMap::from([(Reason::InvalidJson, 1), (Reason::Check, 1)]));
-        assert_eq!(dead[1].dead_lettered, BTreeMap::from([(Reason::Check, 2)]));
+        assert_eq!(dead[0].dead_lettered, BTreeMap::from([("invalid_json", 1), ("check", 1)]));
+        assert_eq!(dead[1].dead_lettered, BTreeMap::from([("check", 2)]));
 
         let skipped = Written::records(3).books(&batch, OnBadRecord::Skip).unwrap();
         assert_eq!(sum(&skipped), [(5, counts(3, 2)), (2, counts(0, 2))]);

@@ -97,6 +97,21 @@ pub enum Preview {
     Delete(Vec<(String, String)>),
 }
 
+/// The rows for which it matters whether a record is written before another one or behind it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Touches {
+    /// The rows with these keys, each in a form that is the same for records that mean the same row. Empty where the order does not matter: for a record that
+    /// is skipped, only makes new rows, or is compared by its version.
+    Keys(Vec<Vec<u8>>),
+    /// It only adds to the sums of the rows with these keys: its order matters beside records that overwrite or delete them, not beside others that add.
+    Sums(Vec<Vec<u8>>),
+    /// Every row, as a truncate does.
+    Everything,
+    /// The sink cannot say: the record's key in Kafka stands in.
+    Unknown,
+}
+
 /// The table of a topic and its columns that say which record a row comes from, as they stand in a statement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Origin {

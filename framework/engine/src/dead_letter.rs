@@ -54,6 +54,11 @@ impl<'r> DeadLetter<'r> {
         self.bad.reason
     }
 
+    /// The code that is stored: see [`BadRecord::code`].
+    pub fn code(&self) -> &'static str {
+        self.bad.code()
+    }
+
     /// SQLSTATE when the server refused it.
     pub fn sql_state(&self) -> Option<&'r str> {
         self.bad.sql_state.as_deref()

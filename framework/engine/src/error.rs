@@ -295,6 +295,27 @@ pub struct BadRecord {
     pub column: Option<String>,
 }
 
+impl BadRecord {
+    /// Codes beside those of [`Reason`], which programs match whole and which therefore cannot grow. A record with one of them has the reason beside it, and its
+    /// message begins with the code.
+    const FINER: [(&'static str, Reason); 1] = [(Self::UNKNOWN_RECORD, Reason::UnknownField)];
+
+    /// The code of a record that no section of the file takes.
+    pub const UNKNOWN_RECORD: &'static str = "unknown_record";
+
+    /// Every code that [`BadRecord::code`] gives.
+    pub fn codes() -> impl Iterator<Item = &'static str> {
+        Reason::ALL.into_iter().map(Reason::code).chain(Self::FINER.map(|(code, _)| code))
+    }
+
+    /// The code in metrics, logs and dead letters.
+    pub fn code(&self) -> &'static str {
+        let finer =
+            Self::FINER.iter().find(|(code, of)| *of == self.reason && self.message.starts_with(code));
+        finer.map_or(self.reason.code(), |(code, _)| code)
+    }
+}
+
 impl fmt::Display for BadRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}@{}: {}", self.place, self.offset, self.message)

@@ -25,7 +25,7 @@ pub use error::{BadRecord, Class, CommitFailure, DataError, Failure, Reason, Sin
 mod dead_letter;
 pub use dead_letter::DeadLetter;
 mod answers;
-pub use answers::{Account, Met, Origin, Outlook, Preview};
+pub use answers::{Account, Met, Origin, Outlook, Preview, Touches};
 mod sink;
 pub use sink::{Sink, Statements};
 mod accounting;

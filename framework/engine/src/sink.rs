@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use serde::de::DeserializeOwned;
 
 use crate::accounting::Written;
-use crate::answers::{Account, Origin, Outlook, Preview};
+use crate::answers::{Account, Origin, Outlook, Preview, Touches};
 use crate::batch::{Batch, Encoded};
 use crate::error::SinkError;
 use crate::record::Record;
@@ -53,6 +53,11 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     /// `Fatal` for what a person must mend (missing table, column, grant), transient classes for what waiting mends.
     async fn open(config: Self::Config, topics: &[String], tx: &mut S::Tx) -> Result<Self, SinkError>;
 
+    /// Whose statements [`write`](Sink::write) runs, for a sink in which that depends on its configuration.
+    fn statements(&self) -> Statements {
+        Self::STATEMENTS
+    }
+
     /// The target that a topic's rows go to, as people write it; part of the sink's identity beside its name.
     fn target(&self, topic: &str) -> String;
 
@@ -94,6 +99,12 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
         let _ = (topic, records);
         None
+    }
+
+    /// Which rows a record overwrites or deletes. Asked before a dead letter is replayed: of the letter, and of the records behind it in its partition.
+    fn touches(&self, record: &Record<'_>) -> Touches {
+        let _ = record;
+        Touches::Unknown
     }
 
     /// Turns the batch into whatever `write` needs, without the database.

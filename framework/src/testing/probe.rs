@@ -302,6 +302,10 @@ impl<S: Store, K: Sink<S>> Sink<Probe<S>> for Through<K> {
         Ok(Self { sink: K::open(config, topics, tx).await?, script })
     }
 
+    fn statements(&self) -> Statements {
+        self.sink.statements()
+    }
+
     fn target(&self, topic: &str) -> String {
         self.sink.target(topic)
     }

@@ -66,7 +66,7 @@ async fn upsert(tx: &mut Tx, group: &str, table: &str, letters: &[DeadLetter<'_>
             .push_bind(letter.value())
             .push_bind(letter.headers())
             .push_bind(letter.reason().class())
-            .push_bind(letter.reason().code())
+            .push_bind(letter.code())
             .push_bind(letter.sql_state())
             .push_bind(letter.table())
             .push_bind(letter.column());

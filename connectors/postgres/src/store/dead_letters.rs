@@ -81,7 +81,7 @@ async fn upsert(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<
         .bind(letters.iter().map(DeadLetter::value).collect::<Vec<_>>())
         .bind(letters.iter().map(DeadLetter::headers).collect::<Vec<_>>())
         .bind(texts(|letter| letter.reason().class()))
-        .bind(texts(|letter| letter.reason().code()))
+        .bind(texts(|letter| letter.code()))
         .bind(letters.iter().map(DeadLetter::sql_state).collect::<Vec<_>>())
         .bind(letters.iter().map(DeadLetter::table).collect::<Vec<_>>())
         .bind(letters.iter().map(DeadLetter::column).collect::<Vec<_>>())

@@ -46,7 +46,7 @@ pub(super) async fn keep(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -
             .bind(letter.value())
             .bind(letter.headers())
             .bind(letter.reason().class())
-            .bind(letter.reason().code())
+            .bind(letter.code())
             .bind(letter.sql_state())
             .bind(letter.table())
             .bind(letter.column())

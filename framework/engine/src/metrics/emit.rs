@@ -11,7 +11,7 @@ use super::names;
 use crate::accounting::TopicBooks;
 use crate::batch::{Batch, Part};
 use crate::config::OnBadRecord;
-use crate::error::{Class, Reason};
+use crate::error::{BadRecord, Class};
 
 /// Why an offset was not followed by the next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,7 +43,7 @@ impl TopicMeter {
         count(names::REWOUND).absolute(0);
         count(names::WRITE_GAPS).absolute(0);
         if policy == OnBadRecord::DeadLetter {
-            for reason in Reason::ALL {
+            for reason in BadRecord::codes() {
                 dead_lettered(group, topic, reason).absolute(0);
             }
         }
@@ -81,7 +81,7 @@ impl TopicMeter {
         self.skipped.increment(counts.skipped as u64);
         let (group, topic) = &self.labels;
         for (reason, records) in dead_lettered {
-            self::dead_lettered(group, topic, *reason).increment(*records as u64);
+            self::dead_lettered(group, topic, reason).increment(*records as u64);
         }
     }
 
@@ -94,8 +94,8 @@ impl TopicMeter {
     }
 }
 
-fn dead_lettered(group: &Arc<str>, topic: &Arc<str>, reason: Reason) -> Counter {
-    counter!(names::RECORDS_DEAD_LETTERED, "group" => Arc::clone(group), "topic" => Arc::clone(topic), "reason" => reason.code())
+fn dead_lettered(group: &Arc<str>, topic: &Arc<str>, reason: &'static str) -> Counter {
+    counter!(names::RECORDS_DEAD_LETTERED, "group" => Arc::clone(group), "topic" => Arc::clone(topic), "reason" => reason)
 }
 
 /// Who this process is, and every series of the group whose labels are known beforehand, at 0: what first happens later is then seen as a rise.

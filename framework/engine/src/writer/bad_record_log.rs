@@ -82,7 +82,7 @@ fn line(policy: OnBadRecord, bad: &BadRecord) {
         OnBadRecord::Stop | OnBadRecord::DeadLetter => "dead-lettered",
     };
     tracing::warn!(
-        reason = bad.reason.code(),
+        reason = bad.code(),
         table = bad.table.as_deref(),
         column = bad.column.as_deref(),
         "{}@{} {what}: {}",

@@ -78,7 +78,7 @@ pub(crate) async fn transaction<S: Store, K: Sink<S>>(
 ) -> (Outcome, Option<S::Session>) {
     let store = &attempt.store;
     let id = S::session_id(&session);
-    let mut tx = match attempt.call("BEGIN", store.begin(session, K::STATEMENTS)).await {
+    let mut tx = match attempt.call("BEGIN", store.begin(session, sink.statements())).await {
         Ok(Ok(tx)) => tx,
         Ok(Err(failure)) => return (Outcome::RolledBack(failure.context("BEGIN")), None),
         Err(outcome) => return (outcome, abandon(store, id)),

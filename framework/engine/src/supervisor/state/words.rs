@@ -97,7 +97,7 @@ impl Halt {
         let reason = format!(
             "{FLOODED}: {records} bad records in a row for one reason ({}) are an outage and no data; the first that was not passed over is {}: {}. Mend the table, the file or the \
              producer. To have them set aside all the same, write bad_records_max = \"none\" and restart first",
-            bad.reason.code(),
+            bad.code(),
             bad.offset,
             bad.message
         );

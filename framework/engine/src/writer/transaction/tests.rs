@@ -279,7 +279,7 @@ async fn dead_letters_are_kept_between_the_rows_and_the_guard_in_the_same_transa
     let Outcome::Committed(books) = outcome else { panic!("{outcome:?}") };
     assert_eq!(told.calls.all(), ["begin", "advance", "write", "dead letters", "guard", "commit"]);
     assert_eq!((books[0].read, books[0].counts.records), (4, 2));
-    assert_eq!(books[0].dead_lettered, [(Reason::Check, 2)].into());
+    assert_eq!(books[0].dead_lettered, [("check", 2)].into());
 
     let told = Script { bad: true, policy: OnBadRecord::Skip, ..Script::well() };
     let outcome = told.run().await;
