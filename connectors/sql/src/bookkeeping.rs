@@ -15,19 +15,34 @@ pub const TOPICS: &str = "oncesink_topics";
 pub const EVENTS: &str = "oncesink_events";
 /// Bad records.
 pub const DEAD_LETTERS: &str = "oncesink_dead_letters";
+/// Until when each topic is complete.
+pub const COMPLETENESS: &str = "oncesink_completeness";
+/// The view of it that reports ask.
+pub const COMPLETE_UNTIL: &str = "oncesink_complete_until";
+/// The version that brings these two.
+pub const COMPLETENESS_SINCE: i32 = 2;
+/// The oldest version on which a sink runs.
+const OLDEST: i32 = 1;
 /// Versions applied.
 pub const VERSIONS: &str = "oncesink_migrations";
 
-/// The privileges that a sink needs on our tables; `offsets` is the bare name of that of the offsets.
-pub fn needed(offsets: &str) -> [(&str, &'static [&'static str]); 5] {
+/// The privileges that a sink needs on our tables, by the versions applied; `offsets` is the bare name of that of the offsets.
+pub fn needed<'n>(offsets: &'n str, applied: &[i32]) -> Vec<(&'n str, &'static [&'static str])> {
     const CHANGES: &[&str] = &["SELECT", "INSERT", "UPDATE"];
-    [
+    let mut needed = vec![
         (offsets, CHANGES),
         (TOPICS, CHANGES),
         (EVENTS, &["SELECT", "INSERT"]),
         (DEAD_LETTERS, CHANGES),
         (VERSIONS, &["SELECT"]),
-    ]
+    ];
+    needed.extend(applied.contains(&COMPLETENESS_SINCE).then_some((COMPLETENESS, CHANGES)));
+    needed
+}
+
+/// The privileges that a DBA is asked for beside all migrations.
+pub fn granted(offsets: &str) -> impl Iterator<Item = (&str, &'static [&'static str])> {
+    needed(offsets, &[COMPLETENESS_SINCE]).into_iter().chain([(COMPLETE_UNTIL, &["SELECT"][..])])
 }
 
 /// Longest group name that the tables take, in characters.
@@ -122,9 +137,9 @@ pub fn newest(migrations: &Migrations) -> i32 {
 pub fn version_problem(table: &str, applied: &[i32], migrations: &Migrations) -> Option<String> {
     let stands = applied.iter().copied().max().unwrap_or(0);
     let newest = newest(migrations);
-    if stands < newest {
+    if stands < OLDEST {
         return Some(format!(
-            "{table} is at version {stands}, this release needs {newest}. Run: {}",
+            "{table} is at version {stands}, this release needs {OLDEST} or later. Run: {}",
             oncesink_engine::command_hints::command("migrate")
         ));
     }
@@ -138,14 +153,15 @@ pub fn version_problem(table: &str, applied: &[i32], migrations: &Migrations) ->
 /// Our tables that must be there by the versions applied, that of the offsets first: none before the first migration.
 pub fn made<'n>(offsets: &'n str, applied: &[i32]) -> impl Iterator<Item = &'n str> + use<'n> {
     let any = !applied.is_empty();
-    [offsets].into_iter().chain(BESIDE).filter(move |_| any)
+    let later = applied.contains(&COMPLETENESS_SINCE).then_some([COMPLETENESS, COMPLETE_UNTIL]);
+    [offsets].into_iter().chain(BESIDE).filter(move |_| any).chain(later.into_iter().flatten())
 }
 
-/// A line for a migration that was applied; `stood` says that the offsets table was there, and only the record of its version was not.
-pub fn applied_line(table: &str, version: i32, stood: bool) -> String {
-    match version {
-        1 if stood => format!("found {table}, noted its version (1)"),
-        1 => format!("created {table} (version 1)"),
+/// A line for the migrations up to `version`, behind those applied `before`; `stood` says that the offsets table was there, and only the record of its version was not.
+pub fn applied_line(table: &str, version: i32, before: &[i32], stood: bool) -> String {
+    match before {
+        [] if stood => format!("found {table}, noted its version ({version})"),
+        [] => format!("created {table} (version {version})"),
         _ => format!("upgraded {table} (version {version})"),
     }
 }
@@ -170,6 +186,8 @@ pub fn again_lines(offsets: &str, lost: &[&str], shown: impl Fn(&str) -> String)
                     "reset SINK TOPIC/PARTITION --to OFFSET --reason \"...\""
                 )
             ),
+            COMPLETE_UNTIL => again,
+            COMPLETENESS => format!("{again}, empty until a sink runs"),
             TOPICS if lost.contains(&offsets) => format!("{again}, empty"),
             TOPICS => format!("{again}, counted from the stored offsets"),
             _ => format!("{again}, empty: what it held is lost"),

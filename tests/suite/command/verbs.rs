@@ -12,7 +12,7 @@ async fn check_names_the_missing_table_and_migrate_makes_it() {
     bench.run("check").await.failed(3, "no such table");
 
     let made = bench.run("migrate").await.done();
-    assert_eq!(made, format!("created {schema}.kafka_offsets (version 1)"));
+    assert_eq!(made, format!("created {schema}.kafka_offsets (version 2)"));
     assert!(bench.run("migrate").await.done().ends_with(": nothing to do"));
 
     let well = bench.run("check").await.done();

@@ -26,6 +26,7 @@ const fn row(what: &'static str, sql: &'static str, says: &'static [&'static str
 const UPSERT: &str = "mode = \"upsert\"\nkey = [\"seq\"]\nkey_from = \"value\"\ndelete = \"none\"";
 const OURS: &str = "GRANT SELECT, INSERT, UPDATE ON @d.kafka_offsets TO @s; GRANT SELECT, INSERT, UPDATE ON @d.oncesink_topics TO @s;
     GRANT SELECT, INSERT, UPDATE ON @d.oncesink_events TO @s; GRANT SELECT, INSERT, UPDATE ON @d.oncesink_dead_letters TO @s;
+    GRANT SELECT, INSERT, UPDATE ON @d.oncesink_completeness TO @s;
     GRANT SELECT ON @d.oncesink_migrations TO @s; GRANT SELECT ON @d.@t TO @s";
 
 fn rows() -> Vec<Row> {
@@ -87,7 +88,7 @@ fn rows() -> Vec<Row> {
         row("no tables of ours", "DROP TABLE kafka_offsets", &["kafka_offsets", "no such table", "migrate"]),
         row(
             "a newer version",
-            "UPDATE oncesink_migrations SET version = 99",
+            "UPDATE oncesink_migrations SET version = 99 WHERE version = 2",
             &["kafka_offsets is at version 99", "Run the newer release"],
         ),
         row(

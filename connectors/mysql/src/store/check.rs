@@ -13,11 +13,11 @@ use super::{Mysql, classify};
 
 /// What a sink of this account needs on our tables, as statements.
 pub(super) fn grants(names: &Names, account: &str) -> String {
-    let grants = needed(&names.table).map(|(table, needed)| {
+    let grants = bookkeeping::granted(&names.table).map(|(table, needed)| {
         let table = DIALECT.qualified(&names.schema, table);
         format!("GRANT {} ON {table} TO {};\n", needed.join(", "), quoted(account))
     });
-    grants.concat()
+    grants.collect::<String>()
 }
 
 impl Mysql {
@@ -49,7 +49,7 @@ impl Mysql {
                         grant(&found, &self.names.offsets, &["SELECT", "INSERT", "UPDATE"])
                     });
                 }
-                None => look(&mut control, &self.names, &mut found).await?,
+                None => look(&mut control, &self.names, &applied, &mut found).await?,
             }
         }
         control.rollback().await?.close().await;
@@ -57,8 +57,13 @@ impl Mysql {
     }
 }
 
-async fn look(control: &mut OwnTransaction, names: &Names, found: &mut Preflight) -> Result<(), Failure> {
-    for (table, needed) in needed(&names.table) {
+async fn look(
+    control: &mut OwnTransaction,
+    names: &Names,
+    applied: &[i32],
+    found: &mut Preflight,
+) -> Result<(), Failure> {
+    for (table, needed) in needed(&names.table, applied) {
         let qualified = DIALECT.qualified(&names.schema, table);
         let lacking = lacking(control.sql(), &qualified, needed).await?;
         if !lacking.is_empty() {
@@ -75,8 +80,7 @@ async fn look(control: &mut OwnTransaction, names: &Names, found: &mut Preflight
         }
     }
     if found.problems.is_empty() {
-        let applied = offsets::versions(control).await?;
-        found.problems.extend(bookkeeping::version_problem(&found.offsets, &applied, MIGRATIONS));
+        found.problems.extend(bookkeeping::version_problem(&found.offsets, applied, MIGRATIONS));
     }
     Ok(())
 }

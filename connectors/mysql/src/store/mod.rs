@@ -46,7 +46,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use async_trait::async_trait;
 use oncesink_engine::store::{
-    Claim, EventRow, Fence, Identity, LetterRoom, Row, Settled, Starts, Step, Store, Wanted,
+    Claim, EventRow, Fence, Identity, LetterRoom, Mark, Row, Settled, Starts, Step, Store, Wanted,
     translate_errors_of,
 };
 use oncesink_engine::{CommitFailure, DeadLetter, Failure, Statements, TopicPartition};
@@ -337,6 +337,10 @@ impl Store for Mysql {
 
     async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {
         offsets::note_epoch(self, seen, leader_epoch).await
+    }
+
+    async fn note_complete(&self, marks: &[Mark]) -> Result<(), Failure> {
+        offsets::note_complete(self, marks).await
     }
 
     async fn let_go(&self, held: &[(TopicPartition, Fence)], why: Option<&str>) -> Result<(), Failure> {

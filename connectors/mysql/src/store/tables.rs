@@ -40,7 +40,10 @@ pub(super) const DIALECT: Dialect = Dialect {
 
 pub(super) const MIGRATIONS: &Migrations = &Migrations {
     bookkeeping: include_str!("../../migrations/bookkeeping.sql"),
-    versions: &[(1, include_str!("../../migrations/0001_offsets.sql"))],
+    versions: &[
+        (1, include_str!("../../migrations/0001_offsets.sql")),
+        (2, include_str!("../../migrations/0002_completeness.sql")),
+    ],
 };
 
 oncesink_sql::operator_methods!(Mysql, MIGRATIONS);

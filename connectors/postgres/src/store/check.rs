@@ -21,10 +21,10 @@ const SESSION: &str = "
 /// What a sink of this role needs on our tables, as statements.
 pub(super) fn grants(names: &Names, role: &str) -> String {
     let role = quote(role);
-    let grants = needed(&names.table).map(|(table, needed)| {
+    let grants = bookkeeping::granted(&names.table).map(|(table, needed)| {
         format!("GRANT {} ON {} TO {role};\n", needed.join(", "), DIALECT.qualified(&names.schema, table))
     });
-    format!("GRANT USAGE ON SCHEMA {} TO {role};\n{}", quote(&names.schema), grants.concat())
+    format!("GRANT USAGE ON SCHEMA {} TO {role};\n{}", quote(&names.schema), grants.collect::<String>())
 }
 
 impl Postgres {
@@ -54,15 +54,20 @@ impl Postgres {
         let applied = if unreadable { Vec::new() } else { offsets::versions(&mut control).await? };
         match offsets::present(&mut control).await?.problem(&found.offsets, &applied) {
             Some(problem) => found.problems.push(problem),
-            None => look(&mut control, &names, &mut found).await?,
+            None => look(&mut control, &names, &applied, &mut found).await?,
         }
         control.rollback().await?.close().await;
         Ok(found)
     }
 }
 
-async fn look(control: &mut OwnTransaction, names: &Names, found: &mut Preflight) -> Result<(), Failure> {
-    for (table, needed) in needed(&names.table) {
+async fn look(
+    control: &mut OwnTransaction,
+    names: &Names,
+    applied: &[i32],
+    found: &mut Preflight,
+) -> Result<(), Failure> {
+    for (table, needed) in needed(&names.table, applied) {
         if let Some(problem) =
             storage(control.sql(), &names.schema, table).await?.problem(&names.schema, table)
         {
@@ -84,8 +89,7 @@ async fn look(control: &mut OwnTransaction, names: &Names, found: &mut Preflight
         }
     }
     if found.problems.is_empty() {
-        let applied = offsets::versions(control).await?;
-        found.problems.extend(bookkeeping::version_problem(&found.offsets, &applied, MIGRATIONS));
+        found.problems.extend(bookkeeping::version_problem(&found.offsets, applied, MIGRATIONS));
     }
     Ok(())
 }

@@ -80,9 +80,10 @@ async fn apply_within<S: SqlStore>(
             transaction.script(&names.fill(template)).await?;
             note_version(transaction, *version).await?;
         }
-        if pending {
-            done.push(bookkeeping::applied_line(&names.display(), *version, stood));
-        }
+    }
+    let newest = bookkeeping::newest(migrations);
+    if !applied.contains(&newest) {
+        done.push(bookkeeping::applied_line(&names.display(), newest, &applied, stood));
     }
     done.extend(bookkeeping::again_lines(&names.table, &lost, |table| names.shown(table)));
     if let Some((meaning, old)) = adopting {

@@ -7,6 +7,7 @@
 mod statement;
 pub use statement::{Cell, Dialect, Names, Row, Value, fill};
 
+mod completeness;
 mod events;
 mod notes;
 mod rows;
@@ -26,6 +27,7 @@ use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::store::operator_rules::StatusRow;
 
+pub use self::completeness::note_complete;
 pub use self::migrate::{apply, cut_off, migration_text, pending, present, versions};
 pub use self::notes::{forward, let_go, note_epoch, note_state, record};
 pub use self::operator::{reset, resume, skip, take_over};

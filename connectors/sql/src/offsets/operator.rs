@@ -16,6 +16,7 @@ use oncesink_engine::store::operator_rules::{
 use oncesink_engine::{Failure, TopicPartition};
 use uuid::Uuid;
 
+use super::completeness::take_back;
 use super::events::write_moves;
 use super::rows::list;
 use super::topics::insert_rows;
@@ -96,6 +97,7 @@ pub async fn reset(store: &impl SqlStore, reset: &Reset<'_>) -> Result<Vec<Moved
         );
         transaction.execute(&statement, &[store.group().into(), topic.into()]).await?;
     }
+    take_back(store, &mut transaction, topic).await?;
     store.finish(transaction).await?;
     Ok(moves)
 }

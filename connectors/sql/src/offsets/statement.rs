@@ -59,6 +59,8 @@ pub struct Names {
     pub(super) before: Option<String>,
     /// The same table, qualified and quoted.
     adopted: String,
+    completeness: String,
+    complete_until: String,
     is_shown: bool,
 }
 
@@ -76,6 +78,8 @@ impl Names {
             dead_letters: qualified(bookkeeping::DEAD_LETTERS),
             migrations: qualified(bookkeeping::VERSIONS),
             adopted: qualified(&before),
+            completeness: qualified(bookkeeping::COMPLETENESS),
+            complete_until: qualified(bookkeeping::COMPLETE_UNTIL),
             before: Some(before).filter(|name| (dialect.fits)(name)),
             is_shown: !dialect.one_schema,
         }
@@ -98,12 +102,14 @@ impl Names {
             "events" => &self.events,
             "dead_letters" => &self.dead_letters,
             "migrations" => &self.migrations,
+            "completeness" => &self.completeness,
+            "complete_until" => &self.complete_until,
             "adopted" => &self.adopted,
             _ => return None,
         })
     }
 
-    /// Fills the tables' placeholders of a migration: `@offsets@`, `@topics@`, `@events@`, `@dead_letters@`, `@migrations@`.
+    /// Fills the tables' placeholders of a migration: `@offsets@`, `@topics@`, `@events@`, `@dead_letters@`, `@completeness@`, `@complete_until@`, `@migrations@`.
     pub fn fill(&self, template: &str) -> String {
         placeholders(template, |word| self.of(word), str::to_owned)
     }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use oncesink_engine::Failure;
 use oncesink_engine::store::{Starts, TopicIdentity};
 
+use super::completeness::take_back;
 use super::{CHUNK, SqlStore, SqlTransaction, Value};
 use crate::bookkeeping::partition_count;
 
@@ -66,6 +67,9 @@ async fn attempt(store: &impl SqlStore, cluster_id: &str, starts: &Starts) -> Re
             .await?;
         let rows: Vec<(i32, i64)> = (0..).zip(starts.first.iter().copied()).collect();
         insert_rows(store, &mut transaction, cluster_id, &starts.topic, &rows).await?;
+        if count > 0 {
+            take_back(store, &mut transaction, name).await?;
+        }
         return store.finish(transaction).await;
     };
     let (topic_id, recorded) = (known.maybe_text(0)?, known.small(1)?);

@@ -35,7 +35,10 @@ pub(super) const DIALECT: Dialect = Dialect {
 
 const MIGRATIONS: &Migrations = &Migrations {
     bookkeeping: include_str!("../../migrations/bookkeeping.sql"),
-    versions: &[(1, include_str!("../../migrations/0001_offsets.sql"))],
+    versions: &[
+        (1, include_str!("../../migrations/0001_offsets.sql")),
+        (2, include_str!("../../migrations/0002_completeness.sql")),
+    ],
 };
 
 oncesink_sql::operator_methods!(Sqlite, MIGRATIONS);
@@ -62,7 +65,7 @@ impl Sqlite {
         match offsets::present(&mut control).await?.problem(&offsets, &applied) {
             Some(problem) => problems.push(problem),
             None => {
-                for table in bookkeeping::BESIDE.into_iter().chain([bookkeeping::VERSIONS]) {
+                for (table, _) in bookkeeping::needed(&self.names.table, &applied) {
                     if control.columns(table).await?.is_empty() {
                         problems.push(bookkeeping::no_table(table));
                     }

@@ -20,6 +20,8 @@ use crate::sink::Statements;
 mod driver;
 #[cfg(feature = "sqlx")]
 pub use driver::{Translation, translate_errors_of};
+mod mark;
+pub use mark::Mark;
 pub mod claim_rules;
 pub mod operator_rules;
 /// The names that these had at first.
@@ -349,6 +351,13 @@ pub trait Store: Send + Sync + 'static {
     /// cannot tell a log that was cut there, and has grown since, from the one that was read.
     async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {
         let _ = (seen, leader_epoch);
+        Ok(())
+    }
+
+    /// Writes down for readers that topics are complete until the times of these marks: for each that [belongs](Mark::is_of) to the offsets that are committed
+    /// now, and [is reached](Mark::is_reached) by them. A reset takes it back. No decision is ever read from it. A store without this tells its readers no time.
+    async fn note_complete(&self, marks: &[Mark]) -> Result<(), Failure> {
+        let _ = marks;
         Ok(())
     }
 

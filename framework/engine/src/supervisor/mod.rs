@@ -4,6 +4,7 @@
 //! one table, [`standstill`], from which everybody who looks at a sink is told why.
 
 mod claimer;
+mod completeness;
 mod live;
 mod log_lines;
 mod new_topics;

@@ -16,6 +16,7 @@ use crate::record::TopicPartition;
 use crate::sink::Sink;
 use crate::store::{Identity, Starts, Store, TopicIdentity};
 use crate::supervisor::claimer::{AGAIN_AFTER, TopicSet};
+use crate::supervisor::completeness::Completeness;
 use crate::supervisor::live::LiveSink;
 use crate::supervisor::samples;
 use crate::supervisor::settings::SinkSettings;
@@ -49,6 +50,7 @@ pub struct Checked {
     pub(crate) begun: TopicSet,
     pub(crate) unidentified: TopicSet,
     pub(crate) subscription: Subscription,
+    pub(crate) completeness: Arc<Completeness>,
 }
 
 /// Checks a sink's surroundings, in the order in which people can mend them. With `wait`, what does not answer is waited for.
@@ -130,7 +132,10 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         let first = First { settings, store, monitor: &monitor, identity: &identity, targets: &targets };
         patience.wait(Peer::Database, || first.matches(&topics, &matching)).await?;
     }
+    let completeness = Arc::new(Completeness::new(monitor.clone(), Arc::clone(&identity.cluster_id)));
     let ends = if settings.until_end {
+        let there: Vec<Arc<str>> = partitions.keys().cloned().collect();
+        patience.wait(Peer::Kafka, || completeness.begin(&there)).await?;
         patience.wait(Peer::Kafka, || ends(&monitor, &partitions)).await?
     } else {
         BTreeMap::new()
@@ -146,6 +151,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         begun: TopicSet::default(),
         unidentified: TopicSet::default(),
         subscription,
+        completeness,
     })
 }
 

@@ -95,6 +95,10 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
             Err(failure) => return Ended::Fatal(failure),
         };
         match over {
+            Over::Ended(ended @ (Ended::Reached | Ended::Short(_))) => {
+                ending::note_complete(&*store, &checked).await;
+                return ended;
+            }
             Over::Ended(ended) => return ended,
             Over::ClientLost => {
                 attempts = if began.elapsed() > Duration::from_secs(60) { 1 } else { attempts + 1 };

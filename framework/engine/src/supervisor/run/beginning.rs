@@ -88,6 +88,8 @@ impl<S: Store> Supervisor<S> {
         };
         let mut watchers =
             vec![tokio::spawn(watcher).abort_handle(), tokio::spawn(strangers.watch()).abort_handle()];
+        let completeness = Arc::clone(&checked.completeness).watch(Arc::clone(store), looked.clone());
+        watchers.push(tokio::spawn(completeness).abort_handle());
         if !claimer.topics.patterns().is_empty() {
             let arrivals = NewTopics::<S, K> {
                 settings: settings.clone(),

@@ -78,3 +78,11 @@ impl<S: Store> Supervisor<S> {
         }
     }
 }
+
+/// A run to the end may be over before its first round, and a report may wait right behind it.
+pub(super) async fn note_complete<S: Store>(store: &S, checked: &Checked) {
+    let topics = checked.subscription.topics();
+    if let Err(failure) = checked.completeness.note(store, &topics, HashMap::new()).await {
+        tracing::warn!("oncesink_complete_until was not moved: {failure}; the next run does it");
+    }
+}

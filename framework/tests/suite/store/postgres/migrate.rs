@@ -16,12 +16,12 @@ const RECIPE: &str = "
 async fn applied_once_and_again_does_nothing() {
     let bench = Bench::empty("migrate_again").await;
     let store = bench.store();
-    assert_eq!(store.pending().await.unwrap(), [1]);
+    assert_eq!(store.pending().await.unwrap(), [1, 2]);
     let table = format!("{}.kafka_offsets", bench.schema.name());
     let before = store.preflight().await.unwrap();
     assert_eq!(before.problems.len(), 1, "{before:?}");
     assert!(before.problems[0].contains("Run: oncesink migrate"), "{before:?}");
-    assert_eq!(store.apply(None).await.unwrap(), [format!("created {table} (version 1)")]);
+    assert_eq!(store.apply(None).await.unwrap(), [format!("created {table} (version 2)")]);
     assert_eq!(store.apply(None).await.unwrap(), Vec::<String>::new());
     assert_eq!(store.pending().await.unwrap(), Vec::<i32>::new());
     let after = store.preflight().await.unwrap();
@@ -69,7 +69,7 @@ async fn two_tables_of_offsets_may_stand_in_one_schema() {
     let second = format!("{}.Other offsets", bench.schema.name());
     let config = PostgresConfig::new(bench.schema.url()).with_offsets(&second);
     let store = Postgres::new(config, &bench.group).unwrap();
-    assert_eq!(store.apply(None).await.unwrap(), [format!("created {second} (version 1)")]);
+    assert_eq!(store.apply(None).await.unwrap(), [format!("created {second} (version 2)")]);
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
     store.register(&bench.identity("a"), &starts("t", 1, 5)).await.unwrap();
     assert_eq!(bench.schema.count("kafka_offsets").await, 0);
@@ -157,6 +157,7 @@ async fn each_problem_names_the_object_and_what_helps() {
         format!("{schema}.oncesink_topics is UNLOGGED"),
         format!("Run: GRANT INSERT ON \"{schema}\".\"oncesink_events\" TO \"{role}\""),
         format!("Run: GRANT INSERT, UPDATE ON \"{schema}\".\"oncesink_dead_letters\" TO \"{role}\""),
+        format!("Run: GRANT INSERT, UPDATE ON \"{schema}\".\"oncesink_completeness\" TO \"{role}\""),
     ];
     assert_eq!(found.problems.len(), expected.len(), "{found:?}");
     for (problem, expected) in found.problems.iter().zip(expected) {

@@ -60,7 +60,7 @@ async fn whichever_is_dropped_is_made_again_and_said() {
     for (dropped, says) in [
         ("oncesink_events", "oncesink_events again, empty: what it held is lost"),
         ("oncesink_dead_letters", "oncesink_dead_letters again, empty: what it held is lost"),
-        ("oncesink_migrations", "noted its version (1)"),
+        ("oncesink_migrations", "noted its version (2)"),
     ] {
         let done = mended(&bench, &[dropped]).await;
         assert!(done.len() == 1 && done[0].contains(says), "{dropped}: {done:?}");

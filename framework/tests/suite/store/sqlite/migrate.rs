@@ -21,7 +21,7 @@ async fn the_file_is_made_once_and_again_does_nothing() {
         assert!(failure.message.contains("there is no such file. Run: oncesink migrate"), "{failure}");
     }
     assert!(!bench.schema.path().exists(), "only migrate makes the file");
-    assert_eq!(store.apply(None).await.unwrap(), ["created kafka_offsets (version 1)"]);
+    assert_eq!(store.apply(None).await.unwrap(), ["created kafka_offsets (version 2)"]);
     assert_eq!(store.apply(None).await.unwrap(), Vec::<String>::new());
     assert_eq!(store.pending().await.unwrap(), Vec::<i32>::new());
     let found = store.preflight().await.unwrap();
@@ -63,7 +63,7 @@ async fn two_tables_of_offsets_may_stand_in_one_file() {
     let config = SqliteConfig::new(bench.schema.url()).with_offsets("Other offsets");
     let store = Sqlite::new(config, &bench.group).unwrap();
     assert!(store.verify().await.unwrap_err().message.contains("Other offsets: no such table"));
-    assert_eq!(store.apply(None).await.unwrap(), ["created Other offsets (version 1)"]);
+    assert_eq!(store.apply(None).await.unwrap(), ["created Other offsets (version 2)"]);
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
     store.register(&bench.identity("a"), &starts("t", 1, 5)).await.unwrap();
     assert_eq!(bench.schema.count("kafka_offsets").await, 0);

@@ -1,0 +1,119 @@
+//! The times behind the view `oncesink_complete_until`.
+//!
+//! Invariant: a time is written only after the offsets that bear it out were seen committed, under the lock of its row; whatever starts a topic over takes the
+//! time back under the same lock. So a snapshot that has the time has the rows. Must not: lock a row of the offsets, for which writers would wait.
+
+use std::collections::{BTreeMap, HashMap};
+
+use oncesink_engine::Failure;
+use oncesink_engine::store::Mark;
+
+use super::{CHUNK, SqlStore, SqlTransaction, Value};
+use crate::bookkeeping::COMPLETENESS_SINCE;
+
+/// See [`oncesink_engine::store::Store::note_complete`].
+pub async fn note_complete(store: &impl SqlStore, marks: &[Mark]) -> Result<(), Failure> {
+    let mut transaction = store.writing().await?;
+    if is_kept(&mut transaction).await? {
+        let mut marks: Vec<&Mark> = marks.iter().collect();
+        marks.sort_by_key(|mark| &mark.topic);
+        for marks in marks.chunks(CHUNK) {
+            let topics = Topics::of(store.group(), marks.iter().map(|mark| &*mark.topic));
+            topics.lock(&mut transaction).await?;
+            for (time, reached) in reached(&mut transaction, &topics, marks).await? {
+                Topics::of(store.group(), reached).set(&mut transaction, Some(time)).await?;
+            }
+        }
+    }
+    store.finish(transaction).await
+}
+
+/// Nothing is known of a topic that begins, or whose offsets a person sets.
+pub(super) async fn take_back<S: SqlStore>(
+    store: &S,
+    transaction: &mut S::Transaction,
+    topic: &str,
+) -> Result<(), Failure> {
+    if is_kept(transaction).await? {
+        let topics = Topics::of(store.group(), [topic]);
+        topics.lock(transaction).await?;
+        topics.set(transaction, None).await?;
+    }
+    Ok(())
+}
+
+/// Whether the tables are of a version that has the view. Asked each time: `migrate` may run beside a sink.
+async fn is_kept<T: SqlTransaction>(transaction: &mut T) -> Result<bool, Failure> {
+    let names = transaction.names();
+    let question =
+        format!("SELECT version FROM @migrations@ WHERE {} AND version = $2", T::DIALECT.same_table);
+    let found =
+        transaction.fetch(&question, &[names.table.as_str().into(), COMPLETENESS_SINCE.into()]).await?;
+    Ok(!found.is_empty())
+}
+
+/// The topics whose marks are reached, by time. The offset of a partition that is stuck or refused may belong to another log.
+async fn reached<'m>(
+    transaction: &mut impl SqlTransaction,
+    topics: &Topics<'_>,
+    marks: &[&'m Mark],
+) -> Result<BTreeMap<i64, Vec<&'m str>>, Failure> {
+    let question = format!(
+        "SELECT topic, partition_id, last_offset, topic_id, cluster_id
+         FROM @offsets@
+         WHERE {} AND (state IS NULL OR state NOT IN ('stuck', 'refused'))",
+        topics.condition()
+    );
+    let mut stored = HashMap::new();
+    for row in transaction.fetch(&question, &topics.0).await? {
+        stored.insert(row.partition(0)?, (row.int(2)?, row.maybe_text(3)?, row.maybe_text(4)?));
+    }
+    let mut reached: BTreeMap<i64, Vec<&str>> = BTreeMap::new();
+    for mark in marks {
+        let offset = |partition| {
+            let (offset, topic_id, cluster_id) = stored.get(&mark.place(partition))?;
+            mark.is_of(topic_id.as_deref(), cluster_id.as_deref()).then_some(*offset)
+        };
+        if mark.is_reached(offset) {
+            reached.entry(mark.time).or_default().push(&mark.topic);
+        }
+    }
+    Ok(reached)
+}
+
+/// A group and some of its topics, as the values of statements.
+struct Topics<'v>(Vec<Value<'v>>);
+
+impl<'v> Topics<'v> {
+    fn of(group: &'v str, topics: impl IntoIterator<Item = &'v str>) -> Self {
+        Self([group].into_iter().chain(topics).map(Value::from).collect())
+    }
+
+    fn each(&self, text: fn(usize) -> String) -> String {
+        (2..=self.0.len()).map(text).collect::<Vec<_>>().join(", ")
+    }
+
+    fn condition(&self) -> String {
+        format!("consumer_group = $1 AND topic IN ({})", self.each(|nth| format!("${nth}")))
+    }
+
+    /// Locks their rows, which are there afterwards.
+    async fn lock<T: SqlTransaction>(&self, transaction: &mut T) -> Result<(), Failure> {
+        let insert = format!(
+            "INSERT INTO @completeness@ (consumer_group, topic) VALUES {} {}",
+            self.each(|nth| format!("($1, ${nth})")),
+            (T::DIALECT.or_keep)("topic")
+        );
+        transaction.execute(&insert, &self.0).await?;
+        let lock =
+            format!("SELECT topic FROM @completeness@ WHERE {} ORDER BY topic @lock@", self.condition());
+        transaction.fetch(&lock, &self.0).await.map(drop)
+    }
+
+    async fn set(&self, transaction: &mut impl SqlTransaction, time: Option<i64>) -> Result<(), Failure> {
+        let values = [&self.0[..], &[Value::Int(time)]].concat();
+        let update =
+            format!("UPDATE @completeness@ SET until_ms = ${} WHERE {}", values.len(), self.condition());
+        transaction.execute(&update, &values).await.map(drop)
+    }
+}
