@@ -40,6 +40,18 @@ macro_rules! on_both {
 }
 pub(crate) use on_both;
 
+/// The same with `sqlite::name` beside them, for functions of a [`Home`].
+macro_rules! on_all {
+    ($($name:ident),+ $(,)?) => {
+        $crate::harness::on_both!($($name),+);
+        mod sqlite {
+            $( #[tokio::test(flavor = "multi_thread")]
+            async fn $name() { super::$name::<$crate::harness::Sqlite>().await; } )+
+        }
+    };
+}
+pub(crate) use on_all;
+
 /// The same by way of a transaction pooler in front of Postgres: `pooler::name`.
 macro_rules! on_pooler {
     ($($name:ident),+ $(,)?) => {

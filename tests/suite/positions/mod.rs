@@ -1,5 +1,6 @@
 //! Where a partition begins, which positions cannot be, and what happens at each of them.
 
+mod completeness;
 mod damaged;
 mod expired;
 mod gaps;

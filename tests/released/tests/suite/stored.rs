@@ -60,6 +60,12 @@ async fn open_and_go_on(kind: &'static str) {
         session.run("run --until-end", 0).await;
         assert_eq!(session.rows("strict").await, session.expected("strict", &[LATER; 4]));
         assert_eq!(session.dead_letters().await, [[0, 5], [1, 6]]);
+
+        // Only the view of completeness needs an upgrade.
+        session.run("migrate", 0).await;
+        session.run("run --until-end", 0).await;
+        let complete = "SELECT count(complete_until) FROM oncesink_complete_until";
+        assert_eq!(session.place.database.integers(complete).await, [2]);
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod admin;
 mod claim;
+mod completeness;
 mod dead_letters;
 mod errors;
 mod fence;

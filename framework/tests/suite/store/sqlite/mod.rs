@@ -3,6 +3,7 @@
 mod admin;
 mod busy;
 mod claim;
+mod completeness;
 mod dead_letters;
 mod doubt;
 mod durable;
