@@ -4,7 +4,9 @@
 
 use std::path::PathBuf;
 
+use clap::builder::PossibleValuesParser;
 use clap::{Args, Parser, Subcommand, ValueEnum};
+use oncesink::letters::{DISCARDED, NEW, REPLAYED};
 
 /// Rows from Kafka reach a database exactly once.
 #[derive(Debug, Parser)]
@@ -52,6 +54,69 @@ pub(crate) enum Verb {
     Resume(Resume),
     /// Set the stored offset, also after a topic was deleted and created again
     Reset(Reset),
+    /// Look at the bad records that were kept, write them after all, or give them up
+    #[command(subcommand)]
+    DeadLetters(DeadLetters),
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum DeadLetters {
+    /// Count them by topic, reason and column, and name the first
+    List {
+        #[command(flatten)]
+        which: Which,
+
+        /// Only those with this status
+        #[arg(long, default_value = NEW, value_parser = [NEW, REPLAYED, DISCARDED])]
+        status: String,
+
+        /// How many are named
+        #[arg(long, value_name = "LETTERS", default_value_t = 20)]
+        limit: u32,
+    },
+    /// Show one with its key, value and headers
+    Show {
+        /// [SINK] TOPIC/PARTITION@OFFSET; SINK may be left out when there is only one
+        #[arg(required = true, num_args = 1..=2, value_name = "LETTER")]
+        letter: Vec<String>,
+    },
+    /// Write the new ones as the file and the tables are today, each once; the sink may run meanwhile
+    Replay {
+        #[command(flatten)]
+        which: Which,
+
+        /// Also those behind which a newer record of their key was applied, or may have been: they overwrite it
+        #[arg(long)]
+        force: bool,
+
+        /// Also those whose offsets are read again after a reset: their rows may be there twice then
+        #[arg(long)]
+        write_again: bool,
+    },
+    /// Give the new ones up: they stay in their table, and are neither counted nor replayed
+    Discard {
+        #[command(flatten)]
+        which: Which,
+
+        /// Why, for those who read the events later
+        #[arg(long, value_name = "TEXT", value_parser = filled)]
+        why: String,
+    },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Which {
+    /// [SINK] PLACE...: TOPIC, TOPIC/PARTITION or TOPIC/PARTITION@OFFSET; without a place all of the sink. SINK may be left out when there is only one
+    #[arg(value_name = "PLACE")]
+    pub(crate) places: Vec<String>,
+
+    /// Only those that were kept for this reason
+    #[arg(long, value_name = "CODE", value_parser = PossibleValuesParser::new(oncesink::BadRecord::codes()))]
+    pub(crate) reason: Option<String>,
+
+    /// Only those that were kept because of this column
+    #[arg(long, value_name = "NAME")]
+    pub(crate) column: Option<String>,
 }
 
 #[derive(Debug, Args)]

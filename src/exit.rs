@@ -14,7 +14,7 @@ pub enum Exit {
     Configuration = 2,
     /// What was found before anything was consumed: a wrong password, a missing table, a taken port.
     Preflight = 3,
-    /// Every sink ended by a fatal error, or `--until-end` stopped short at partitions that stopped.
+    /// Every sink ended by a fatal error, or `--until-end` stopped short at partitions that stopped, or a replay of dead letters did only a part.
     Fatal = 4,
     /// The drain deadline passed with a COMMIT unanswered.
     DrainPassed = 5,

@@ -128,6 +128,7 @@ async fn verb_of(context: Context, verb: Verb, any_port: bool) -> Result<Exit, F
         Verb::Migrate(migrate) => verbs::migrate::run(&context, &migrate).await,
         Verb::Preview(preview) => verbs::preview::run(&context, &preview).await,
         Verb::Status => verbs::status::run(&context).await,
+        Verb::DeadLetters(verb) => verbs::dead_letters::run(&context, &verb).await,
         Verb::Skip(skip) => verbs::skip::run(&context, &skip).await,
         Verb::Resume(resume) => verbs::resume::run(&context, &resume).await,
         Verb::Reset(reset) => verbs::reset::run(&context, &reset).await,

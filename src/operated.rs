@@ -4,8 +4,9 @@
 
 use async_trait::async_trait;
 use oncesink::config::{Environment, SinkSection};
+use oncesink::letters::Replayable;
 use oncesink::mysql::{Mysql, MysqlConfig};
-use oncesink::offsets::{self, SqlStore};
+use oncesink::offsets::{self, BesideRows, SqlLetters};
 use oncesink::plan::capability::{self, Choice, Target};
 use oncesink::postgres::{Postgres, PostgresConfig};
 use oncesink::sqlite::{Sqlite, SqliteConfig};
@@ -92,6 +93,11 @@ pub trait Operated: Store + Sized {
         Err(unsupported::<Self>("status"))
     }
 
+    /// Its dead letters, for the verbs of `dead-letters`.
+    fn letters(&self) -> Result<Box<dyn Replayable<Self::Tx> + '_>, VerbError> {
+        Err(unsupported::<Self>("dead-letters"))
+    }
+
     /// Leaves out one record.
     async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError> {
         let _ = (place, expect, reason);
@@ -156,7 +162,7 @@ fn unsupported<S: Operated>(verb: &str) -> VerbError {
 /// What the stores that come with this command differ in; the rest is the same for all whose offsets stand in SQL tables.
 #[doc(hidden)]
 #[async_trait]
-pub trait Bundled: Store + SqlStore + Sized {
+pub trait Bundled: BesideRows + Sized {
     const URLS: Urls;
 
     /// Its place among the capabilities.
@@ -221,6 +227,10 @@ impl<S: Bundled> Operated for S {
 
     async fn status(&self, group: &str) -> Result<Vec<StatusRow>, VerbError> {
         Ok(offsets::status(self, Some(group)).await?)
+    }
+
+    fn letters(&self) -> Result<Box<dyn Replayable<Self::Tx> + '_>, VerbError> {
+        Ok(Box::new(SqlLetters(self)))
     }
 
     async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError> {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use oncesink::config::{Config, ConfigError, Environment, KafkaSection, Kind, SinkSection};
+use oncesink::letters::{self, Letters, Permissions, Report, Selection};
 use oncesink::plan::{Account, Outlook, Preview};
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{Meaning, Moved, Preflight, Reset, StatusRow, VerbError};
@@ -76,6 +77,16 @@ pub(crate) trait AnyKind: Send + Sync {
         who: &str,
         until_end: bool,
     ) -> Result<SinkTask, Failure>;
+
+    /// Writes dead letters through the sink.
+    async fn replay(
+        &self,
+        kafka: &KafkaSection,
+        sink: &SinkSection,
+        who: &str,
+        selection: &Selection,
+        permissions: Permissions,
+    ) -> Result<Report, VerbError>;
 
     /// What `run` does before it consumes anything, without waiting for what does not answer.
     async fn rehearse(&self, kafka: &KafkaSection, sink: &SinkSection, who: &str) -> Result<(), Failure>;
@@ -157,6 +168,20 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
         settings.until_end = until_end;
         let task = SinkTask::new::<S, K>(settings, store, config_of::<S, K>(sink));
         Ok(task.bad_records_max(sink.bad_records_max))
+    }
+
+    async fn replay(
+        &self,
+        kafka: &KafkaSection,
+        sink: &SinkSection,
+        who: &str,
+        selection: &Selection,
+        permissions: Permissions,
+    ) -> Result<Report, VerbError> {
+        let store = Arc::new(S::of(sink, &sink.group, who)?);
+        let (settings, config) = (SinkSettings::new(kafka, sink), config_of::<S, K>(sink));
+        let kept = store.letters()?;
+        Ok(letters::replay::<S, K>(&settings, &store, &*kept, &config, selection, permissions).await)
     }
 
     async fn rehearse(&self, kafka: &KafkaSection, sink: &SinkSection, who: &str) -> Result<(), Failure> {
@@ -241,6 +266,7 @@ pub(crate) trait AnyStore: Send + Sync {
     async fn migrate(&self, adopt: Option<Meaning>) -> Result<Vec<String>, VerbError>;
     async fn migration_text(&self) -> Result<String, VerbError>;
     async fn status(&self, group: &str) -> Result<Vec<StatusRow>, VerbError>;
+    fn letters(&self) -> Result<Box<dyn Letters + '_>, VerbError>;
     async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError>;
     async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, VerbError>;
     async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, VerbError>;
@@ -271,6 +297,10 @@ impl<S: Operated> AnyStore for Erased<S> {
 
     async fn status(&self, group: &str) -> Result<Vec<StatusRow>, VerbError> {
         self.0.status(group).await
+    }
+
+    fn letters(&self) -> Result<Box<dyn Letters + '_>, VerbError> {
+        Ok(self.0.letters()?)
     }
 
     async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError> {

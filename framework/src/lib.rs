@@ -95,6 +95,8 @@ pub use oncesink_engine::Sink;
 #[doc(hidden)]
 pub use oncesink_engine::command_hints as remedy;
 #[doc(inline)]
+pub use oncesink_engine::letters;
+#[doc(inline)]
 pub use oncesink_engine::{
     BadRecord, Batch, BatchLimits, Checked, Class, CommitFailure, ConfigSource, Counts, DataError,
     DeadLetter, Encoded, Ended, Failure, Headers, LiveSink, Part, Pattern, Promise, Reason, Record, Records,

@@ -1,11 +1,12 @@
 //! What the verbs do. Each prints one result and ends with one exit code.
 //!
-//! Invariant: a verb that is refused, or that cannot do what it was asked, has changed nothing and does not end with 0.
+//! Invariant: a verb that is refused, or that cannot do what it was asked, has changed nothing and does not end with 0. One that did a part says which.
 
 pub(crate) mod again;
 pub(crate) mod check;
 pub(crate) mod cluster;
 pub(crate) mod config;
+pub(crate) mod dead_letters;
 pub(crate) mod migrate;
 pub(crate) mod obstacles;
 pub(crate) mod preview;

@@ -33,6 +33,7 @@ pub use accounting::{Counts, Written};
 
 #[doc(hidden)]
 pub mod diagnose;
+pub mod letters;
 pub mod store;
 
 mod writer;

@@ -5,6 +5,7 @@ mod postgres;
 mod postgres_faults;
 mod postgres_orphans;
 mod postgres_refused;
+mod replay;
 mod sqlite;
 
 use std::collections::BTreeSet;

@@ -9,12 +9,13 @@ use std::time::Duration;
 use async_trait::async_trait;
 use oncesink_engine::{Class, Failure};
 use oncesink_sql::bookkeeping::Migrations;
-use oncesink_sql::offsets::{self, Cell, Dialect, Names, Row, SqlStore, SqlTransaction, Value};
+use oncesink_sql::offsets::{self, BesideRows, Cell, Dialect, Names, Row, SqlStore, SqlTransaction, Value};
 use sqlx::mysql::{MySqlColumn, MySqlConnectOptions, MySqlRow};
 use sqlx::{Column, Executor, Row as _, TypeInfo};
 
 use super::names::{self, literal, quote};
 use super::own_transaction::OwnTransaction;
+use super::tx::Tx;
 use super::{Mysql, check, classify, url};
 
 pub(super) const DIALECT: Dialect = Dialect {
@@ -172,6 +173,20 @@ impl SqlTransaction for OwnTransaction {
     }
 }
 
+#[async_trait]
+impl BesideRows for Mysql {
+    async fn execute(tx: &mut Tx, statement: &str, values: &[Value<'_>]) -> Result<u64, Failure> {
+        let sql = filled(&tx.names, statement, values);
+        Ok(tx.connection().execute(&*sql).await?.rows_affected())
+    }
+
+    async fn fetch(tx: &mut Tx, statement: &str, values: &[Value<'_>]) -> Result<Vec<Row>, Failure> {
+        let sql = filled(&tx.names, statement, values);
+        let rows = tx.connection().fetch_all(&*sql).await?;
+        Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
+    }
+}
+
 fn filled(names: &Names, statement: &str, values: &[Value<'_>]) -> String {
     offsets::fill(statement, names, &DIALECT, |number| match values.get(number.wrapping_sub(1)) {
         Some(Value::Text(Some(text))) => literal(text),
@@ -187,7 +202,9 @@ fn row(row: &MySqlRow) -> Result<Row, sqlx::Error> {
         Ok(if column.type_info().name().contains("INT") {
             row.try_get_unchecked::<Option<i64>, _>(nth)?.map(Cell::Int)
         } else {
-            row.try_get_unchecked::<Option<String>, _>(nth)?.map(Cell::Text)
+            // Names stand in columns of bytes as records do, so the type does not tell them apart.
+            let text = row.try_get_unchecked::<Option<Vec<u8>>, _>(nth)?.map(String::from_utf8);
+            text.map(|text| text.map_or_else(|other| Cell::Bytes(other.into_bytes()), Cell::Text))
         }
         .unwrap_or(Cell::Null))
     };

@@ -7,7 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_sql::bookkeeping::Migrations;
-use oncesink_sql::offsets::{self, Cell, Dialect, Names, Row, SqlStore, SqlTransaction, Value};
+use oncesink_sql::offsets::{self, BesideRows, Cell, Dialect, Names, Row, SqlStore, SqlTransaction, Value};
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::query::Query;
 use sqlx::{Column, Executor, Row as _, TypeInfo};
@@ -15,6 +15,7 @@ use uuid::Uuid;
 
 use super::names::{self, quote};
 use super::own_transaction::OwnTransaction;
+use super::tx::Tx;
 use super::{Postgres, ask, check, url};
 
 pub(super) const DIALECT: Dialect = Dialect {
@@ -136,6 +137,20 @@ impl SqlTransaction for OwnTransaction {
     }
 }
 
+#[async_trait]
+impl BesideRows for Postgres {
+    async fn execute(tx: &mut Tx, statement: &str, values: &[Value<'_>]) -> Result<u64, Failure> {
+        let sql = filled(&tx.names(), statement);
+        Ok(query(&sql, values).execute(tx.sql()).await?.rows_affected())
+    }
+
+    async fn fetch(tx: &mut Tx, statement: &str, values: &[Value<'_>]) -> Result<Vec<Row>, Failure> {
+        let sql = filled(&tx.names(), statement);
+        let rows = query(&sql, values).fetch_all(tx.sql()).await?;
+        Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
+    }
+}
+
 fn filled(names: &Names, statement: &str) -> String {
     offsets::fill(statement, names, &DIALECT, |number| format!("${number}"))
 }
@@ -154,6 +169,7 @@ fn row(row: &PgRow) -> Result<Row, sqlx::Error> {
         Ok(match column.type_info().name() {
             "INT4" => row.try_get::<Option<i32>, _>(nth)?.map(|number| Cell::Int(number.into())),
             "INT8" => row.try_get::<Option<i64>, _>(nth)?.map(Cell::Int),
+            "BYTEA" => row.try_get::<Option<Vec<u8>>, _>(nth)?.map(Cell::Bytes),
             "UUID" => row.try_get::<Option<Uuid>, _>(nth)?.map(|token| Cell::Text(token.to_string())),
             _ => row.try_get::<Option<String>, _>(nth)?.map(Cell::Text),
         }

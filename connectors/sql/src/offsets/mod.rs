@@ -14,6 +14,7 @@ mod rows;
 mod status;
 mod topics;
 
+mod letters;
 mod operator;
 
 mod migrate;
@@ -28,6 +29,7 @@ use oncesink_engine::Failure;
 use oncesink_engine::store::operator_rules::StatusRow;
 
 pub use self::completeness::note_complete;
+pub use self::letters::{BesideRows, SqlLetters};
 pub use self::migrate::{apply, cut_off, migration_text, pending, present, versions};
 pub use self::notes::{forward, let_go, note_epoch, note_state, record};
 pub use self::operator::{reset, resume, skip, take_over};

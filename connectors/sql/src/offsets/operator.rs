@@ -23,7 +23,7 @@ use super::topics::insert_rows;
 use super::{CHUNK, SqlStore, SqlTransaction, Value};
 
 /// A transaction under way is waited for this long.
-const PATIENCE: Duration = Duration::from_secs(10);
+pub(super) const PATIENCE: Duration = Duration::from_secs(10);
 
 /// A person's pause outlasts an order that moves or keeps the offset; whatever else the row was, it waits for whoever claims it next.
 const WAITING_UNLESS_PAUSED: &str = "
@@ -84,6 +84,7 @@ pub async fn reset(store: &impl SqlStore, reset: &Reset<'_>) -> Result<Vec<Moved
             reset_all(reset.topic, to, &rows)
         }
     };
+    date_letters_back(store, &mut transaction, topic).await?;
     write_moves(store, &mut transaction, "reset", reset.reason, &moves).await?;
     let (stay, gone): (Vec<&Moved>, Vec<&Moved>) = moves.iter().partition(|moved| moved.new.is_some());
     let targets: Vec<(i32, i64)> =
@@ -128,6 +129,18 @@ pub async fn take_over(
     write_moves(store, &mut transaction, "reset", reason, &moves).await?;
     store.finish(transaction).await?;
     Ok(moves)
+}
+
+/// A replay takes a dead letter that is younger than a reset for one that was bad again behind it. Where the present time is that of a transaction's beginning, one
+/// that was kept while the reset waited for its rows would seem so.
+async fn date_letters_back<S: SqlStore>(
+    store: &S,
+    transaction: &mut S::Transaction,
+    topic: &str,
+) -> Result<(), Failure> {
+    let statement = "UPDATE @dead_letters@ SET last_seen = @now@
+                     WHERE consumer_group = $1 AND topic = $2 AND last_seen > @now@";
+    transaction.execute(statement, &[store.group().into(), topic.into()]).await.map(drop)
 }
 
 /// Locks a row if there is one.

@@ -49,8 +49,8 @@ pub async fn rows(store: &impl SqlStore, wanted: &[TopicPartition]) -> Result<Ve
 }
 
 /// Numbers as a list.
-pub(super) fn list(numbers: &[i32]) -> String {
-    numbers.iter().map(i32::to_string).collect::<Vec<_>>().join(", ")
+pub(super) fn list<N: Copy + Into<i64>>(numbers: &[N]) -> String {
+    numbers.iter().map(|number| (*number).into().to_string()).collect::<Vec<_>>().join(", ")
 }
 
 /// See [`oncesink_engine::store::Store::state_reason`].

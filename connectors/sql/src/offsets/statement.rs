@@ -207,6 +207,8 @@ pub enum Cell {
     Null,
     /// A whole number.
     Int(i64),
+    /// Bytes that need not be text.
+    Bytes(Vec<u8>),
     /// Anything else, as text.
     Text(String),
 }
@@ -252,6 +254,13 @@ impl Row {
         self.maybe_text(column)?.ok_or_else(|| unexpected(column, "text", None))
     }
 
+    pub(super) fn maybe_bytes(&self, column: usize) -> Result<Option<Vec<u8>>, Failure> {
+        match self.0.get(column) {
+            Some(Cell::Bytes(bytes)) => Ok(Some(bytes.clone())),
+            _ => Ok(self.maybe_text(column)?.map(String::into_bytes)),
+        }
+    }
+
     pub(super) fn token(&self, column: usize) -> Result<Uuid, Failure> {
         self.text(column)?.parse().map_err(|_| unexpected(column, "a token", None))
     }
@@ -267,6 +276,7 @@ fn unexpected(column: usize, wanted: &str, found: Option<&Cell>) -> Failure {
     let found = match found {
         Some(Cell::Int(_)) => "a number",
         Some(Cell::Text(_)) => "text",
+        Some(Cell::Bytes(_)) => "bytes",
         Some(Cell::Null) | None => "nothing",
     };
     let number = column + 1;

@@ -7,13 +7,14 @@ use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::store::operator_rules::{Preflight, StatusRow};
 use oncesink_sql::bookkeeping::{self, Migrations};
-use oncesink_sql::offsets::{self, Cell, Dialect, Names, Row, SqlStore, SqlTransaction, Value};
+use oncesink_sql::offsets::{self, BesideRows, Cell, Dialect, Names, Row, SqlStore, SqlTransaction, Value};
 use sqlx::query::Query;
 use sqlx::sqlite::{SqliteArguments, SqliteRow};
 use sqlx::{Executor, Row as _, TypeInfo, ValueRef};
 
 use super::names::quote;
 use super::own_transaction::OwnTransaction;
+use super::tx::Tx;
 use super::{NOW, Sqlite, lock};
 
 pub(super) const DIALECT: Dialect = Dialect {
@@ -164,6 +165,20 @@ impl SqlTransaction for OwnTransaction {
     }
 }
 
+#[async_trait]
+impl BesideRows for Sqlite {
+    async fn execute(tx: &mut Tx, statement: &str, values: &[Value<'_>]) -> Result<u64, Failure> {
+        let sql = filled(&tx.names, statement);
+        Ok(query(&sql, values).execute(tx.sql()).await?.rows_affected())
+    }
+
+    async fn fetch(tx: &mut Tx, statement: &str, values: &[Value<'_>]) -> Result<Vec<Row>, Failure> {
+        let sql = filled(&tx.names, statement);
+        let rows = query(&sql, values).fetch_all(tx.sql()).await?;
+        Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
+    }
+}
+
 fn filled(names: &Names, statement: &str) -> String {
     offsets::fill(statement, names, &DIALECT, |number| format!("?{number}"))
 }
@@ -182,8 +197,11 @@ fn row(row: &SqliteRow) -> Result<Row, sqlx::Error> {
         if raw.is_null() {
             return Ok(Cell::Null);
         }
-        let is_number = raw.type_info().name() == "INTEGER";
-        Ok(if is_number { Cell::Int(row.try_get(nth)?) } else { Cell::Text(row.try_get(nth)?) })
+        Ok(match raw.type_info().name() {
+            "INTEGER" => Cell::Int(row.try_get(nth)?),
+            "BLOB" => Cell::Bytes(row.try_get(nth)?),
+            _ => Cell::Text(row.try_get(nth)?),
+        })
     };
     Ok(Row((0..row.len()).map(cell).collect::<Result<_, sqlx::Error>>()?))
 }

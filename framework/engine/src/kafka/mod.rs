@@ -28,10 +28,10 @@ mod monitor;
 #[cfg(feature = "testing")]
 #[doc(hidden)]
 pub mod offline;
-pub(crate) use monitor::is_login;
 pub use monitor::{
     ClusterFacts, Ends, Holder, Monitor, MonitorError, Oversized, PropertySource, TopicFacts, TopicState,
 };
+pub(crate) use monitor::{LogReader, is_login};
 
 /// librdkafka's error codes.
 pub use rdkafka::types::RDKafkaErrorCode as ErrorCode;

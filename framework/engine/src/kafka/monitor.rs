@@ -6,10 +6,12 @@
 
 mod advertised;
 mod group;
+mod log_reader;
 mod oversized;
 mod sample;
 
 pub use group::Holder;
+pub(crate) use log_reader::LogReader;
 pub use oversized::Oversized;
 
 use std::collections::{BTreeMap, HashMap};

@@ -1,0 +1,244 @@
+//! The table of dead letters, for people's verbs: see [`oncesink_engine::letters`].
+//!
+//! Invariant: a status changes only from `new`, and with an event. Must not: touch `last_seen` or `attempts`, which say when a sink passed over the record.
+
+use async_trait::async_trait;
+use oncesink_engine::letters::{
+    Content, Count, DISCARDED, History, Letter, Letters, REPLAYED, Replayable, Selection,
+};
+use oncesink_engine::position::Interval;
+use oncesink_engine::store::{EventRow, Store};
+use oncesink_engine::{Failure, TopicPartition};
+
+use super::events::write_event;
+use super::operator::PATIENCE;
+use super::rows::list;
+use super::{Row, SqlStore, SqlTransaction, Value};
+
+/// The rows of a partition, in any of our tables.
+const PARTITION: &str = "consumer_group = $1 AND topic = $2 AND partition_id = $3";
+
+/// A store that runs statements on our tables in a transaction of rows, as [`SqlTransaction`] does in its own.
+#[async_trait]
+pub trait BesideRows: Store + SqlStore {
+    /// See [`SqlTransaction::execute`].
+    async fn execute(tx: &mut Self::Tx, statement: &str, values: &[Value<'_>]) -> Result<u64, Failure>;
+
+    /// See [`SqlTransaction::fetch`].
+    async fn fetch(tx: &mut Self::Tx, statement: &str, values: &[Value<'_>]) -> Result<Vec<Row>, Failure>;
+}
+
+/// The dead letters of such a store.
+pub struct SqlLetters<'s, S>(pub &'s S);
+
+impl<S: SqlStore> SqlLetters<'_, S> {
+    /// The values of [`PARTITION`].
+    fn partition<'v>(&'v self, place: &'v TopicPartition) -> Vec<Value<'v>> {
+        vec![self.0.group().into(), (&*place.topic).into(), place.partition.into()]
+    }
+
+    async fn ask(&self, question: &str, values: &[Value<'_>]) -> Result<Vec<Row>, Failure> {
+        let mut transaction = self.0.reading().await?;
+        let rows = transaction.fetch(question, values).await?;
+        self.0.finish(transaction).await?;
+        Ok(rows)
+    }
+
+    /// For the row of the offset, and for the events; see [`history`].
+    fn questions() -> [String; 2] {
+        let at = (S::Transaction::DIALECT.milliseconds)("e.at");
+        [
+            format!("SELECT last_offset, topic_id, sink FROM @offsets@ WHERE {PARTITION}"),
+            format!(
+                "SELECT kind, {at}, new_offset FROM @events@ AS e
+                 WHERE {PARTITION} AND kind IN ('reset', '{REPLAYED}')
+                 ORDER BY id"
+            ),
+        ]
+    }
+}
+
+#[async_trait]
+impl<S: SqlStore> Letters for SqlLetters<'_, S> {
+    async fn count(&self, selection: &Selection) -> Result<Vec<Count>, Failure> {
+        let mut values = vec![self.0.group().into()];
+        let question = format!(
+            "SELECT topic, partition_id, reason, target_column, count(*)
+             FROM @dead_letters@
+             WHERE consumer_group = $1 {}
+             GROUP BY topic, partition_id, reason, target_column
+             ORDER BY topic, partition_id",
+            conditions(selection, &mut values)
+        );
+        let count = |row: &Row| {
+            Ok(Count {
+                place: row.partition(0)?,
+                reason: row.text(2)?,
+                column: row.maybe_text(3)?,
+                letters: row.int(4)?,
+            })
+        };
+        self.ask(&question, &values).await?.iter().map(count).collect()
+    }
+
+    async fn list(
+        &self,
+        selection: &Selection,
+        place: &TopicPartition,
+        Interval { from, to }: Interval,
+        limit: usize,
+    ) -> Result<Vec<Letter>, Failure> {
+        let mut values = self.partition(place);
+        let question = format!(
+            "SELECT record_offset, status, reason, sql_state, target_table, target_column, attempts, {},
+                    COALESCE(length(record_key), 0) + COALESCE(length(record_value), 0) + COALESCE(length(record_headers), 0)
+             FROM @dead_letters@
+             WHERE {PARTITION} AND record_offset >= {from} AND record_offset < {to} {}
+             ORDER BY record_offset
+             LIMIT {limit}",
+            (S::Transaction::DIALECT.milliseconds)("last_seen"),
+            conditions(selection, &mut values)
+        );
+        let letter = |row: &Row| {
+            Ok(Letter {
+                offset: row.int(0)?,
+                status: row.text(1)?,
+                reason: row.text(2)?,
+                sql_state: row.maybe_text(3)?,
+                table: row.maybe_text(4)?,
+                column: row.maybe_text(5)?,
+                attempts: row.int(6)?,
+                last_seen: row.int(7)?,
+                bytes: row.int(8)?,
+            })
+        };
+        self.ask(&question, &values).await?.iter().map(letter).collect()
+    }
+
+    async fn contents(&self, place: &TopicPartition, offsets: &[i64]) -> Result<Vec<Content>, Failure> {
+        let question = format!(
+            "SELECT record_offset, {}, record_key, record_value, record_headers
+             FROM @dead_letters@
+             WHERE {PARTITION} AND record_offset IN ({})
+             ORDER BY record_offset",
+            (S::Transaction::DIALECT.milliseconds)("record_timestamp"),
+            list(offsets)
+        );
+        let content = |row: Row| {
+            Ok(Content {
+                offset: row.int(0)?,
+                timestamp: row.maybe_int(1)?,
+                key: row.maybe_bytes(2)?,
+                value: row.maybe_bytes(3)?,
+                headers: row.maybe_bytes(4)?,
+            })
+        };
+        self.ask(&question, &self.partition(place)).await?.into_iter().map(content).collect()
+    }
+
+    async fn discard(&self, selection: &Selection, why: &str) -> Result<u64, Failure> {
+        let mut places: Vec<TopicPartition> =
+            self.count(selection).await?.into_iter().map(|count| count.place).collect();
+        places.dedup();
+        let (mut transaction, mut all) = (self.0.patient(PATIENCE).await?, 0);
+        for place in places {
+            let mut values = self.partition(&place);
+            let statement = format!(
+                "UPDATE @dead_letters@ SET status = '{DISCARDED}' WHERE {PARTITION} AND status = 'new' {}",
+                conditions(selection, &mut values)
+            );
+            let letters = transaction.execute(&statement, &values).await?;
+            if letters > 0 {
+                let reason = format!("{letters} of the dead letters: {why}");
+                let event = EventRow { place, kind: DISCARDED, old_offset: None, new_offset: None, reason };
+                write_event(self.0, &mut transaction, &event).await?;
+            }
+            all += letters;
+        }
+        self.0.finish(transaction).await?;
+        Ok(all)
+    }
+
+    async fn history(&self, place: &TopicPartition) -> Result<Option<History>, Failure> {
+        let ([row, events], values) = (Self::questions(), self.partition(place));
+        // Events first: a reset in between is then news under the lock.
+        let events = self.ask(&events, &values).await?;
+        history(&self.ask(&row, &values).await?, &events)
+    }
+}
+
+#[async_trait]
+impl<S: BesideRows> Replayable<S::Tx> for SqlLetters<'_, S> {
+    async fn lock(&self, tx: &mut S::Tx, place: &TopicPartition) -> Result<Option<History>, Failure> {
+        let ([row, events], values) = (Self::questions(), self.partition(place));
+        let row = S::fetch(tx, &format!("{row} @lock@"), &values).await?;
+        history(&row, &S::fetch(tx, &events, &values).await?)
+    }
+
+    async fn mark(
+        &self,
+        tx: &mut S::Tx,
+        place: &TopicPartition,
+        offsets: &[i64],
+        note: &str,
+    ) -> Result<u64, Failure> {
+        let mut values = self.partition(place);
+        let statement = format!(
+            "UPDATE @dead_letters@ SET status = '{REPLAYED}'
+             WHERE {PARTITION} AND record_offset IN ({}) AND status = 'new'",
+            list(offsets)
+        );
+        let marked = S::execute(tx, &statement, &values).await?;
+        values.extend([self.0.who(), REPLAYED, note].map(Value::from));
+        let event = "INSERT INTO @events@ (consumer_group, topic, partition_id, who, kind, reason)
+                     VALUES ($1, $2, $3, $4, $5, $6)";
+        S::execute(tx, event, &values).await?;
+        Ok(marked)
+    }
+}
+
+fn history(row: &[Row], events: &[Row]) -> Result<Option<History>, Failure> {
+    let Some(row) = row.first() else { return Ok(None) };
+    let (mut resets, mut replays) = (Vec::new(), 0);
+    for event in events {
+        if event.text(0)? == REPLAYED {
+            replays += 1;
+        } else {
+            // A partition that a reset took away begins at its beginning when it comes again.
+            resets.push((event.int(1)?, event.maybe_int(2)?.unwrap_or(0)));
+        }
+    }
+    Ok(Some(History {
+        offset: row.int(0)?,
+        topic_id: row.maybe_text(1)?,
+        sink: row.maybe_text(2)?,
+        resets,
+        replays,
+    }))
+}
+
+/// Conditions that each begin with AND; their values go behind those that are there.
+fn conditions<'v>(selection: &'v Selection, values: &mut Vec<Value<'v>>) -> String {
+    let mut equal = |columns: [(&str, Option<Value<'v>>); 3]| -> Vec<String> {
+        let given = columns.into_iter().filter_map(|(column, value)| {
+            values.push(value?);
+            Some(format!("{column} = ${}", values.len()))
+        });
+        given.collect()
+    };
+    let text = |text: &'v Option<String>| text.as_deref().map(Value::from);
+    let Selection { places, reason, column, status, .. } = selection;
+    let mut all =
+        equal([("reason", text(reason)), ("target_column", text(column)), ("status", text(status))]);
+    let places = places.iter().map(|(topic, partition, offset)| {
+        let (partition, offset) = (partition.map(Value::from), offset.map(Value::from));
+        equal([
+            ("topic", Some(topic.as_str().into())),
+            ("partition_id", partition),
+            ("record_offset", offset),
+        ])
+        .join(" AND ")
+    });
+    all.extend(places.reduce(|any, place| format!("{any} OR {place}")));
+    all.iter().map(|condition| format!("AND ({condition})")).collect::<Vec<_>>().join(" ")
+}

@@ -1,0 +1,102 @@
+//! Every committed record of an interval of one partition, without a group.
+//!
+//! Invariant: all of the interval is given, or an error; records that did not come are never taken for records that are not there.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use rdkafka::consumer::Consumer;
+use rdkafka::error::KafkaError;
+use rdkafka::{Offset, TopicPartitionList};
+
+use super::sample::READING;
+use super::{Client, Monitor, client_of, config, locked};
+use crate::batch::{Part, SliceBuilder};
+use crate::kafka::ffi::RawRecord;
+use crate::kafka::{ClientError, ErrorCode};
+use crate::position::Interval;
+use crate::record::{Record, TopicPartition};
+
+/// How long the next record may take to come.
+const SILENCE_MAX: Duration = Duration::from_secs(30);
+/// What is held at once, about at most.
+const PIECE_BYTES: usize = 1 << 20;
+const PIECE_RECORDS: usize = 10_000;
+
+/// A client of its own for one partition.
+pub(crate) struct LogReader {
+    client: Arc<Client>,
+    place: TopicPartition,
+}
+
+impl Monitor {
+    /// The group's name is shown to brokers that check it; the group is not joined.
+    pub(crate) fn log_reader(&self, group: &str, place: &TopicPartition) -> Result<LogReader, ClientError> {
+        let mut config = config(&locked(&self.0.properties));
+        // By default a queue that was full is left alone for a second.
+        config.set("group.id", group).set("fetch.queue.backoff.ms", "5");
+        for (key, value) in READING {
+            config.set(key, value);
+        }
+        Ok(LogReader { client: Arc::new(client_of(&config)?), place: place.clone() })
+    }
+}
+
+impl LogReader {
+    /// Gives the records in order. The partition is assigned anew each time, so that an end of it is not one from before.
+    pub(crate) async fn read(
+        &mut self,
+        mut within: Interval,
+        mut each: impl FnMut(&Record<'_>),
+    ) -> Result<(), String> {
+        let mut list = TopicPartitionList::new();
+        list.add_partition_offset(&self.place.topic, self.place.partition, Offset::Offset(within.from))
+            .and_then(|()| self.client.assign(&list))
+            .map_err(|error| error.to_string())?;
+        while !within.is_empty() {
+            let (client, place) = (Arc::clone(&self.client), self.place.clone());
+            let read = tokio::task::spawn_blocking(move || piece(&client, place, within));
+            let part = read.await.map_err(|error| error.to_string())??;
+            part.records().for_each(|record| each(&record));
+            within.from = part.interval().to;
+        }
+        self.client.unassign().map_err(|error| error.to_string())
+    }
+}
+
+fn piece(client: &Client, place: TopicPartition, within: Interval) -> Result<Part, String> {
+    let (mut slice, mut heard) = (SliceBuilder::new(place, within.from), Instant::now());
+    while slice.to() < within.to && slice.len() < PIECE_RECORDS && slice.bytes() < PIECE_BYTES {
+        match client.poll(Duration::from_millis(100)) {
+            Some(Ok(message)) => {
+                let record = RawRecord::of(&message);
+                if record.offset() >= within.to {
+                    slice.pass_to(within.to);
+                } else if record.offset() >= slice.to() {
+                    slice.push(
+                        record.offset(),
+                        record.timestamp(),
+                        None,
+                        record.key(),
+                        record.value(),
+                        record.headers(),
+                    );
+                }
+                heard = Instant::now();
+            }
+            Some(Err(KafkaError::PartitionEOF(_))) => slice.pass_to(within.to),
+            // Behind any other error, as of a damaged batch, the client may go on without some records.
+            Some(Err(error)) if !is_of_a_connection(&error) => return Err(error.to_string()),
+            _ if heard.elapsed() > SILENCE_MAX => {
+                return Err(format!("no record came within {} s", SILENCE_MAX.as_secs()));
+            }
+            _ => {}
+        }
+    }
+    Ok(Part::whole(Arc::new(slice.build())))
+}
+
+fn is_of_a_connection(error: &KafkaError) -> bool {
+    use ErrorCode::{AllBrokersDown, BrokerTransportFailure, Resolve};
+    matches!(error.rdkafka_error_code(), Some(AllBrokersDown | BrokerTransportFailure | Resolve))
+}

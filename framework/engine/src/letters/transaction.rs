@@ -1,0 +1,192 @@
+//! The transactions of a replay: lock the offset's row, look at what was applied up to it, mark the letters, write the rows, guard, commit.
+//!
+//! Invariants: rows are written only when every one of their letters went from new to replayed in the same transaction; COMMIT is sent once, and where it has no
+//! answer the letters tell what became of it.
+
+use std::collections::HashMap;
+
+use super::replay::{Pass, Replay};
+use super::{Content, Obstacle, REPLAYED, Selection, records};
+use crate::batch::Batch;
+use crate::config::OnBadRecord;
+use crate::error::{BadRecord, Class, CommitFailure, DataError, Failure, Reason, SinkError};
+use crate::position::{Interval, after};
+use crate::record::TopicPartition;
+use crate::sink::{Sink, Statements};
+use crate::store::Store;
+
+impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
+    /// Writes letters in their order. Those that the server refuses without naming them are found by halves.
+    pub(super) async fn write(&mut self, pass: &mut Pass<K>, letters: Vec<Content>) -> Result<(), Failure> {
+        let (mut waiting, mut suspected) = (vec![letters], false);
+        while let Some(mut letters) = waiting.pop() {
+            self.take_out(&pass.place, &mut letters, |offset| pass.order.obstacle(offset));
+            let Some(first) = letters.first().map(|first| first.offset) else { continue };
+            let bad = match self.transaction(pass, &letters, suspected).await {
+                Ok(true) => continue,
+                Ok(false) => {
+                    waiting.push(letters);
+                    continue;
+                }
+                Err(SinkError::Bad(bad)) => bad,
+                Err(SinkError::Failed(failure)) if failure.class != Class::BadRecord => return Err(failure),
+                Err(SinkError::Failed(failure)) if letters.len() == 1 => {
+                    vec![refused(&pass.place, first, failure)]
+                }
+                Err(SinkError::Failed(_)) => {
+                    waiting.extend([letters.split_off(letters.len() / 2), letters]);
+                    suspected = true;
+                    continue;
+                }
+            };
+            let mut bad: HashMap<i64, Obstacle> =
+                bad.into_iter().map(|bad| (bad.offset, Obstacle::StillBad(Box::new(bad)))).collect();
+            let before = letters.len();
+            self.take_out(&pass.place, &mut letters, |offset| bad.remove(&offset));
+            if letters.len() == before {
+                let message = format!("the connector {:?} calls records bad that it was not given", K::KIND);
+                return Err(Failure::fatal(message));
+            }
+            waiting.push(letters);
+        }
+        Ok(())
+    }
+
+    fn take_out(
+        &mut self,
+        place: &TopicPartition,
+        letters: &mut Vec<Content>,
+        mut obstacle: impl FnMut(i64) -> Option<Obstacle>,
+    ) {
+        letters.retain(|letter| {
+            obstacle(letter.offset).map(|found| self.leave(place, letter.offset, found)).is_none()
+        });
+    }
+
+    /// Whether they were committed; if not, one of them was superseded at the last moment.
+    async fn transaction(
+        &mut self,
+        pass: &mut Pass<K>,
+        letters: &[Content],
+        suspected: bool,
+    ) -> Result<bool, SinkError> {
+        let offsets: Vec<i64> = letters.iter().map(|letter| letter.offset).collect();
+        let mut batch = Batch::new(vec![records(&pass.place, letters)?]);
+        if suspected {
+            batch.suspect();
+        }
+        batch.set_encoded(pass.sink.encode(&batch)?);
+        let mut tx = self.begin(pass.sink.statements()).await?;
+        let written = match self.take(pass, &mut tx, &offsets).await.map_err(of_our_tables)? {
+            true => self.rows(&pass.sink, &mut tx, &batch).await.map(|()| true),
+            false => Ok(false),
+        };
+        match &written {
+            Ok(true) => {
+                self.commit(tx, offsets).await?;
+                pass.history.replays += 1;
+            }
+            // Half an answer may be left on the connection: it is closed, which rolls back.
+            Err(SinkError::Failed(failure)) if !failure.session_alive => drop(tx),
+            _ => self.roll_back(tx).await?,
+        }
+        written
+    }
+
+    /// Makes the letters this transaction's own, unless one is superseded by now.
+    async fn take(&self, pass: &mut Pass<K>, tx: &mut S::Tx, offsets: &[i64]) -> Result<bool, Failure> {
+        let changed =
+            || Failure::new(Class::Transient, "a reset, a discard or another replay came in between");
+        let now = self.timed(self.letters.lock(tx, &pass.place)).await?.ok_or_else(changed)?;
+        let known = &pass.history;
+        if now.offset < known.offset || now.resets != known.resets || now.replays != known.replays {
+            return Err(changed());
+        }
+        self.read_log(pass, now.offset).await?;
+        if offsets.iter().any(|offset| pass.order.obstacle(*offset).is_some()) {
+            return Ok(false);
+        }
+        let marked = self.timed(self.letters.mark(tx, &pass.place, offsets, &self.note(offsets))).await?;
+        if marked != offsets.len() as u64 {
+            return Err(changed());
+        }
+        Ok(true)
+    }
+
+    /// For those who read the events later.
+    fn note(&self, offsets: &[i64]) -> String {
+        let force = if self.permissions.force { ", --force" } else { "" };
+        let again = if self.permissions.write_again { ", --write-again" } else { "" };
+        format!("{} of the dead letters in {}{force}{again}", offsets.len(), span(offsets))
+    }
+
+    async fn rows(&self, sink: &K, tx: &mut S::Tx, batch: &Batch) -> Result<(), SinkError> {
+        let written = self.timed(sink.write(tx, batch)).await?;
+        self.timed(self.store.guard(tx)).await?;
+        written.books(batch, OnBadRecord::Stop).map(drop).map_err(|difference| {
+            Failure::fatal(format!("the books do not balance: the connector {:?} {difference}", K::KIND))
+                .into()
+        })
+    }
+
+    async fn commit(&mut self, tx: S::Tx, offsets: Vec<i64>) -> Result<(), Failure> {
+        match self.timed(async { Ok(self.store.commit(tx).await) }).await {
+            Ok(Ok(session)) => {
+                self.session = Some(session);
+                self.report.replayed += offsets.len();
+                Ok(())
+            }
+            Ok(Err(CommitFailure::RolledBack(failure))) => Err(failure),
+            Ok(Err(CommitFailure::InDoubt(failure))) | Err(failure) => {
+                self.in_doubt = offsets;
+                Err(Failure { class: Class::Transient, ..failure })
+            }
+        }
+    }
+
+    /// Counts the letters of a COMMIT without an answer. Its transaction has ended when the lock is to be had.
+    pub(super) async fn settle(&mut self, place: &TopicPartition) -> Result<(), Failure> {
+        if self.in_doubt.is_empty() {
+            return Ok(());
+        }
+        let mut tx = self.begin(Statements::Known).await?;
+        self.timed(self.letters.lock(&mut tx, place)).await?;
+        self.roll_back(tx).await?;
+        let mut letters = self.list(&Selection::default(), place, span(&self.in_doubt)).await?;
+        letters.retain(|letter| letter.status == REPLAYED && self.in_doubt.contains(&letter.offset));
+        self.report.replayed += letters.len();
+        self.in_doubt.clear();
+        Ok(())
+    }
+
+    async fn begin(&mut self, statements: Statements) -> Result<S::Tx, Failure> {
+        let session = self.connect().await?;
+        self.timed(self.store.begin(session, statements)).await
+    }
+
+    async fn roll_back(&mut self, tx: S::Tx) -> Result<(), Failure> {
+        self.session = self.timed(async { Ok::<_, Failure>(self.store.rollback(tx).await) }).await?;
+        Ok(())
+    }
+}
+
+/// From the first to the last of offsets in order.
+fn span(offsets: &[i64]) -> Interval {
+    Interval { from: offsets.first().copied().unwrap_or(0), to: offsets.last().copied().map_or(0, after) }
+}
+
+/// No record is at fault when a table of ours refuses.
+fn of_our_tables(failure: Failure) -> Failure {
+    match failure.class {
+        Class::BadRecord => Failure { class: Class::Fatal, ..failure.context("marking the dead letters") },
+        _ => failure,
+    }
+}
+
+/// A letter that the server refused alone.
+fn refused(place: &TopicPartition, offset: i64, failure: Failure) -> BadRecord {
+    let Failure { message, sql_state, data, .. } = failure;
+    let unknown = DataError { reason: Reason::ServerData, table: None, column: None };
+    let DataError { reason, table, column } = data.map_or(unknown, |data| *data);
+    BadRecord { place: place.clone(), offset, reason, message, sql_state, table, column }
+}

@@ -1,0 +1,134 @@
+//! `dead-letters list` and `show`.
+//!
+//! `show` gives a record to whoever asks, on standard output; that is its purpose. Must not: write, or let a record reach the log or a list.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use oncesink::TopicPartition;
+use oncesink::letters::{self, EVERY_OFFSET, Letter};
+use serde_json::{Value, json};
+
+use super::{Chosen, no_letter};
+use crate::exit::{Exit, Failed};
+use crate::output::table;
+
+impl Chosen<'_> {
+    pub(super) async fn list(&self, limit: usize) -> Result<Exit, Failed> {
+        let (mut counts, mut places) = (BTreeMap::<_, i64>::new(), BTreeSet::new());
+        for count in self.told(self.letters.count(&self.selection).await)? {
+            *counts.entry((count.place.topic.to_string(), count.reason, count.column)).or_default() +=
+                count.letters;
+            places.insert(count.place);
+        }
+        let mut first = Vec::new();
+        for place in &places {
+            if first.len() < limit {
+                let found =
+                    self.letters.list(&self.selection, place, EVERY_OFFSET, limit - first.len()).await;
+                first.extend(self.told(found)?.iter().map(|letter| described(place, letter)));
+            }
+        }
+        let total: i64 = counts.values().sum();
+        let counts = counts.iter().map(|((topic, reason, column), letters)| {
+            json!({ "topic": topic, "reason": reason, "column": column, "letters": letters })
+        });
+        let counts: Vec<Value> = counts.collect();
+        let (sink, status) = (&self.sink.name, self.selection.status.as_deref().unwrap_or_default());
+        let more = if total > first.len() as i64 { "; --limit names more of them" } else { "" };
+        let text = format!(
+            "{}{}{sink}: {total} {status}{more}",
+            columns(&first, &["letter", "reason", "table", "column"]),
+            columns(&counts, &["topic", "reason", "column", "letters"]),
+        );
+        self.context
+            .output
+            .print(&json!({ "sink": sink, "total": total, "counts": counts, "letters": first }), &text)?;
+        Ok(Exit::Done)
+    }
+
+    pub(super) async fn show(&self) -> Result<Exit, Failed> {
+        let [(topic, Some(partition), Some(offset))] = &self.selection.places[..] else {
+            return Err(no_letter("show"));
+        };
+        let place = TopicPartition::new(topic.as_str(), *partition);
+        let found = self.told(self.letters.list(&self.selection, &place, EVERY_OFFSET, 1).await)?;
+        let contents = self.told(self.letters.contents(&place, &[*offset]).await)?;
+        let part = self.told(letters::records(&place, &contents))?;
+        let Some((letter, record)) = found.first().zip(part.records().next()) else {
+            return Err(Failed::refused(format!(
+                "{}: {place}@{offset} was deleted just now",
+                self.sink.name
+            )));
+        };
+        let mut shown = described(&place, letter);
+        shown["sink"] = json!(self.sink.name);
+        shown["timestamp"] = json!(record.timestamp());
+        shown["key"] = json!(record.key().map(bytes));
+        shown["value"] = json!(record.value().map(bytes));
+        shown["headers"] =
+            record.headers().iter().map(|(name, value)| json!([name, value.map(bytes)])).collect();
+        let names = [
+            "letter",
+            "status",
+            "reason",
+            "sql_state",
+            "table",
+            "column",
+            "attempts",
+            "timestamp",
+            "headers",
+            "key",
+            "value",
+        ];
+        let lines = names.map(|name| format!("{name:<10} {}\n", cell(&shown[name])));
+        self.context.output.print(&shown, &lines.concat())?;
+        Ok(Exit::Done)
+    }
+}
+
+fn described(place: &TopicPartition, letter: &Letter) -> Value {
+    json!({
+        "letter": format!("{place}@{}", letter.offset),
+        "topic": &*place.topic,
+        "partition": place.partition,
+        "offset": letter.offset,
+        "status": letter.status,
+        "reason": letter.reason,
+        "sql_state": letter.sql_state,
+        "table": letter.table,
+        "column": letter.column,
+        "attempts": letter.attempts,
+        "last_seen": letter.last_seen,
+        "bytes": letter.bytes,
+    })
+}
+
+/// Some members of objects under their names, and an empty line; nothing without objects.
+fn columns(objects: &[Value], names: &[&str]) -> String {
+    if objects.is_empty() {
+        return String::new();
+    }
+    let mut rows = vec![names.iter().map(|name| name.to_uppercase()).collect()];
+    rows.extend(objects.iter().map(|object| names.iter().map(|name| cell(&object[name])).collect()));
+    table(&rows) + "\n"
+}
+
+/// For a terminal, which a record must not steer.
+fn cell(value: &Value) -> String {
+    let text = match value {
+        Value::Null => "-".to_owned(),
+        Value::String(text) => text.clone(),
+        other => other.to_string(),
+    };
+    text.chars()
+        .map(|c| if c.is_control() { c.escape_default().to_string() } else { c.to_string() })
+        .collect()
+}
+
+/// Text where the bytes are text, else hexadecimal digits.
+fn bytes(bytes: &[u8]) -> String {
+    match std::str::from_utf8(bytes) {
+        Ok(text) => text.to_owned(),
+        Err(_) => bytes.iter().fold("\\x".to_owned(), |digits, byte| digits + &format!("{byte:02x}")),
+    }
+}

@@ -1,0 +1,112 @@
+//! `dead-letters`: which of them a command line means, and `discard`.
+
+mod look;
+mod replay;
+
+use oncesink::config::SinkSection;
+use oncesink::letters::{Letters, NEW, Selection};
+use serde_json::json;
+
+use super::{Context, answer, at};
+use crate::arguments::{DeadLetters, Which};
+use crate::exit::{Exit, Failed};
+use crate::place;
+
+pub(crate) async fn run(context: &Context, verb: &DeadLetters) -> Result<Exit, Failed> {
+    let (sink, selection) = match verb {
+        DeadLetters::List { which, status, .. } => selected(context, which, status)?,
+        DeadLetters::Show { letter } => placed(context, letter)?,
+        DeadLetters::Replay { which, .. } | DeadLetters::Discard { which, .. } => {
+            selected(context, which, NEW)?
+        }
+    };
+    let store = context.store(sink)?;
+    let letters = answer(sink, store.letters())?;
+    let chosen = Chosen { context, sink, letters: &*letters, selection };
+    chosen.is_there().await?;
+    match verb {
+        DeadLetters::List { limit, .. } => chosen.list(*limit as usize).await,
+        DeadLetters::Show { .. } => chosen.show().await,
+        DeadLetters::Replay { force, write_again, .. } => chosen.replay(*force, *write_again).await,
+        DeadLetters::Discard { why, .. } => chosen.discard(why).await,
+    }
+}
+
+/// Some letters of a sink.
+struct Chosen<'c> {
+    context: &'c Context,
+    sink: &'c SinkSection,
+    letters: &'c dyn Letters,
+    selection: Selection,
+}
+
+impl Chosen<'_> {
+    /// A slip in a topic's name or in an offset must not look like nothing to do.
+    async fn is_there(&self) -> Result<(), Failed> {
+        for named in &self.selection.places {
+            let why = match named {
+                (topic, Some(partition), Some(offset)) => {
+                    format!("{topic}/{partition}@{offset} is no dead letter")
+                }
+                (topic, ..) if !place::reads(self.sink, topic) => format!("it does not read a topic {topic}"),
+                _ => continue,
+            };
+            let mut alone = Selection::default();
+            alone.places.push(named.clone());
+            if self.told(self.letters.count(&alone).await)?.is_empty() {
+                let name = &self.sink.name;
+                let list = oncesink::command_hints::command(format_args!("dead-letters list {name}"));
+                return Err(Failed::refused(format!("{name}: {why}. See: {list}")));
+            }
+        }
+        Ok(())
+    }
+
+    async fn discard(&self, why: &str) -> Result<Exit, Failed> {
+        let (sink, count) = (&self.sink.name, self.told(self.letters.discard(&self.selection, why).await)?);
+        self.context
+            .output
+            .print(&json!({ "sink": sink, "discarded": count }), &format!("{sink}: {count} discarded"))?;
+        Ok(Exit::Done)
+    }
+
+    fn told<T>(&self, answer: Result<T, oncesink::Failure>) -> Result<T, Failed> {
+        answer.map_err(|failure| at(self.sink, failure))
+    }
+}
+
+fn selected<'c>(
+    context: &'c Context,
+    which: &Which,
+    status: &str,
+) -> Result<(&'c SinkSection, Selection), Failed> {
+    let (sink, mut selection) = placed(context, &which.places)?;
+    selection.reason.clone_from(&which.reason);
+    selection.column.clone_from(&which.column);
+    selection.status = Some(status.to_owned());
+    Ok((sink, selection))
+}
+
+/// `[SINK] PLACE...`, where a partition may have `@OFFSET` behind it, as in the log.
+fn placed<'c>(context: &'c Context, words: &[String]) -> Result<(&'c SinkSection, Selection), Failed> {
+    let split = |word: &String| match word.split_once('@') {
+        None => Ok((word.clone(), None)),
+        Some((place, offset)) => match offset.parse::<i64>() {
+            Ok(offset @ 0..) if place.contains('/') => Ok((place.to_owned(), Some(offset))),
+            _ => Err(no_letter(word)),
+        },
+    };
+    let (words, offsets): (Vec<String>, Vec<Option<i64>>) =
+        words.iter().map(split).collect::<Result<_, _>>()?;
+    let (sink, places) = place::several(&words, &context.config)?;
+    let offsets = offsets.into_iter().skip(words.len() - places.len());
+    let mut selection = Selection::default();
+    selection.places.extend(
+        places.into_iter().zip(offsets).map(|(place, offset)| (place.topic, place.partition, offset)),
+    );
+    Ok((sink, selection))
+}
+
+fn no_letter(what: &str) -> Failed {
+    Failed::configuration(format!("{what}: one dead letter is TOPIC/PARTITION@OFFSET: orders/3@18271"))
+}

@@ -1,0 +1,63 @@
+//! `dead-letters replay`: what was written, and why the others stay. It ends with 0 only when none of those that were meant is left.
+
+use std::collections::BTreeMap;
+
+use oncesink::letters::{Permissions, Report};
+use serde_json::{Value, json};
+
+use super::Chosen;
+use crate::exit::{Exit, Failed};
+use crate::verbs::{answer, at, who};
+
+/// Letters that are named to people for each kind of obstacle.
+const NAMED: usize = 5;
+
+impl Chosen<'_> {
+    pub(super) async fn replay(&self, force: bool, write_again: bool) -> Result<Exit, Failed> {
+        let Self { context, sink, selection, .. } = self;
+        let mut permissions = Permissions::default();
+        (permissions.force, permissions.write_again) = (force, write_again);
+        let kind = context.registry.of(sink)?;
+        let mut report =
+            answer(sink, kind.replay(&context.config.kafka, sink, &who(), selection, permissions).await)?;
+        let replayed = report.replayed;
+        if let Some(failure) = report.failure.take() {
+            let message = format!(
+                "{}; at least {replayed} replayed before that. When it is mended, the same command goes on and writes none twice",
+                at(sink, failure)
+            );
+            return Err(Failed::new(Exit::Fatal, message));
+        }
+        let left = report.left.iter().map(|((place, offset), obstacle)| {
+            json!({
+                "topic": &*place.topic,
+                "partition": place.partition,
+                "offset": offset,
+                "obstacle": obstacle.code(),
+                "message": obstacle.to_string(),
+            })
+        });
+        let object = json!({ "sink": sink.name, "replayed": replayed, "left": left.collect::<Value>() });
+        context.output.print(&object, &text(&sink.name, &report))?;
+        Ok(match (replayed, report.left.len()) {
+            (_, 0) => Exit::Done,
+            (0, _) => Exit::Refused,
+            _ => Exit::Fatal,
+        })
+    }
+}
+
+fn text(sink: &str, report: &Report) -> String {
+    let (mut lines, mut counts) = (Vec::new(), BTreeMap::<&str, usize>::new());
+    for ((place, offset), obstacle) in &report.left {
+        let count = counts.entry(obstacle.code()).or_default();
+        *count += 1;
+        if *count <= NAMED {
+            lines.push(format!("{place}@{offset}: {obstacle}"));
+        }
+    }
+    let more = if lines.len() < report.left.len() { "; --json names them all" } else { "" };
+    let left: Vec<String> = counts.iter().map(|(code, count)| format!(", {count} left ({code})")).collect();
+    lines.push(format!("{sink}: {} replayed{}{more}", report.replayed, left.concat()));
+    lines.join("\n")
+}
