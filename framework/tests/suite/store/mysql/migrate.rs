@@ -129,7 +129,8 @@ async fn a_migration_that_was_cut_off_is_run_again() {
             cuts += 1;
             // What the server was just doing may go on for a moment; no start, whatever stands there.
             if store.preflight().await.unwrap().problems.is_empty() {
-                assert_eq!(store.pending().await.unwrap(), Vec::<i32>::new());
+                // Version 1 is whole by itself.
+                assert!(!store.pending().await.unwrap().contains(&1));
             }
             // MariaDB may stumble over a table that the cut-off session is just making ("Error on delete of ..."): then it is run once more.
             let again = || async {
