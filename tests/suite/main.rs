@@ -19,6 +19,7 @@ mod harness;
 mod logs;
 mod metrics;
 mod mysql;
+mod payloads;
 mod pooler;
 mod positions;
 mod rebalance;

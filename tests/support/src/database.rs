@@ -7,7 +7,7 @@ use std::time::Duration;
 use sqlx::mysql::{MySqlConnection, MySqlPool, MySqlPoolOptions};
 use sqlx::postgres::{PgConnection, PgPool, PgPoolOptions};
 use sqlx::sqlite::{SqliteConnectOptions, SqliteConnection, SqlitePool, SqlitePoolOptions};
-use sqlx::{ConnectOptions, Connection, Executor, Row};
+use sqlx::{Column, ConnectOptions, Connection, Executor, Row, TypeInfo};
 
 /// How long a question waits for a connection, or for a file's lock.
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -98,6 +98,9 @@ impl Database {
     }
 }
 
+/// A row of [`Session::printed`]; NULL is none.
+pub type Printed = Vec<Option<Vec<u8>>>;
+
 /// One connection, for a transaction of one's own that stays open between two statements. Dropping it ends the transaction.
 #[derive(Debug)]
 pub enum Session {
@@ -134,6 +137,37 @@ impl Session {
             Self::Postgres(connection) => connection.execute(sqlx::raw_sql(sql)).await.map(drop),
             Self::Mysql(connection) => connection.execute(sqlx::raw_sql(sql)).await.map(drop),
             Self::Sqlite(connection) => connection.execute(sqlx::raw_sql(sql)).await.map(drop),
+        }
+    }
+
+    /// All rows, each value as the database prints it (times in UTC), bytes as they are, and MySQL's bits as digits without leading zeros.
+    pub async fn printed(&mut self, sql: &str) -> Vec<Printed> {
+        macro_rules! rows {
+            ($connection:expr, |$row:ident, $at:ident, $kind:pat_param| $value:expr) => {{
+                // Not prepared, so that the servers send text.
+                let rows = $connection.fetch_all(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
+                let printed = rows.iter().map(|$row| {
+                    let kinds = $row.columns().iter().map(|column| column.type_info().name());
+                    kinds.enumerate().map(|($at, $kind)| $value).collect()
+                });
+                printed.collect()
+            }};
+        }
+        let digits = |bits: Vec<u8>| {
+            format!("{:b}", bits.iter().fold(0, |all, byte| all << 8 | u64::from(*byte))).into_bytes()
+        };
+        match self {
+            Self::Postgres(connection) => rows!(connection, |row, at, kind| match kind {
+                "BYTEA" => row.get_unchecked(at),
+                _ => row.get_unchecked::<Option<String>, _>(at).map(String::into_bytes),
+            }),
+            Self::Mysql(connection) => rows!(connection, |row, at, kind| match kind {
+                "BIT" => row.get_unchecked::<Option<Vec<u8>>, _>(at).map(digits),
+                _ => row.get_unchecked(at),
+            }),
+            Self::Sqlite(connection) => {
+                rows!(connection, |row, at, _| row.get_unchecked::<Option<Vec<u8>>, _>(at))
+            }
         }
     }
 

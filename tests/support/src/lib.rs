@@ -31,6 +31,7 @@ mod sockets;
 pub mod sqlite;
 pub mod tls;
 mod url;
+pub mod watched;
 mod workdir;
 
 pub use eventually::{eventually, eventually_within};

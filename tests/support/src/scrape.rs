@@ -1,6 +1,7 @@
 //! `/metrics` as a scraper sees it: families and samples, read strictly, so that a text that a scraper would refuse fails here.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -10,6 +11,7 @@ use crate::process::Process;
 
 /// Ten times what a start needs on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(60);
+const LISTENS: &str = "metrics and health at ";
 
 /// One line.
 #[derive(Clone, Debug, PartialEq)]
@@ -40,22 +42,33 @@ pub struct Http(String);
 impl Http {
     /// Finds the port that the command picked and logged.
     pub async fn of(process: &Process) -> Self {
-        let line = process.wait_for_line(|line| line.text.contains("metrics and health at "), PATIENCE).await;
+        process.wait_for_line(|line| line.text.contains(LISTENS), PATIENCE).await;
+        Self::logged(process).expect("the line that was waited for")
+    }
+
+    /// The same without waiting.
+    pub(crate) fn logged(process: &Process) -> Option<Self> {
+        let line = process.lines().into_iter().find(|line| line.text.contains(LISTENS))?;
         let (_, rest) = line.text.split_once("http://").expect("an address");
-        Self(rest.chars().take_while(|c| c.is_ascii_digit() || matches!(c, '.' | ':')).collect())
+        Some(Self(rest.chars().take_while(|c| c.is_ascii_digit() || matches!(c, '.' | ':')).collect()))
     }
 
     /// Status and body.
     pub async fn get(&self, path: &str) -> (u16, String) {
-        let mut stream = TcpStream::connect(&self.0).await.expect("the listener");
+        self.try_get(path).await.expect("an answer of the listener")
+    }
+
+    /// The same, where the command may have ended.
+    pub(crate) async fn try_get(&self, path: &str) -> io::Result<(u16, String)> {
+        let mut stream = TcpStream::connect(&self.0).await?;
         let request = format!("GET {path} HTTP/1.1\r\nHost: oncesink\r\nConnection: close\r\n\r\n");
-        stream.write_all(request.as_bytes()).await.expect("asking");
+        stream.write_all(request.as_bytes()).await?;
         let mut answer = String::new();
-        stream.read_to_string(&mut answer).await.expect("an answer");
-        let (head, body) = answer.split_once("\r\n\r\n").expect("a head and a body");
+        stream.read_to_string(&mut answer).await?;
+        let (head, body) = answer.split_once("\r\n\r\n").ok_or(io::ErrorKind::UnexpectedEof)?;
         let status = head.split(' ').nth(1).and_then(|code| code.parse().ok()).expect("a status");
         assert!(!head.contains("chunked"), "{head}");
-        (status, body.to_owned())
+        Ok((status, body.to_owned()))
     }
 
     /// What `/metrics` says now.
@@ -69,7 +82,7 @@ impl Http {
 impl Scrape {
     /// # Panics
     /// For a line that is none of the format, a family that comes twice, a sample outside of its family, a series that comes twice.
-    fn read(text: &str) -> Self {
+    pub(crate) fn read(text: &str) -> Self {
         let mut scrape = Self::default();
         let mut family = String::new();
         let mut series = BTreeSet::new();

@@ -1,0 +1,130 @@
+//! The files of `tests/payloads`, whose README says what their members mean.
+//!
+//! Invariant: a member that is not known is refused, since a misspelt expectation would be none.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+
+use oncesink_test_support::kafka::Record;
+use serde::Deserialize;
+use serde_json::Value;
+use serde_json::value::RawValue;
+
+/// Parts of names, with commas between them.
+const ONLY: &str = "ONCESINK_TEST_PAYLOADS";
+const DATABASES: [&str; 3] = ["postgres", "mysql", "sqlite"];
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Case {
+    pub(super) name: String,
+    pub(super) idea: String,
+    #[serde(rename = "note")]
+    _note: Option<String>,
+    pub(super) ddl: BTreeMap<String, Vec<String>>,
+    pub(super) keys: ByDatabase,
+    pub(super) records: Vec<Sent>,
+    pub(super) rows: BTreeMap<String, Table>,
+    pub(super) bad: Option<ByDatabase>,
+    pub(super) skipped: Option<u32>,
+}
+
+/// One value for all databases, or an object with one for each.
+#[derive(Deserialize)]
+pub(super) struct ByDatabase(Value);
+
+impl ByDatabase {
+    pub(super) fn on<'a, T: Deserialize<'a>>(&'a self, database: &str) -> T {
+        let differs = DATABASES.iter().any(|name| self.0.get(name).is_some());
+        T::deserialize(if differs { &self.0[database] } else { &self.0 })
+            .unwrap_or_else(|error| panic!("on {database}: {error}: {}", self.0))
+    }
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Table {
+    pub(super) columns: Vec<String>,
+    pub(super) rows: ByDatabase,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Sent {
+    pub(super) topic: String,
+    #[serde(default)]
+    pub(super) partition: i32,
+    timestamp: Option<i64>,
+    key: Option<Bytes>,
+    value: Option<Bytes>,
+    #[serde(default)]
+    headers: Vec<(String, Option<String>)>,
+}
+
+impl Sent {
+    pub(super) fn record(&self) -> Record {
+        let mut record = Record::to(self.partition);
+        if let Some(timestamp) = self.timestamp {
+            record = record.timestamp(timestamp);
+        }
+        if let Some(key) = &self.key {
+            record = record.key(key.bytes());
+        }
+        if let Some(value) = &self.value {
+            record = record.value(value.bytes());
+        }
+        for (name, text) in &self.headers {
+            record = record.header(name, text.as_deref().map(str::as_bytes));
+        }
+        record
+    }
+}
+
+/// Not parsed, so that JSON keeps its blanks, its order and its digits.
+#[derive(Deserialize)]
+struct Bytes(BTreeMap<String, Box<RawValue>>);
+
+impl Bytes {
+    fn bytes(&self) -> Vec<u8> {
+        let string = |raw| serde_json::from_str::<String>(raw).expect("a string");
+        let forms = self.0.iter().map(|(form, raw)| (form.as_str(), raw.get()));
+        match forms.filter(|(form, _)| *form != "means").collect::<Vec<_>>()[..] {
+            [("json", raw)] => raw.into(),
+            [("text", raw)] => string(raw).into(),
+            [("hex", raw)] => from_hex(&string(raw)),
+            _ => panic!("one of json, text and hex: {:?}", self.0),
+        }
+    }
+}
+
+pub(super) fn from_hex(digits: &str) -> Vec<u8> {
+    let byte = |at| u8::from_str_radix(&digits[at..at + 2], 16).expect("two hex digits");
+    (0..digits.len()).step_by(2).map(byte).collect()
+}
+
+/// All cases, or those that the variable names.
+pub(super) fn chosen() -> Vec<Case> {
+    let only = std::env::var(ONLY).unwrap_or_default();
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/payloads");
+    let paths = fs::read_dir(folder).expect("the cases").map(|entry| entry.expect("an entry").path());
+    let cases: Vec<Case> = paths
+        .filter(|path| path.extension().is_some_and(|extension| extension == "json"))
+        .map(|path| read(&path))
+        .filter(|case| only.split(',').any(|part| case.name.contains(part)))
+        .collect();
+    assert!(!cases.is_empty(), "no case, with {ONLY}={only}");
+    cases
+}
+
+fn read(path: &Path) -> Case {
+    let (text, file) = (fs::read_to_string(path).expect("a case"), path.display());
+    let case: Case = serde_json::from_str(&text).unwrap_or_else(|error| panic!("{file}: {error}"));
+    assert!(path.ends_with(format!("{}.json", case.name)), "{file}: its name is {}", case.name);
+    assert!(case.ddl.keys().all(|name| DATABASES.contains(&&**name)), "{file}: ddl is for {DATABASES:?}");
+    assert!(
+        !case.ddl.is_empty() && !case.records.is_empty() && !case.rows.is_empty(),
+        "{file}: tries nothing"
+    );
+    case
+}

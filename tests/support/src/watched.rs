@@ -1,0 +1,78 @@
+//! A running command that is expected to get on: a wait for it ends with the command's own reason as soon as it has ended or stands still.
+
+use std::time::{Duration, Instant};
+
+use crate::process::{Launch, Process};
+use crate::scrape::{Http, Scrape};
+
+/// For a command that neither gets on nor says why.
+const PATIENCE: Duration = Duration::from_secs(120);
+/// What passes by itself, such as the locks of a process that was killed, is over by then.
+const STANDSTILL: Duration = Duration::from_secs(15);
+/// Lines of the log in a reason.
+const LINES: usize = 12;
+
+/// `oncesink run`, with a listener and its log at the level `info`.
+#[derive(Debug)]
+pub struct Watched(Process);
+
+impl Watched {
+    /// Starts it.
+    pub fn start(launch: Launch) -> Self {
+        Self(launch.env("ONCESINK_LOG", "info").start())
+    }
+
+    /// `kill -9`; the process is gone when this returns.
+    pub fn kill9(&self) {
+        self.0.kill9();
+    }
+
+    /// Waits until `holds`, which is shown the metrics, and gives these. There is no deadline as long as records are read.
+    ///
+    /// # Errors
+    /// Why it will not come to that.
+    pub async fn until(&self, mut holds: impl AsyncFnMut(&Scrape) -> bool) -> Result<Scrape, String> {
+        let begin = Instant::now();
+        let (mut read, mut moved, mut well) = (0.0, begin, begin);
+        let why = loop {
+            if !self.0.is_running() {
+                break format!("ended with {}", self.0.wait_exit(PATIENCE).await);
+            }
+            if let Some(scrape) = self.get("/metrics").await.as_deref().map(Scrape::read) {
+                if holds(&scrape).await {
+                    return Ok(scrape);
+                }
+                let now = scrape.sum("oncesink_records_read_total", &[]);
+                if now > read {
+                    (read, moved) = (now, Instant::now());
+                }
+                if scrape.sum("oncesink_standstills", &[]) == 0.0 {
+                    well = Instant::now();
+                } else if well.elapsed() > STANDSTILL {
+                    break format!("stands still: {}", self.get("/readyz").await.unwrap_or_default());
+                }
+            }
+            if moved.elapsed() > PATIENCE {
+                break format!("has read {read} records, and none for {PATIENCE:?}");
+            }
+            tokio::time::sleep(crate::eventually::pause(begin.elapsed())).await;
+        };
+        Err(format!("the command {why}\n{}", self.complaints()))
+    }
+
+    async fn get(&self, path: &str) -> Option<String> {
+        Http::logged(&self.0)?.try_get(path).await.ok().map(|(_, body)| body)
+    }
+
+    /// The first warnings and errors of the log.
+    pub fn complaints(&self) -> String {
+        let lines = self.0.lines().into_iter().filter_map(|line| {
+            let Ok(logged) = serde_json::from_str::<serde_json::Value>(&line.text) else {
+                return Some(line.text);
+            };
+            let message = logged["message"].as_str().or(logged["fields"]["message"].as_str());
+            (logged["level"] != "INFO").then(|| message.map_or(line.text, str::to_owned))
+        });
+        lines.take(LINES).map(|line| format!("log: {line}\n")).collect()
+    }
+}
