@@ -3,14 +3,17 @@
 //! Invariant: the sides take turns (A B A B ...), a round gives one ratio, the median of the rounds is the figure. Must not: compare with a number of
 //! another run; absolute figures are printed for people, beside their ratio.
 
+mod bookings;
 mod cost;
 mod data;
 mod encode;
 mod insert;
 mod loads;
+mod pairs;
 mod process;
 mod psql;
 mod report;
+mod timed;
 mod transaction;
 
 use std::path::PathBuf;
@@ -121,6 +124,9 @@ async fn measure(asked: &Asked) -> Vec<Figure> {
         for load in loads {
             figures.push(topic.measure(load, asked.rounds()).await);
         }
+    }
+    for pair in pairs::ASKED.iter().filter(|pair| asked.wants(pair.name)) {
+        figures.push(pair.measure(kafka().await, &postgres, rows, asked.rounds()).await);
     }
     cost::print_load();
     figures

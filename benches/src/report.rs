@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 /// All names, in the order in which they are measured.
-pub(crate) const NAMES: [&str; 11] = [
+pub(crate) const NAMES: [&str; 15] = [
     "encode",
     "copy_100_rows_guard",
     "guarantee_cost_10000",
@@ -15,6 +15,10 @@ pub(crate) const NAMES: [&str; 11] = [
     "mysql_two_writers",
     "sqlite_insert",
     "sqlite_upsert_new",
+    "postgres_sums",
+    "mysql_sums",
+    "sqlite_sums",
+    "events_with_schema",
 ];
 
 /// One ratio, and what it is to be.

@@ -1,26 +1,23 @@
 //! End to end into the other databases: the released command on a topic that is full already, against the loader that comes with the database, by rows a second.
-//!
-//! These servers keep no commit times. So the stored offsets are read every few milliseconds while the command runs: what was written between the first and the
-//! last change that was seen is divided by the time between them, and neither the start of the process nor the join of the group counts.
 
 mod mysql;
 mod sqlite;
 
+pub(crate) use mysql::SETTINGS as MYSQL_SETTINGS;
+
 use std::path::Path;
-use std::time::Duration;
 
 use oncesink_test_support::kafka::{KafkaCluster, Record};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
+use crate::data;
 use crate::report::{Figure, median, most, span};
-use crate::{cost, data, process};
+use crate::timed::{self, Run};
 
 const PARTITIONS: i32 = 6;
 /// Records that are made at once.
 const PRODUCE_CHUNK: u64 = 50_000;
-/// Between two looks at the stored offsets.
-const LOOK_EVERY: Duration = Duration::from_millis(5);
 
 /// How rows are written, and by hand loaded: into a table without a key, or into one whose keys are all new.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -113,13 +110,6 @@ const fn asked(
     Asked { name, mode, writers, against, target }
 }
 
-/// One run of the command.
-struct Run {
-    rows_per_second: f64,
-    cpu: f64,
-    peak_mb: f64,
-}
-
 /// A topic of orders.
 pub(crate) struct Topic<'k> {
     kafka: &'k KafkaCluster,
@@ -206,28 +196,13 @@ impl<'k> Topic<'k> {
     }
 
     async fn run<T: Target>(&self, target: &mut T, asked: &Asked, writers: usize, round: usize) -> Run {
-        let binary = process::built();
         target.fresh(asked.mode).await;
         let group = format!("bench-{}-{writers}-{round}", asked.name);
         let config = self.config(target, asked.mode, writers, &group);
-        process::run(&binary, &config, &["migrate"]).await;
-        let mut seen: Vec<(f64, i64)> = Vec::new();
-        let watched = tokio::select! {
-            watched = process::run(&binary, &config, &["run", "--until-end"]) => watched,
-            never = watch(target, &group, &mut seen) => match never {},
-        };
+        let run = timed::run(&config, self.rows, async || target.stored(&group).await).await;
         let rows = self.rows as i64;
         assert_eq!(target.counted().await, (rows, rows));
-        let (Some(first), Some(last)) = (seen.first(), seen.last()) else { panic!("no commit was seen") };
-        // The last commits may have come after the last look.
-        let counted = (last.1 - first.1) as f64;
-        assert!(counted > 0.5 * rows as f64, "only {counted} of {rows} rows were seen to come");
-        let threads = cost::within(&watched.samples, first.0, last.0);
-        Run {
-            rows_per_second: counted / (last.0 - first.0),
-            cpu: threads.values().sum::<f64>() * 1e6 / counted,
-            peak_mb: watched.samples.last().map_or(0.0, |sample| sample.peak_mb),
-        }
+        run
     }
 
     /// The defaults, but for the number of writers.
@@ -241,21 +216,6 @@ impl<'k> Topic<'k> {
             target.section(),
             mode.keys(),
         )
-    }
-}
-
-/// Keeps each change of the stored offsets, with its time.
-async fn watch<T: Target>(
-    target: &mut T,
-    group: &str,
-    seen: &mut Vec<(f64, i64)>,
-) -> std::convert::Infallible {
-    loop {
-        let stored = target.stored(group).await;
-        if stored > seen.last().map_or(0, |(_, stored)| *stored) {
-            seen.push((cost::now(), stored));
-        }
-        tokio::time::sleep(LOOK_EVERY).await;
     }
 }
 

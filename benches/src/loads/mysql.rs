@@ -16,7 +16,7 @@ const PIECE: u64 = 10_000;
 const DATABASE: &str = "bench";
 
 /// Nearer to a server's defaults than what tests start, and nothing that one side has and the other has not.
-const SETTINGS: [(&str, &str); 4] = [
+pub(crate) const SETTINGS: [(&str, &str); 4] = [
     ("innodb_buffer_pool_size", "1G"),
     ("innodb_log_file_size", "512M"),
     ("innodb_flush_log_at_trx_commit", "1"),

@@ -187,14 +187,26 @@ impl Kafka {
         count: u64,
         value: impl Fn(u64) -> String + Send + 'static,
     ) {
+        self.fill_with_keys(topic, partitions, count, move |n| (None, value(n))).await;
+    }
+
+    /// The same, of keys and values.
+    pub async fn fill_with_keys(
+        &self,
+        topic: &str,
+        partitions: i32,
+        count: u64,
+        record: impl Fn(u64) -> (Option<String>, String) + Send + 'static,
+    ) {
         let (mut config, topic) = (self.client_config(), topic.to_owned());
         config.set("acks", "all").set("linger.ms", "50").set("compression.type", "lz4");
         let work = move || {
             let producer: BaseProducer<Counted> =
                 config.create_with_context(Counted::default()).expect("making a producer");
             for (n, partition) in (0..count).zip((0..partitions).cycle()) {
-                let value = value(n);
-                let mut record = BaseRecord::<(), str>::to(&topic).partition(partition).payload(&value);
+                let (key, value) = record(n);
+                let mut record = BaseRecord::<str, str>::to(&topic).partition(partition).payload(&value);
+                record.key = key.as_deref();
                 while let Err((error, unsent)) = producer.send(record) {
                     assert_eq!(error.rdkafka_error_code(), Some(RDKafkaErrorCode::QueueFull), "{error}");
                     record = unsent;
