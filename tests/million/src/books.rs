@@ -2,8 +2,10 @@
 
 use std::fmt;
 
-use crate::contender::Contender;
-use crate::orders::{Orders, PARTITIONS};
+use oncesink_test_support::database::Database;
+
+use crate::accounts::Accounts;
+use crate::orders::{Mode, Orders, PARTITIONS};
 
 /// The account of a contender's table.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -12,26 +14,31 @@ pub(crate) struct Books {
     pub(crate) missing: i64,
     pub(crate) doubled: i64,
     /// Sum of the amounts against what was produced, in hundredths.
-    cents: (i64, i64),
-    /// Partitions whose sequence is not 0 to its end, each once.
-    broken: Vec<String>,
+    pub(crate) cents: (i64, i64),
+    /// Partitions whose sequence is not 0 to its end, each once; or sums that are off.
+    pub(crate) broken: Vec<String>,
+    /// How the accounts stand, where orders are added up.
+    pub(crate) sums: Option<String>,
 }
 
 /// What is there of one partition.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Sequence {
-    pub(crate) partition: i32,
-    pub(crate) rows: i64,
-    pub(crate) different: i64,
-    pub(crate) first: i64,
-    pub(crate) last: i64,
-    pub(crate) cents: i64,
+struct Sequence {
+    partition: i32,
+    rows: i64,
+    different: i64,
+    first: i64,
+    last: i64,
+    cents: i64,
 }
 
 impl Books {
-    /// Reads the table.
-    pub(crate) async fn read(contender: &Contender) -> Self {
-        let found = contender.database.table(contender.dialect().sequences).await;
+    /// Reads the table; `sequences` asks for the fields of each [`Sequence`].
+    pub(crate) async fn read(database: &Database, sequences: &str, orders: Orders, mode: Mode) -> Self {
+        if mode == Mode::Add {
+            return Accounts::read(database).await.books(orders);
+        }
+        let found = database.table(sequences).await;
         let sequences = found.iter().map(|&[partition, rows, different, first, last, cents]| Sequence {
             partition: partition as i32,
             rows,
@@ -40,9 +47,9 @@ impl Books {
             last,
             cents,
         });
-        let mut books = Self::of(contender.orders, &sequences.collect::<Vec<_>>());
-        let bad = format!("SELECT count(*) FROM orders WHERE {}", contender.orders.is_bad());
-        match contender.integer(&bad).await {
+        let mut books = Self::of(orders, &sequences.collect::<Vec<_>>());
+        let bad = format!("SELECT count(*) FROM orders WHERE {}", orders.is_bad());
+        match database.integers(&bad).await[0] {
             0 => {}
             bad => books.broken.push(format!("{bad} rows of bad orders")),
         }
@@ -50,9 +57,15 @@ impl Books {
     }
 
     /// The account of what was found.
-    pub(crate) fn of(orders: Orders, found: &[Sequence]) -> Self {
-        let mut books =
-            Self { rows: 0, missing: 0, doubled: 0, cents: (0, orders.cents()), broken: Vec::new() };
+    fn of(orders: Orders, found: &[Sequence]) -> Self {
+        let mut books = Self {
+            rows: 0,
+            missing: 0,
+            doubled: 0,
+            cents: (0, orders.cents()),
+            broken: Vec::new(),
+            sums: None,
+        };
         let mut distinct = 0;
         for Sequence { partition, rows, different, first, last, cents } in found {
             let (good, end) = (orders.good(*partition), orders.end(*partition));
@@ -90,6 +103,7 @@ impl Books {
 
 impl fmt::Display for Books {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "rows {}, missing {}, doubled {}", self.rows, self.missing, self.doubled)
+        write!(f, "rows {}, missing {}, doubled {}", self.rows, self.missing, self.doubled)?;
+        self.sums.iter().try_for_each(|sums| write!(f, ", {sums}"))
     }
 }

@@ -7,6 +7,7 @@ use oncesink_test_support::control;
 use oncesink_test_support::database::Database;
 use oncesink_test_support::process::{Launch, Process, sibling};
 
+use crate::accounts::Accounts;
 use crate::database::{Dialect, Server, dialect_of};
 use crate::orders::{Mode, Orders, TOPIC};
 
@@ -38,6 +39,30 @@ pub(crate) enum Kind {
     Unfenced,
     /// The command.
     Oncesink,
+}
+
+impl Kind {
+    /// An instance of the control of this kind.
+    pub(crate) fn control(
+        self,
+        mode: Mode,
+        brokers: &str,
+        url: &str,
+        instance: &str,
+        session: Duration,
+    ) -> Launch {
+        let arguments = control::Arguments {
+            kind: self.to_string(),
+            brokers: brokers.to_owned(),
+            url: url.to_owned(),
+            upsert: mode == Mode::Upsert,
+            session: session.as_millis() as u64,
+            instance: instance.to_owned(),
+            rows: ROWS,
+            spread: 0,
+        };
+        arguments.launch().args((mode == Mode::Add).then_some("--sums"))
+    }
 }
 
 impl fmt::Display for Kind {
@@ -101,7 +126,7 @@ impl Contender {
     pub(crate) fn start(&self, instance: &str, url: &str) -> Process {
         match self.kind {
             Kind::Oncesink => self.command(instance, url, "run").start(),
-            _ => self.control(instance, url).start(),
+            _ => self.kind.control(self.mode, &self.kafka, url, instance, SESSION).start(),
         }
     }
 
@@ -126,18 +151,12 @@ impl Contender {
         launch.args(["--config", "oncesink.toml", verb])
     }
 
-    fn control(&self, instance: &str, url: &str) -> Launch {
-        let arguments = control::Arguments {
-            kind: self.kind.to_string(),
-            brokers: self.kafka.clone(),
-            url: url.to_owned(),
-            upsert: self.mode == Mode::Upsert,
-            session: SESSION.as_millis() as u64,
-            instance: instance.to_owned(),
-            rows: ROWS,
-            spread: 0,
-        };
-        arguments.launch()
+    /// Orders that were written more than once so far.
+    pub(crate) async fn doubled(&self) -> i64 {
+        match self.mode {
+            Mode::Add => Accounts::read(&self.database).await.doubled(self.orders),
+            _ => self.integer(self.dialect().doubled).await,
+        }
     }
 
     /// Partitions that an instance with this pid was given last.
@@ -148,7 +167,7 @@ impl Contender {
     /// Whether the successors of a frozen owner wait for the rows of its open transaction: where rows have a key, a control does, since nothing fences the old
     /// session; what it does once that is woken up shows the harm all the same.
     pub(crate) async fn wait_for_frozen_rows(&self) -> bool {
-        if self.mode != Mode::Upsert || self.kind == Kind::Oncesink {
+        if self.mode == Mode::Insert || self.kind == Kind::Oncesink {
             return false;
         }
         // InnoDB's list is renewed only when nobody has asked for it for a tenth of a second.

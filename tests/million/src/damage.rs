@@ -114,7 +114,7 @@ async fn schedule(crew: &mut Crew<'_>, damage: &mut Damage, progress: &Progress)
         damage.kill(crew, kill % 3, kill % 4 > 0).await;
         progress.set(kill + 1, steps);
     }
-    let doubled = crew.contender.integer(crew.contender.dialect().doubled).await;
+    let doubled = crew.contender.doubled().await;
     lose_a_commit(crew, damage).await;
     progress.set(KILLS + 1, steps);
     for freeze in 0..FREEZES {

@@ -1,8 +1,9 @@
-//! `million [--mode insert|upsert] [--target postgres|mysql|sqlite] [--bad] [--keep]`: a million orders from a real broker into a real database, by instances of the real command that are killed, frozen, joined and sent
+//! `million [--mode insert|upsert|add] [--target postgres|mysql|sqlite] [--bad] [--keep]`: a million orders from a real broker into a real database, by instances of the real command that are killed, frozen, joined and sent
 //! away meanwhile; and by two programs of the usual kind under the same damage, which must fail, or the run proves nothing.
 //!
 //! Exits 0 only if every row is in the table once, with `--bad` every bad order once among the dead letters, the damage was real, and both controls showed what they must.
 
+mod accounts;
 mod books;
 mod contender;
 mod damage;
@@ -64,18 +65,18 @@ enum Target {
 enum Role {
     /// One of the control programs, as a process of its own.
     #[command(hide = true)]
-    Control(control::Arguments),
-    /// The naive control on a file.
-    #[command(hide = true)]
-    FileControl(file::Arguments),
+    Control {
+        #[command(flatten)]
+        arguments: control::Arguments,
+        #[arg(long)]
+        sums: bool,
+    },
 }
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    match &arguments.role {
-        Some(Role::Control(control)) => return control::run(control),
-        Some(Role::FileControl(control)) => return file::run_control(control),
-        None => {}
+    if let Some(Role::Control { arguments, sums }) = &arguments.role {
+        return if *sums { control::run_sums(arguments) } else { control::run(arguments) };
     }
     if arguments.bad && arguments.target == Target::Sqlite {
         eprintln!("--bad goes with --target postgres and mysql");
@@ -91,12 +92,12 @@ const HEAP_MB: u32 = 192;
 async fn run(arguments: &Arguments) -> ExitCode {
     if arguments.target == Target::Sqlite {
         let kafka = KafkaCluster::start(KafkaOptions::one().heap_mb(HEAP_MB)).await;
-        let orders = orders::produce(&kafka, arguments.rows, false).await;
+        let orders = orders::produce(&kafka, arguments.mode, arguments.rows, false).await;
         return file::run(kafka.bootstrap(), orders, arguments.mode, arguments.keep).await;
     }
     let (kafka, server) =
         tokio::join!(KafkaCluster::start(KafkaOptions::one().heap_mb(HEAP_MB)), start(arguments.target));
-    let orders = orders::produce(&kafka, arguments.rows, arguments.bad).await;
+    let orders = orders::produce(&kafka, arguments.mode, arguments.rows, arguments.bad).await;
     let arena = Arena { kafka: kafka.bootstrap().to_owned(), server, orders, mode: arguments.mode };
 
     let naive = contend(&arena, Kind::Naive);
@@ -142,7 +143,8 @@ struct Outcome {
 async fn contend(arena: &Arena, kind: Kind) -> Outcome {
     let contender = Contender::new(arena, kind).await;
     let (damage, doubled_by_kills) = damage::inflict(&contender).await;
-    let books = Books::read(&contender).await;
+    let books =
+        Books::read(&contender.database, contender.dialect().sequences, arena.orders, arena.mode).await;
     let letters = match contender.orders.with_bad() && kind == Kind::Oncesink {
         true => Some(Letters::read(&contender).await),
         false => None,

@@ -5,6 +5,8 @@ use std::time::Instant;
 
 use oncesink_test_support::kafka::{Kafka, Record};
 
+use crate::accounts;
+
 /// The topic, and the table that gets its name.
 pub(crate) const TOPIC: &str = "orders";
 /// Partitions of the topic.
@@ -20,12 +22,15 @@ pub(crate) enum Mode {
     Insert,
     /// Each record's row by its key: a trigger counts how often a row was written, so that a duplicate shows all the same.
     Upsert,
+    /// Each record's amount is added to the row of its account: a duplicate is money that nobody paid.
+    Add,
 }
 
 impl Mode {
     /// The table in a SQLite file, and the view `written` that tells how often each order was.
     pub(crate) const fn file_tables(self) -> &'static str {
         match self {
+            Self::Add => accounts::TABLE,
             Self::Insert => {
                 "CREATE TABLE orders (partition_id INTEGER, seq INTEGER, customer INTEGER, amount DECIMAL(12, 2), note TEXT);
                  CREATE VIEW written AS SELECT partition_id, seq, COUNT(*) AS times, SUM(amount) AS amount FROM orders GROUP BY partition_id, seq;"
@@ -44,27 +49,10 @@ impl Mode {
     pub(crate) const fn keys(self) -> &'static str {
         match self {
             Self::Insert => "",
+            Self::Add => accounts::KEYS,
             Self::Upsert => {
                 "[sinks.orders.table]\nmode = \"upsert\"\nkey = [\"partition_id\", \"seq\"]\nkey_from = \"value\"\ndelete = \"none\"\n"
             }
-        }
-    }
-
-    /// What a control adds to its INSERT.
-    pub(crate) const fn conflict(self) -> &'static str {
-        match self {
-            Self::Insert => "",
-            Self::Upsert => {
-                " ON CONFLICT (partition_id, seq) DO UPDATE SET amount = EXCLUDED.amount, note = EXCLUDED.note"
-            }
-        }
-    }
-
-    /// The word on the command line.
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Insert => "insert",
-            Self::Upsert => "upsert",
         }
     }
 }
@@ -95,8 +83,7 @@ const BAD_PLACE: i64 = 66;
 impl Orders {
     /// Orders of one partition.
     pub(crate) fn of(self, partition: i32) -> i64 {
-        let partitions = i64::from(PARTITIONS);
-        self.total / partitions + i64::from(i64::from(partition) < self.total % partitions)
+        share(self.total, partition)
     }
 
     /// What is wrong with the order in this place of a partition, if anything.
@@ -114,7 +101,7 @@ impl Orders {
     }
 
     /// Places of a partition whose orders are good.
-    fn good_places(self, partition: i32) -> impl Iterator<Item = i64> {
+    pub(crate) fn good_places(self, partition: i32) -> impl Iterator<Item = i64> {
         (0..self.of(partition)).filter(move |seq| self.fault(*seq).is_none())
     }
 
@@ -150,26 +137,37 @@ impl Orders {
     }
 }
 
-fn cents(seq: i64) -> i64 {
+/// What a partition gets of so many things that are dealt out in turns.
+pub(crate) fn share(total: i64, partition: i32) -> i64 {
+    let partitions = i64::from(PARTITIONS);
+    total / partitions + i64::from(i64::from(partition) < total % partitions)
+}
+
+/// The amount of the order in this place.
+pub(crate) fn cents(seq: i64) -> i64 {
     seq % 9_973 + 1
 }
 
-fn value(partition: i32, seq: i64, fault: Option<Fault>) -> Vec<u8> {
+fn value(mode: Mode, partition: i32, seq: i64, fault: Option<Fault>) -> Vec<u8> {
     let cents = cents(seq);
     let amount = match fault {
         Some(Fault::Spoilt) => "\"much\"".to_owned(),
         _ => format!("{}.{:02}", cents / 100, cents % 100),
     };
-    let customer = if fault == Some(Fault::Refused) { -1 } else { seq % 50_021 };
+    let (customer, times) = match mode {
+        Mode::Add => (accounts::of(partition, seq), "\"times\":1,"),
+        _ => (seq % 50_021, ""),
+    };
+    let customer = if fault == Some(Fault::Refused) { -1 } else { customer };
     let head = format!(
-        "{{\"partition_id\":{partition},\"seq\":{seq},\"customer\":{customer},\"amount\":{amount},\"note\":\""
+        "{{\"partition_id\":{partition},\"seq\":{seq},\"customer\":{customer},\"amount\":{amount},{times}\"note\":\""
     );
     let filler = BYTES - head.len() - 2;
     format!("{head}{}\"}}", "o".repeat(filler)).into_bytes()
 }
 
 /// Makes the topic and writes all orders, round after round over the partitions.
-pub(crate) async fn produce(kafka: &Kafka, total: i64, bad: bool) -> Orders {
+pub(crate) async fn produce(kafka: &Kafka, mode: Mode, total: i64, bad: bool) -> Orders {
     let (orders, begin) = (Orders { total, bad }, Instant::now());
     kafka.create_topic(TOPIC, PARTITIONS, &[]).await;
     let longest = orders.of(0);
@@ -177,7 +175,7 @@ pub(crate) async fn produce(kafka: &Kafka, total: i64, bad: bool) -> Orders {
         let records = (0..PARTITIONS).flat_map(|partition| {
             let last = (first + STEP).min(orders.of(partition));
             (first..last)
-                .map(move |seq| Record::to(partition).value(value(partition, seq, orders.fault(seq))))
+                .map(move |seq| Record::to(partition).value(value(mode, partition, seq, orders.fault(seq))))
         });
         kafka.produce(TOPIC, records).await;
     }

@@ -4,6 +4,7 @@ use oncesink_test_support::mysql::MysqlServer;
 use sqlx::Executor;
 
 use super::Dialect;
+use crate::accounts;
 use crate::contender::Kind;
 use crate::orders::Mode;
 
@@ -52,6 +53,7 @@ pub(crate) const DIALECT: Dialect = Dialect {
 
 fn tables(mode: Mode) -> &'static str {
     match mode {
+Mode::Add => accounts::TABLE,
         Mode::Insert => {
             "CREATE TABLE orders (partition_id int, seq bigint, customer bigint, amount decimal(12,2), note text, KEY place (partition_id, seq), CONSTRAINT known CHECK (customer >= 0));
              CREATE VIEW written AS SELECT partition_id, seq, count(*) AS times, sum(amount) AS amount FROM orders GROUP BY partition_id, seq;"

@@ -1,6 +1,7 @@
 //! What Postgres is asked.
 
 use super::Dialect;
+use crate::accounts;
 use crate::orders::Mode;
 
 pub(crate) const DIALECT: Dialect = Dialect {
@@ -41,6 +42,7 @@ pub(crate) const DIALECT: Dialect = Dialect {
 
 fn tables(mode: Mode) -> &'static str {
     match mode {
+Mode::Add => accounts::TABLE,
         Mode::Insert => {
             "CREATE TABLE orders (partition_id int, seq bigint, customer bigint CONSTRAINT known CHECK (customer >= 0), amount numeric(12,2), note text);
              CREATE VIEW written AS SELECT partition_id, seq, count(*) AS times, sum(amount) AS amount FROM orders GROUP BY partition_id, seq;"

@@ -1,9 +1,6 @@
 //! The same topic into a SQLite file: one process a file, so that there are kills and the naive control only, and nothing to take over, to freeze or to leave in doubt.
 
-mod control;
 mod side;
-
-pub(crate) use control::{Arguments, run as run_control};
 
 use std::process::ExitCode;
 

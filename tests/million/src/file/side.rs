@@ -3,20 +3,22 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use oncesink_test_support::database::Database;
 use oncesink_test_support::process::{Launch, Process, sibling};
+use oncesink_test_support::{control, eventually_within};
 use sqlx::sqlite::{SqliteConnectOptions, SqliteConnection, SqliteJournalMode};
-use sqlx::{ConnectOptions, Executor, Row};
+use sqlx::{ConnectOptions, Executor};
 
-use crate::books::{Books, Sequence};
+use crate::books::Books;
 use crate::contender::{Kind, ROWS};
 use crate::damage::Damage;
-use crate::orders::{Mode, Orders, TOPIC};
+use crate::orders::{Mode, Orders, PARTITIONS, TOPIC};
 
 /// Three in four of them hit a transaction.
 const KILLS: usize = 22;
 /// The instance's name in its group, by which it has its partitions back at once.
 const INSTANCE: &str = "a";
-const SESSION_MS: &str = "6000";
+const SESSION_MS: u64 = 6000;
 const PAUSE: Duration = Duration::from_millis(3);
 /// Far more than the way between two kills needs on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(120);
@@ -43,8 +45,14 @@ impl Side {
         if kind == Kind::Oncesink {
             let (code, lines) = side.launch("migrate").run(PATIENCE).await;
             assert_eq!(code, 0, "migrate: {lines:#?}");
+        } else {
+            file.as_mut().expect("a file").execute(control::OFFSETS).await.expect("the offsets");
         }
         side
+    }
+
+    fn url(&self) -> String {
+        format!("sqlite://{}", self.path.display())
     }
 
     fn options(&self) -> SqliteConnectOptions {
@@ -53,21 +61,20 @@ impl Side {
 
     /// The command with a verb, or the control.
     fn launch(&self, verb: &str) -> Launch {
-        let path = self.path.to_str().expect("a path in UTF-8");
+        let url = self.url();
         if self.kind == Kind::Naive {
-            let words =
-                ["file-control", "--mode", self.mode.name(), "--brokers", &self.brokers, "--path", path];
-            return Launch::new(sibling("million")).args(words).args([
-                "--session",
-                SESSION_MS,
-                "--instance",
+            return self.kind.control(
+                self.mode,
+                &self.brokers,
+                &url,
                 INSTANCE,
-            ]);
+                Duration::from_millis(SESSION_MS),
+            );
         }
         let file = format!(
             "[kafka]\nbrokers = \"{}\"\nsession.timeout.ms = {SESSION_MS}\ngroup.instance.id = \"{INSTANCE}\"\n\n\
              [http]\nlisten = \"127.0.0.1:0\"\n\n[sinks.orders]\ntopics = [\"{TOPIC}\"]\ngroup = \"million\"\n\
-             batch = {{ rows = {ROWS} }}\ntarget = {{ kind = \"sqlite\", url = \"sqlite://{path}\" }}\n{}",
+             batch = {{ rows = {ROWS} }}\ntarget = {{ kind = \"sqlite\", url = \"{url}\" }}\n{}",
             self.brokers,
             self.mode.keys()
         );
@@ -95,6 +102,14 @@ impl Side {
             damage.killed(in_transaction);
         }
         let process = self.launch("run").start();
+        if self.kind == Kind::Naive {
+            // A control knows no end.
+            let ends: Vec<i64> = (0..PARTITIONS).map(|partition| self.orders.end(partition)).collect();
+            let file = Database::connect(&self.url()).await;
+            let written = "SELECT max(seq) + 1 FROM orders GROUP BY partition_id ORDER BY partition_id";
+            eventually_within(PATIENCE, || file.integers(written), |written| *written == ends).await;
+            return damage;
+        }
         let code = process.wait_exit(PATIENCE).await;
         assert_eq!(code, 0, "{}: {}", self.kind, process.text());
         damage
@@ -102,17 +117,10 @@ impl Side {
 
     /// The account of the table.
     pub(crate) async fn books(&self) -> Books {
-        let mut file = self.options().connect().await.expect("the file");
         let sequences = "SELECT partition_id, SUM(times) AS rows, COUNT(*) AS different, MIN(seq) AS first, MAX(seq) AS last,
                                 CAST(ROUND(SUM(amount) * 100) AS INTEGER) AS cents
                          FROM written GROUP BY partition_id ORDER BY partition_id";
-        let found = sqlx::query(sequences).fetch_all(&mut file).await.expect("the sequences");
-        let sequences = found.iter().map(|row| {
-            let [rows, different, first, last, cents] =
-                ["rows", "different", "first", "last", "cents"].map(|name| row.get::<i64, _>(name));
-            Sequence { partition: row.get("partition_id"), rows, different, first, last, cents }
-        });
-        Books::of(self.orders, &sequences.collect::<Vec<_>>())
+        Books::read(&Database::connect(&self.url()).await, sequences, self.orders, self.mode).await
     }
 
     /// Copies the file to where it stays, and tells where.
@@ -126,6 +134,7 @@ impl Side {
 
 /// Looks at a file while a process writes it.
 struct Look {
+    mode: Mode,
     reading: SqliteConnection,
     /// Without patience: a lock that is held is what is looked for.
     trying: SqliteConnection,
@@ -134,12 +143,16 @@ struct Look {
 impl Look {
     async fn open(side: &Side) -> Self {
         let trying = side.options().busy_timeout(Duration::ZERO).connect().await.expect("the file");
-        Self { reading: side.options().connect().await.expect("the file"), trying }
+        Self { mode: side.mode, reading: side.options().connect().await.expect("the file"), trying }
     }
 
-    /// Nothing is ever deleted, so the last row's number is their count.
+    /// Orders that were written.
     async fn rows(&mut self) -> i64 {
-        let rows = sqlx::query_scalar("SELECT COALESCE(MAX(rowid), 0) FROM orders");
+        let rows = sqlx::query_scalar(match self.mode {
+            Mode::Add => "SELECT COALESCE(SUM(times), 0) FROM orders",
+            // Nothing is ever deleted, so the last row's number is their count.
+            _ => "SELECT COALESCE(MAX(rowid), 0) FROM orders",
+        });
         rows.fetch_one(&mut self.reading).await.expect("the rows")
     }
 

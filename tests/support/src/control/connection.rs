@@ -6,13 +6,20 @@ use std::collections::BTreeMap;
 
 use sqlx::{QueryBuilder, Row};
 
-use super::{Fetched, TOPIC};
+use super::{Fetched, Rows, TOPIC};
 use crate::database::Session;
 
 /// What an upsert adds to its INSERT.
 const ON_CONFLICT: &str =
     " ON CONFLICT (partition_id, seq) DO UPDATE SET amount = EXCLUDED.amount, note = EXCLUDED.note";
 const ON_DUPLICATE: &str = " ON DUPLICATE KEY UPDATE amount = VALUES(amount), note = VALUES(note)";
+
+/// The same for sums. `seq` never goes back: a harness sees by it how far a partition is.
+const ADD_ON_CONFLICT: &str = "ON CONFLICT (partition_id, customer) DO UPDATE
+    SET total = orders.total + EXCLUDED.total, times = orders.times + EXCLUDED.times,
+        seq = CASE WHEN orders.seq > EXCLUDED.seq THEN orders.seq ELSE EXCLUDED.seq END";
+const ADD_ON_DUPLICATE: &str = "ON DUPLICATE KEY UPDATE
+    total = total + VALUES(total), times = times + VALUES(times), seq = GREATEST(seq, VALUES(seq))";
 
 impl Session {
     /// Writes down who has the partition; gives the offset that is stored.
@@ -42,15 +49,37 @@ impl Session {
     pub(super) async fn write(
         &mut self,
         chunk: &[Fetched],
-        upsert: bool,
+        rows: Rows,
         offsets: Option<BTreeMap<i32, i64>>,
     ) -> sqlx::Result<()> {
         self.execute(if matches!(self, Self::Sqlite(_)) { "BEGIN IMMEDIATE" } else { "BEGIN" }).await?;
-        self.insert(chunk, upsert).await?;
+        match rows {
+            Rows::Orders { upsert } => self.insert(chunk, upsert).await?,
+            Rows::Sums => self.add(chunk).await?,
+        }
         for (partition, offset) in offsets.into_iter().flatten() {
             self.store(partition, offset).await?;
         }
         self.execute("COMMIT").await
+    }
+
+    /// One row an account, as Postgres demands, and sorted, so that two owners lock rows in one order.
+    async fn add(&mut self, chunk: &[Fetched]) -> sqlx::Result<()> {
+        let mut accounts = BTreeMap::<_, (i64, Vec<String>)>::new();
+        for (_, order) in chunk {
+            let (last, amounts) = accounts.entry((order.partition_id, order.customer)).or_default();
+            *last = order.seq;
+            amounts.push(order.amount.to_string());
+        }
+        let rows = accounts.iter().map(|((partition, customer), (last, amounts))| {
+            format!("({partition}, {customer}, {last}, {}, {})", amounts.join(" + "), amounts.len())
+        });
+        let rows = rows.collect::<Vec<_>>().join(", ");
+        let add = if matches!(self, Self::Mysql(_)) { ADD_ON_DUPLICATE } else { ADD_ON_CONFLICT };
+        self.execute(&format!(
+            "INSERT INTO orders (partition_id, customer, seq, total, times) VALUES {rows} {add}"
+        ))
+        .await
     }
 
     async fn insert(&mut self, chunk: &[Fetched], upsert: bool) -> sqlx::Result<()> {

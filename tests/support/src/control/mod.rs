@@ -26,11 +26,11 @@ use crate::process::Launch;
 /// The topic, and the table that has its name.
 const TOPIC: &str = "orders";
 /// Records taken from the client before they are written, as `max.poll.records` of others.
-pub const FETCHED: usize = 2_000;
+const FETCHED: usize = 2_000;
 /// With these words it says, in a line of its own, that it begins to write so many records.
 pub const WRITING: &str = "writing ";
 /// How long they are gathered at most.
-pub const GATHER: Duration = Duration::from_millis(200);
+const GATHER: Duration = Duration::from_millis(200);
 
 /// The stored offsets of the unfenced control, as the well-known recipe has them.
 pub const OFFSETS: &str = "CREATE TABLE kafka_offsets (
@@ -94,8 +94,24 @@ pub struct Order {
 
 /// Runs until SIGTERM. Any error of the database ends it with 1: it is started again by whoever started it.
 pub fn run(arguments: &Arguments) -> ExitCode {
+    run_with(arguments, Rows::Orders { upsert: arguments.upsert })
+}
+
+/// The same into a table of accounts: an order adds its amount to `total` of its customer, and 1 to `times`.
+pub fn run_sums(arguments: &Arguments) -> ExitCode {
+    run_with(arguments, Rows::Sums)
+}
+
+/// What the table holds.
+#[derive(Debug, Clone, Copy)]
+enum Rows {
+    Orders { upsert: bool },
+    Sums,
+}
+
+fn run_with(arguments: &Arguments, rows: Rows) -> ExitCode {
     let runtime = Runtime::new().expect("a runtime");
-    match consume(arguments, &runtime) {
+    match consume(arguments, rows, &runtime) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("ended: {error}");
@@ -172,7 +188,7 @@ fn consumer(arguments: &Arguments, runtime: &Runtime) -> Result<BaseConsumer<Con
     Ok(consumer)
 }
 
-fn consume(arguments: &Arguments, runtime: &Runtime) -> Result<(), Box<dyn std::error::Error>> {
+fn consume(arguments: &Arguments, rows: Rows, runtime: &Runtime) -> Result<(), Box<dyn std::error::Error>> {
     let stop = stop_at_sigterm(runtime)?;
     let mut connection = runtime.block_on(Session::open(&arguments.url))?;
     let consumer = consumer(arguments, runtime)?;
@@ -189,7 +205,7 @@ fn consume(arguments: &Arguments, runtime: &Runtime) -> Result<(), Box<dyn std::
         let pause =
             Duration::from_millis(arguments.spread) / fetched.len().div_ceil(arguments.rows).max(1) as u32;
         for chunk in fetched.chunks(arguments.rows) {
-            runtime.block_on(connection.write(chunk, arguments.upsert, unfenced.then(|| next(chunk))))?;
+            runtime.block_on(connection.write(chunk, rows, unfenced.then(|| next(chunk))))?;
             std::thread::sleep(pause);
         }
         if arguments.kind == "naive" && !fetched.is_empty() {

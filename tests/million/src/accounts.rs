@@ -1,0 +1,90 @@
+//! The sums of `--mode add`: each account against the orders that were produced for it, to the cent.
+//!
+//! The table keeps the name `orders`, by which statements are recognised; its rows are accounts. `seq` is the place of an account's last order, and
+//! `times` a second sum, of ones, by which an order that is missing or doubled is counted.
+
+use std::collections::BTreeMap;
+
+use oncesink_test_support::database::Database;
+
+use crate::books::Books;
+use crate::orders::{Orders, PARTITIONS, cents, share};
+
+const ACCOUNTS: i64 = 10_000;
+
+/// The same in all databases.
+pub(crate) const TABLE: &str = "
+    CREATE TABLE orders (partition_id int NOT NULL, customer bigint NOT NULL, seq bigint, total decimal(12,2) NOT NULL, times bigint NOT NULL,
+                         PRIMARY KEY (partition_id, customer), CONSTRAINT known CHECK (customer >= 0))";
+
+/// The command's keys for it.
+pub(crate) const KEYS: &str = r#"[sinks.orders.table]
+mode = "upsert"
+key = ["partition_id", "customer"]
+key_from = "value"
+delete = "none"
+unknown_fields = "ignore"
+columns.total = { from = "value.amount", add = true }
+columns.times = { from = "value.times", add = true }
+"#;
+
+/// The account of an order. Each has one partition, as in a topic with keys. Every tenth order is for that of the one before, so that all batches fold.
+pub(crate) fn of(partition: i32, seq: i64) -> i64 {
+    (seq - (seq + 5) / 10) % share(ACCOUNTS, partition) * i64::from(PARTITIONS) + i64::from(partition)
+}
+
+/// Of each account: its partition, number, last place, count of orders, and hundredths.
+pub(crate) struct Accounts(Vec<[i64; 5]>);
+
+impl Accounts {
+    pub(crate) async fn read(database: &Database) -> Self {
+        let whole = if matches!(database, Database::Mysql(_)) { "SIGNED" } else { "bigint" };
+        let sql = format!(
+            "SELECT partition_id, customer, seq, times, CAST(round(total * 100) AS {whole}) FROM orders"
+        );
+        Self(database.table(&sql).await)
+    }
+
+    /// Against all orders.
+    pub(crate) fn books(&self, orders: Orders) -> Books {
+        self.books_until(orders, |_| i64::MAX)
+    }
+
+    /// Orders that were added more than once, while others are still to come.
+    pub(crate) fn doubled(&self, orders: Orders) -> i64 {
+        let last = |partition| {
+            let own = self.0.iter().filter(|[of, ..]| *of == i64::from(partition));
+            own.map(|[_, _, seq, ..]| *seq).max().unwrap_or(-1)
+        };
+        self.books_until(orders, last).doubled
+    }
+
+    fn books_until(&self, orders: Orders, last: impl Fn(i32) -> i64) -> Books {
+        // What each account has too much of: orders and hundredths.
+        let mut over: BTreeMap<i64, (i64, i64)> =
+            self.0.iter().map(|&[_, account, _, times, total]| (account, (times, total))).collect();
+        for partition in 0..PARTITIONS {
+            let last = last(partition);
+            for seq in orders.good_places(partition).take_while(|seq| *seq <= last) {
+                let (times, total) = over.entry(of(partition, seq)).or_default();
+                *times -= 1;
+                *total -= cents(seq);
+            }
+        }
+        let off: Vec<i64> = over.values().map(|(_, total)| total.abs()).filter(|by| *by > 0).collect();
+        let sums = format!(
+            "{} of {} sums are off, by {} hundredths",
+            off.len(),
+            over.len(),
+            off.iter().sum::<i64>()
+        );
+        Books {
+            rows: self.0.iter().map(|[.., times, _]| times).sum(),
+            missing: over.values().map(|(times, _)| 0.max(-times)).sum(),
+            doubled: over.values().map(|(times, _)| 0.max(*times)).sum(),
+            cents: (self.0.iter().map(|[.., total]| total).sum(), orders.cents()),
+            broken: if off.is_empty() { Vec::new() } else { vec![sums.clone()] },
+            sums: Some(sums),
+        }
+    }
+}
