@@ -27,7 +27,7 @@ pub(super) struct Installed {
 pub(super) fn installed() -> &'static Installed {
     static INSTALLED: OnceLock<Installed> = OnceLock::new();
     INSTALLED.get_or_init(|| {
-        let jars = cache::entry(&format!("kafka-{VERSION}/jars"), fetch_jars);
+        let jars = cache::entry(&format!("kafka-{VERSION}/jars"), |place| fetch_jars("kafka", place));
         let class_path = class_path(&jars);
         let formatted =
             cache::entry(&format!("kafka-{VERSION}/formatted"), |place| format(&class_path, place));
@@ -47,9 +47,10 @@ pub fn installed_version() -> String {
     jar.split(".jar").next().expect("a version").to_owned()
 }
 
-fn fetch_jars(place: &Path) {
-    eprintln!("kafka {VERSION}: fetching the jars by Maven, once");
-    let pom = Path::new(env!("CARGO_MANIFEST_DIR")).join("kafka/pom.xml");
+/// Those that the pom in this folder of the package lists.
+pub(super) fn fetch_jars(folder: &str, place: &Path) {
+    eprintln!("{folder}: fetching the jars by Maven, once");
+    let pom = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder).join("pom.xml");
     let mut maven = Command::new("mvn");
     maven.args(["--batch-mode", "--quiet", "--file"]).arg(pom);
     maven.args(["dependency:copy-dependencies", "-DincludeScope=runtime"]);
@@ -58,7 +59,7 @@ fn fetch_jars(place: &Path) {
 }
 
 /// In sorted order and spelled out: the archive is valid for exactly one class path.
-fn class_path(jars: &Path) -> String {
+pub(super) fn class_path(jars: &Path) -> String {
     let mut paths: Vec<String> = fs::read_dir(jars)
         .expect("reading the folder of jars")
         .map(|entry| entry.expect("reading the folder of jars").path().display().to_string())

@@ -1,0 +1,86 @@
+//! A column with its type in each database: how its values are written, and which texts of the two mean one value.
+//!
+//! Must not: take away more than a way of printing. What is lost here, no comparison sees.
+
+use crate::place::Kind;
+
+pub(crate) struct Column {
+    pub(crate) name: &'static str,
+    postgres: &'static str,
+    mysql: &'static str,
+    /// `#` stands for six digits that differ from change to change. Bytes are hex digits, arrays JSON.
+    values: Vec<String>,
+}
+
+pub(crate) fn column(
+    name: &'static str,
+    postgres: &'static str,
+    mysql: &'static str,
+    values: &[&str],
+) -> Column {
+    Column { name, postgres, mysql, values: values.iter().map(|value| (*value).to_owned()).collect() }
+}
+
+impl Column {
+    pub(crate) fn definition(&self, kind: Kind) -> String {
+        format!("{} {}", self.name, if kind == Kind::Postgres { self.postgres } else { self.mysql })
+    }
+
+    /// The type of Postgres without its lengths.
+    fn family(&self) -> &str {
+        if self.postgres.ends_with("[]") {
+            "array"
+        } else {
+            self.postgres.split('(').next().unwrap_or_default()
+        }
+    }
+
+    /// One of its values or NULL, by `choice`.
+    pub(crate) fn literal(&self, kind: Kind, choice: usize, change: u32) -> String {
+        let Some(value) = self.values.get(choice % (self.values.len() + 1)) else { return "NULL".to_owned() };
+        let value = value.replace('#', &(100_000 + change % 900_000).to_string()).replace('\'', "''");
+        match (self.family(), kind) {
+            ("bytea", Kind::Postgres) => format!("'\\x{value}'"),
+            ("bytea", Kind::Mysql) => format!("x'{value}'"),
+            ("bit", _) => format!("b'{value}'"),
+            ("array", Kind::Postgres) => format!("'{}'", value.replace('[', "{").replace(']', "}")),
+            _ => format!("'{value}'"),
+        }
+    }
+
+    /// What is selected for EXCEPT: `json` of Postgres has no equality.
+    pub(crate) fn comparable(&self, kind: Kind) -> String {
+        match (self.family(), kind) {
+            ("json", Kind::Postgres) => format!("{}::text", self.name),
+            _ => self.name.to_owned(),
+        }
+    }
+
+    /// What is selected for [`Self::text`].
+    pub(crate) fn printable(&self, kind: Kind) -> String {
+        match (self.family(), kind) {
+            ("array", Kind::Postgres) => format!("to_json({})", self.name),
+            _ => self.name.to_owned(),
+        }
+    }
+
+    /// The same for what either database prints of one value.
+    pub(crate) fn text(&self, printed: &[u8]) -> String {
+        let text = String::from_utf8_lossy(printed);
+        match self.family() {
+            "bytea" => printed.escape_ascii().to_string(),
+            "boolean" => text.replace('t', "1").replace('f', "0"),
+            "bit" => text.trim_start_matches('0').to_owned(),
+            "char" => text.trim_end_matches(' ').to_owned(),
+            "real" | "float8" => format!("{:e}", text.parse::<f64>().expect("a float")),
+            "json" | "jsonb" | "array" => text.parse::<serde_json::Value>().expect("a document").to_string(),
+            "numeric" | "time" | "timetz" | "timestamp" | "timestamptz" => {
+                let text =
+                    ["+00:00", "+00", "Z"].iter().find_map(|utc| text.strip_suffix(utc)).unwrap_or(&text);
+                if text.contains('.') { text.trim_end_matches('0').trim_end_matches('.') } else { text }
+                    .to_owned()
+            }
+            _ => text.into_owned(),
+        }
+    }
+}

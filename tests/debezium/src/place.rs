@@ -1,0 +1,81 @@
+//! The two servers, and a schema or database on them for each source and each copy: on one server EXCEPT can see both.
+
+use oncesink_test_support::database::Session;
+use oncesink_test_support::mysql::MysqlServer;
+use oncesink_test_support::postgres::PostgresServer;
+
+use crate::tables;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Kind {
+    Postgres,
+    Mysql,
+}
+
+impl Kind {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Postgres => "postgres",
+            Self::Mysql => "mysql",
+        }
+    }
+}
+
+/// With the logs that Debezium reads.
+pub(crate) struct Servers {
+    postgres: PostgresServer,
+    mysql: MysqlServer,
+}
+
+impl Servers {
+    pub(crate) async fn start() -> Self {
+        let (postgres, mysql) = tokio::join!(
+            PostgresServer::start_with(&[("wal_level", "logical")]),
+            MysqlServer::start_with(&[("log-bin", "binlog")])
+        );
+        println!("versions: postgres {}, {}", postgres.version().await, mysql.version().await);
+        let mut session = Session::open(postgres.url()).await.expect("a session");
+        session.execute(tables::POSTGRES_TYPES).await.expect("making types");
+        Self { postgres, mysql }
+    }
+
+    pub(crate) async fn place(&self, kind: Kind, stem: &str) -> Place {
+        match kind {
+            Kind::Postgres => {
+                let schema = self.postgres.schema(stem).await;
+                Place { kind, name: schema.name().to_owned(), url: schema.url().to_owned() }
+            }
+            Kind::Mysql => {
+                let database = self.mysql.database(stem).await;
+                Place { kind, name: database.name().to_owned(), url: database.root_url() }
+            }
+        }
+    }
+}
+
+pub(crate) struct Place {
+    pub(crate) kind: Kind,
+    pub(crate) name: String,
+    pub(crate) url: String,
+}
+
+impl Place {
+    /// One in which both databases read and print values as alike as they can.
+    pub(crate) async fn session(&self) -> Session {
+        let mut session = Session::open(&self.url).await.expect("a session");
+        let settings = match self.kind {
+            Kind::Postgres => "SET intervalstyle = iso_8601",
+            Kind::Mysql => "SET sql_mode = 'STRICT_ALL_TABLES,NO_BACKSLASH_ESCAPES'",
+        };
+        session.execute(settings).await.expect("the settings of a session");
+        session
+    }
+
+    pub(crate) async fn execute(&self, statements: &[String]) {
+        let mut session = self.session().await;
+        for sql in statements {
+            session.execute(sql).await.unwrap_or_else(|error| panic!("{error}: {sql:.500}"));
+        }
+        session.close().await.expect("closing a session");
+    }
+}

@@ -1,0 +1,243 @@
+//! The captured tables: one for each thing that goes wrong with change events, and one with the types that the sinks write.
+//!
+//! Left out is what Debezium itself does not carry: the leading zeros of `varbit`, the offset of a `timetz`, arrays of arrays.
+
+use crate::column::{Column, column};
+use crate::place::Kind;
+use crate::source::Stream;
+
+/// In `public`, so that a source and its copy have the same ones.
+pub(crate) const POSTGRES_TYPES: &str = "CREATE TYPE mood AS ENUM ('calm', 'rough sea');
+    CREATE DOMAIN positive AS integer CHECK (VALUE > 0); CREATE EXTENSION citext";
+
+/// Changed in the middle of the run.
+const ALTERED: &str = "accounts";
+/// Its key has a text, `code`, beside the `id` that all have.
+const TWO_KEYS: &str = "order_lines";
+/// Its topic has one partition, or nothing would say what came before a TRUNCATE.
+pub(crate) const TRUNCATED: &str = "carts";
+/// Postgres keeps its values apart, and logs only those that an update changes.
+pub(crate) const LARGE: &str = "documents";
+/// Values of Postgres that MySQL does not have.
+const ENDLESS: &str = "endless";
+
+const TEXTS: &[&str] = &["no. #", "", "null", "1234", "it's \"so\" \\ \t\n ", "Åsa 港 ⛵ 🦀 #"];
+const BYTES: &[&str] = &["", "00", "ff00#80"];
+const UUID: &str = "5b0a1e2c-77d0-4c39-9f1e-0c2a44#";
+const DOCUMENTS: &[&str] =
+    &[r#"{"n": #, "deep": {"list": [1.5, null, "å\"\n"]}}"#, "[]", "\"text\"", "17", "null"];
+
+pub(crate) struct Table {
+    pub(crate) name: &'static str,
+    /// Its part of the changes, against that of the others.
+    pub(crate) share: usize,
+    /// Without the key.
+    pub(crate) columns: Vec<Column>,
+}
+
+impl Table {
+    fn new(name: &'static str, share: usize, columns: impl IntoIterator<Item = Column>) -> Self {
+        Self { name, share, columns: columns.into_iter().collect() }
+    }
+
+    pub(crate) fn partitions(&self) -> i32 {
+        if self.name == TRUNCATED { 1 } else { 3 }
+    }
+
+    pub(crate) fn fits(&self, kind: Kind) -> bool {
+        self.name != ENDLESS || kind == Kind::Postgres
+    }
+
+    /// The names of the key's columns.
+    pub(crate) fn key_columns(&self) -> &'static str {
+        if self.name == TWO_KEYS { "id, code" } else { "id" }
+    }
+
+    /// Names and literals of the key of the row with this number.
+    pub(crate) fn key(&self, row: u32) -> Vec<(&'static str, String)> {
+        match self.name {
+            TWO_KEYS => vec![("id", (row / 3).to_string()), ("code", format!("'å \"{}\"'", row % 3))],
+            _ => vec![("id", row.to_string())],
+        }
+    }
+
+    /// `version` is set by every change: MySQL does not log an update that changes nothing.
+    pub(crate) fn create(&self, kind: Kind) -> String {
+        let (name, key) = (self.name, self.key_columns());
+        let code = if name == TWO_KEYS { "code varchar(20), " } else { "" };
+        let columns: String = self.columns.iter().map(|column| column.definition(kind) + ", ").collect();
+        let mut sql = format!(
+            "CREATE TABLE {name} (id bigint, {code}version integer NOT NULL, {columns}PRIMARY KEY ({key}))"
+        );
+        if name == LARGE && kind == Kind::Postgres {
+            // Compressed, these values would fit into their row.
+            for column in &self.columns {
+                sql += &format!("; ALTER TABLE {name} ALTER {} SET STORAGE EXTERNAL", column.name);
+            }
+        }
+        sql
+    }
+}
+
+/// The tables of a stream, before the change of schema or behind it.
+pub(crate) fn of(stream: Stream, altered: bool) -> Vec<Table> {
+    let item = || [column("item", "text", "text", TEXTS), column("quantity", "integer", "int", &["#", "0"])];
+    let mut tables = vec![
+        Table::new(ALTERED, 20, usual_types().into_iter().chain(changing(altered))),
+        Table::new(TWO_KEYS, 12, item()),
+        Table::new(TRUNCATED, 8, item()),
+        Table::new(LARGE, 2, large(stream.kind)),
+    ];
+    match (stream.schemas, stream.kind) {
+        // Without a schema many of these would need a line each in the sink's file.
+        (false, _) => {}
+        (true, Kind::Mysql) => {
+            tables.push(Table::new("kinds", 5, common_types().into_iter().chain(mysql_types())))
+        }
+        (true, Kind::Postgres) => {
+            tables.push(Table::new("kinds", 5, common_types().into_iter().chain(postgres_types())));
+            tables.push(Table::new(ENDLESS, 1, endless()));
+        }
+    }
+    tables
+}
+
+/// A column that gets another scale, so that the same bytes mean another number; and one that goes for one that comes.
+fn changing(altered: bool) -> [Column; 2] {
+    match altered {
+        false => [
+            column("balance", "numeric(12,2)", "decimal(12,2)", &["#.25", "-#.01", "0"]),
+            column("fax", "text", "text", TEXTS),
+        ],
+        true => [
+            column("balance", "numeric(16,4)", "decimal(16,4)", &["#.2501", "-#.01", "0"]),
+            column("mail", "text", "text", TEXTS),
+        ],
+    }
+}
+
+/// The part of the change of schema that source and copies share.
+pub(crate) fn extension(kind: Kind) -> Vec<String> {
+    let [wider, new] = changing(true).map(|column| column.definition(kind));
+    let widen = match kind {
+        Kind::Postgres => format!("ALTER {}", wider.replacen(' ', " TYPE ", 1)),
+        Kind::Mysql => format!("MODIFY {wider}"),
+    };
+    vec![format!("ALTER TABLE {ALTERED} {widen}, ADD {new}")]
+}
+
+/// The part of the source alone.
+pub(crate) fn reduction() -> Vec<String> {
+    let [_, old] = changing(false);
+    vec![format!("ALTER TABLE {ALTERED} DROP {}", old.name)]
+}
+
+/// Each type has its own way to say that a value is not there.
+fn large(source: Kind) -> Vec<Column> {
+    let list = |first: &str, other: &str, count| format!("[{first}{}]", format!(",{other}").repeat(count));
+    let (words, uuid) = (list("\"#\"", "\"a word or two of many\"", 120), format!("\"{UUID}\""));
+    let mut columns = vec![
+        column("body", "text", "mediumtext", &[&format!("# {}", "long ".repeat(600)), "short"]),
+        column("extra", "jsonb", "json", &[&words]),
+        column("scan", "bytea", "mediumblob", &[&format!("#{}", "00ff".repeat(1_200))]),
+    ];
+    if source == Kind::Postgres {
+        columns.extend([
+            column("words", "text[]", "json", &[&words]),
+            column("numbers", "bigint[]", "json", &[&list("#", "7", 300)]),
+            column("tokens", "uuid[]", "json", &[&list(&uuid, &uuid, 150)]),
+        ]);
+    }
+    columns
+}
+
+#[rustfmt::skip]
+fn usual_types() -> Vec<Column> {
+    vec![
+        column("holder", "varchar(60)", "varchar(60)", TEXTS),
+        column("active", "boolean", "tinyint(1)", &["1", "0"]),
+        column("born", "date", "date", &["2026-11-30", "1969-12-31", "9999-12-31"]),
+        column("opens", "time(6)", "time(6)", &["00:00:00", "08:15:00.#", "23:59:59.999999"]),
+        column("since_ms", "timestamp(3)", "datetime(3)", &["2026-11-30 08:15:00.25", "1969-12-31 23:59:59.999"]),
+        column("since_us", "timestamp(6)", "datetime(6)", &["2026-03-29 02:30:00.#", "1901-01-01 00:00:00", "9999-12-31 23:59:59.999999"]),
+        column("seen", "timestamptz", "timestamp(6) NULL", &["2026-11-30 23:15:00.#", "2038-01-19 03:14:07"]),
+    ]
+}
+
+#[rustfmt::skip]
+fn common_types() -> Vec<Column> {
+    vec![
+        column("a_smallint", "smallint", "smallint", &["-32768", "32767"]),
+        column("a_integer", "integer", "int", &["-2147483648", "2147483647", "#"]),
+        column("a_bigint", "bigint", "bigint", &["-9223372036854775808", "9223372036854775807"]),
+        column("a_decimal", "numeric(65,30)", "decimal(65,30)", &["#####12345.#####", "-#####.#", "-0.000000000000000000000000000001"]),
+        column("a_whole_decimal", "numeric(10,0)", "decimal(10,0)", &["1234", "128", "-128", "0"]),
+        // MySQL prints six digits of a float.
+        column("a_float", "real", "float", &["0.1", "-1.5e30", "#"]),
+        column("a_double", "float8", "double", &["0.30000000000000004", "-1.7976931348623157e308", "#.5"]),
+        column("a_char", "char(8)", "char(8)", &["ab", "#åä"]),
+        column("a_text", "text", "longtext", TEXTS),
+        column("a_blob", "bytea", "longblob", BYTES),
+        column("a_document", "jsonb", "json", DOCUMENTS),
+        column("a_enum", "public.mood", "enum('calm','rough sea')", &["calm", "rough sea"]),
+        column("a_bit", "bit(1)", "bit(1)", &["0", "1"]),
+        column("a_bits", "bit(10)", "bit(10)", &["1000000101", "0000000011", "0000000000"]),
+        column("a_time", "time(0)", "time", &["00:00:01", "23:59:59"]),
+        column("a_wall_time", "timestamp(0)", "datetime", &["1970-01-01 00:00:00", "2026-11-30 08:15:01"]),
+    ]
+}
+
+#[rustfmt::skip]
+fn postgres_types() -> Vec<Column> {
+    vec![
+        column("a_numeric", "numeric", "decimal(65,30)", &["12.5", "-0.000000000001", "####"]),
+        column("a_oid", "oid", "int unsigned", &["#", "4294967295"]),
+        column("a_citext", "public.citext", "text", &["MiXed #"]),
+        column("a_letter", "\"char\"", "char(1)", &["x"]),
+        column("a_name", "name", "varchar(63)", &["name #"]),
+        column("a_uuid", "uuid", "char(36)", &[UUID]),
+        column("a_json", "json", "json", DOCUMENTS),
+        column("a_timetz", "timetz", "varchar(32)", &["08:15:01.#+00"]),
+        // No part is 0: Debezium would print it, Postgres would not.
+        column("a_interval", "interval", "varchar(64)", &["P1Y2M3DT4H5M6.5S", "P-1Y-2M3DT-4H-5M-6S"]),
+        column("a_inet", "inet", "varchar(50)", &["192.0.2.1", "2001:db8::1/64"]),
+        column("a_cidr", "cidr", "varchar(50)", &["192.0.2.0/24"]),
+        column("a_macaddr", "macaddr", "varchar(17)", &["08:00:2b:01:02:03"]),
+        column("a_macaddr8", "macaddr8", "varchar(23)", &["08:00:2b:01:02:03:04:05"]),
+        column("a_domain", "public.positive", "int", &["#"]),
+        column("a_integers", "integer[]", "json", &["[]", "[#,null,-1]"]),
+        column("a_texts", "text[]", "json", &[r#"["a,b","",null,"å \"so\""]"#]),
+        column("a_decimals", "numeric(10,2)[]", "json", &["[#.25,-0.01]"]),
+        column("a_dates", "date[]", "json", &[r#"["2026-11-30","1969-12-31"]"#]),
+    ]
+}
+
+#[rustfmt::skip]
+fn mysql_types() -> Vec<Column> {
+    vec![
+        column("a_tinyint", "smallint", "tinyint", &["-128", "127"]),
+        column("a_mediumint", "integer", "mediumint", &["-8388608", "8388607"]),
+        column("a_tinyint_unsigned", "smallint", "tinyint unsigned", &["0", "255"]),
+        column("a_smallint_unsigned", "integer", "smallint unsigned", &["65535"]),
+        column("a_mediumint_unsigned", "integer", "mediumint unsigned", &["16777215"]),
+        column("a_int_unsigned", "bigint", "int unsigned", &["4294967295"]),
+        column("a_bigint_unsigned", "numeric(20)", "bigint unsigned", &["#", "18446744073709551615"]),
+        column("a_all_bits", "bit(64)", "bit(64)", &[&format!("{:064b}", u64::MAX - 2), &format!("{:064b}", 258)]),
+        column("a_tinytext", "text", "tinytext", TEXTS),
+        column("a_latin1", "text", "varchar(20) CHARACTER SET latin1", &["Åsa #"]),
+        column("a_binary", "bytea", "binary(4)", &["ff#", "01000000"]),
+        column("a_varbinary", "bytea", "varbinary(20)", BYTES),
+        column("a_tinyblob", "bytea", "tinyblob", BYTES),
+        column("a_small_blob", "bytea", "blob", BYTES),
+        column("a_year", "integer", "year", &["1901", "2155"]),
+        column("a_set", "text", "set('wifi','shower','fuel')", &["", "wifi,fuel"]),
+    ]
+}
+
+fn endless() -> [Column; 3] {
+    [
+        column("a_wall_time", "timestamp", "", &["infinity", "-infinity"]),
+        column("a_moment", "timestamptz", "", &["infinity", "-infinity"]),
+        column("a_double", "float8", "", &["NaN", "Infinity", "-Infinity"]),
+    ]
+}
