@@ -12,7 +12,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 /// Parts of names, with commas between them.
-const ONLY: &str = "ONCESINK_TEST_PAYLOADS";
+pub(super) const ONLY: &str = "ONCESINK_TEST_PAYLOADS";
 const DATABASES: [&str; 3] = ["postgres", "mysql", "sqlite"];
 
 #[derive(Deserialize)]
@@ -27,7 +27,17 @@ pub(super) struct Case {
     pub(super) records: Vec<Sent>,
     pub(super) rows: BTreeMap<String, Table>,
     pub(super) bad: Option<ByDatabase>,
-    pub(super) skipped: Option<u32>,
+    pub(super) skipped: Option<usize>,
+    #[serde(default)]
+    alone: bool,
+}
+
+impl Case {
+    /// Keys of the whole sink would hold for the other cases too.
+    pub(super) fn can_share_a_sink(&self, database: &str) -> bool {
+        let keys: BTreeMap<String, Value> = self.keys.on(database);
+        !self.alone && keys.keys().all(|key| key == "table" || key == "tables")
+    }
 }
 
 /// One value for all databases, or an object with one for each.

@@ -1,9 +1,12 @@
 //! The cases of `tests/payloads`, each through the real command on every database: whole, in batches of one, and with a kill in the middle.
 //!
 //! A case that fails hides no other: all are run, and all differences are told.
+//!
+//! The start of a sink costs far more than its few records. So for each commit cases share their sinks; in `scripts/test --all`, and where some are
+//! named, each has its own.
 
 mod case;
-mod keys;
+mod names;
 mod trial;
 mod verdict;
 
@@ -12,30 +15,50 @@ use std::panic::AssertUnwindSafe;
 use futures_util::{FutureExt, StreamExt, stream};
 use oncesink_test_support::postgres::Schema;
 
+use self::case::Case;
 use crate::harness::{Home, Mysql, Sqlite};
 
-/// A case mostly waits, and has a dozen connections to a server that other tests use too.
+/// A trial mostly waits, and has a dozen connections to a server that other tests use too.
 const SIDE_BY_SIDE: usize = 4;
+/// Cases of one sink, which looks at its topics one after the other when it starts.
+const GOOD_TOGETHER: usize = 24;
+/// Fewer with bad records, for each of which it reads its tables again.
+const BAD_TOGETHER: usize = 6;
 
 async fn all_cases<H: Home>() {
     let mut cases = case::chosen();
     cases.retain(|case| case.ddl.contains_key(H::KIND));
-    let trials = stream::iter(&cases).map(async |case| {
-        let outcome = AssertUnwindSafe(trial::run::<H>(case)).catch_unwind().await;
-        let outcome = outcome.unwrap_or_else(|_| Err("panicked, see above".to_owned()));
-        outcome.err().map(|why| format!("== {}: {}\n{}", case.name, case.idea, why.trim_end()))
+    let apart = [case::ONLY, "ONCESINK_TEST_EVERYTHING"].iter().any(|name| std::env::var_os(name).is_some());
+    let (sharing, mut alone): (Vec<_>, Vec<_>) =
+        cases.iter().partition(|case| !apart && case.can_share_a_sink(H::KIND));
+    // The search for a record that the server refuses cuts the batch of all others too.
+    let (good, bad): (Vec<_>, Vec<_>) = sharing.into_iter().partition(|case| case.bad.is_none());
+    let mut failed = Vec::new();
+    let companies = stream::iter(good.chunks(GOOD_TOGETHER).chain(bad.chunks(BAD_TOGETHER)));
+    let trials = companies.map(async |company| (company, attempt::<H>(company).await));
+    for (company, outcome) in trials.buffer_unordered(SIDE_BY_SIDE).collect::<Vec<_>>().await {
+        failed.extend(outcome.unwrap_or_else(|why| {
+            alone.extend(company);
+            vec![format!("== {} cases in one sink, then tried one by one\n{why:.1500}", company.len())]
+        }));
+    }
+    let trials = stream::iter(alone).map(async |case| {
+        attempt::<H>(&[case]).await.unwrap_or_else(|why| vec![format!("== {}\n{why}", case.name)])
     });
-    let mut failed: Vec<String> =
-        trials.buffer_unordered(SIDE_BY_SIDE).filter_map(async |failed| failed).collect().await;
+    failed.extend(trials.buffer_unordered(SIDE_BY_SIDE).concat().await);
     failed.sort();
     assert!(
         failed.is_empty(),
-        "{} of {} cases fail on {}:\n\n{}",
-        failed.len(),
+        "of {} cases these fail on {}:\n\n{}",
         cases.len(),
         H::KIND,
-        failed.join("\n\n")
+        failed.join("\n")
     );
+}
+
+async fn attempt<H: Home>(cases: &[&Case]) -> Result<Vec<String>, String> {
+    let outcome = AssertUnwindSafe(trial::run::<H>(cases)).catch_unwind().await;
+    outcome.unwrap_or_else(|_| Err("panicked, see above".to_owned()))
 }
 
 #[tokio::test(flavor = "multi_thread")]

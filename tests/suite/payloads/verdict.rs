@@ -4,7 +4,8 @@ use oncesink_test_support::database::{Printed, Session};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::case::{Case, from_hex};
+use super::case::from_hex;
+use super::names::Named;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -60,15 +61,12 @@ fn shown(value: Option<&[u8]>) -> String {
 }
 
 /// A line for each.
-pub(super) async fn differences(
-    case: &Case,
-    database: &str,
-    suffix: &str,
-    session: &mut Session,
-) -> Vec<String> {
+pub(super) async fn differences(named: &Named<'_>, session: &mut Session) -> Vec<String> {
+    let Named { case, database, suffix, .. } = named;
     let mut lines = Vec::new();
     for (name, table) in &case.rows {
-        let found = session.printed(&format!("SELECT {} FROM {name}", table.columns.join(", "))).await;
+        let found =
+            session.printed(&named.sql(&format!("SELECT {} FROM {name}", table.columns.join(", ")))).await;
         lines.extend(compare(name, table.rows.on(database), found, suffix));
     }
     let bad: Vec<Bad> = case.bad.as_ref().map(|bad| bad.on(database)).unwrap_or_default();
@@ -78,8 +76,10 @@ pub(super) async fn differences(
             [topic, Some(partition.to_string()), Some(offset.to_string()), Some(reason), column, attempts];
         named.map(|text| if text.is_some() { Cell::Text(text) } else { Cell::Any }).into()
     });
-    let letters = "SELECT topic, partition_id, record_offset, reason, target_column, attempts FROM oncesink_dead_letters";
-    lines.extend(compare("dead letters", expected.collect(), session.printed(letters).await, suffix));
+    let letters = format!(
+        "SELECT topic, partition_id, record_offset, reason, target_column, attempts FROM oncesink_dead_letters WHERE topic LIKE '%{suffix}'"
+    );
+    lines.extend(compare("dead letters", expected.collect(), session.printed(&letters).await, suffix));
     lines
 }
 

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 /// The pause before the next look. Whoever has waited for long loses little by looking less often, and the servers are spared: a dozen tests that each counted
 /// rows fifty times a second kept a core busy.
-pub(crate) fn pause(waited: Duration) -> Duration {
+fn pause(waited: Duration) -> Duration {
     (waited / 20).clamp(Duration::from_millis(20), Duration::from_millis(150))
 }
 

@@ -35,6 +35,7 @@ impl Watched {
         let begin = Instant::now();
         let (mut read, mut moved, mut well) = (0.0, begin, begin);
         let why = loop {
+            let look = Instant::now();
             if !self.0.is_running() {
                 break format!("ended with {}", self.0.wait_exit(PATIENCE).await);
             }
@@ -55,18 +56,22 @@ impl Watched {
             if moved.elapsed() > PATIENCE {
                 break format!("has read {read} records, and none for {PATIENCE:?}");
             }
-            tokio::time::sleep(crate::eventually::pause(begin.elapsed())).await;
+            // The metrics of many topics cost the command more than its records do.
+            tokio::time::sleep(
+                (look.elapsed() * 10).clamp(Duration::from_millis(100), Duration::from_secs(2)),
+            )
+            .await;
         };
-        Err(format!("the command {why}\n{}", self.complaints()))
+        Err(format!("the command {why}\n{}", self.complaints("")))
     }
 
     async fn get(&self, path: &str) -> Option<String> {
         Http::logged(&self.0)?.try_get(path).await.ok().map(|(_, body)| body)
     }
 
-    /// The first warnings and errors of the log.
-    pub fn complaints(&self) -> String {
-        let lines = self.0.lines().into_iter().filter_map(|line| {
+    /// The first warnings and errors of the log that contain `about`.
+    pub fn complaints(&self, about: &str) -> String {
+        let lines = self.0.lines().into_iter().filter(|line| line.text.contains(about)).filter_map(|line| {
             let Ok(logged) = serde_json::from_str::<serde_json::Value>(&line.text) else {
                 return Some(line.text);
             };

@@ -2,6 +2,7 @@
 //!
 //! Every call makes its own short-lived client where a long-lived one could go stale when brokers are killed.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::time::{Duration, Instant};
 
@@ -125,6 +126,22 @@ impl Kafka {
             topic = topic.set(key, value);
         }
         self.create(&topic).await;
+    }
+
+    /// The same for many topics, each with its number of partitions, by one request.
+    pub async fn create_topics(&self, topics: &BTreeMap<String, i32>, config: &[(&str, &str)]) {
+        let new = topics.iter().map(|(name, partitions)| NewTopic {
+            config: config.to_vec(),
+            ..NewTopic::new(name, *partitions, TopicReplication::Fixed(-1))
+        });
+        let new: Vec<NewTopic<'_>> = new.collect();
+        for answer in self.admin().create_topics(&new, &options()).await.expect("asking for topics") {
+            answer.unwrap_or_else(|(name, e)| panic!("creating {name}: {e}"));
+        }
+        // The topics of a request are one change of the metadata.
+        if let Some((name, partitions)) = topics.last_key_value() {
+            self.wait_for_partitions(name, *partitions).await;
+        }
     }
 
     /// Creates a topic with one partition on these brokers; the first one leads it.

@@ -179,6 +179,25 @@ impl Kafka {
             .expect("producing records")
     }
 
+    /// Writes each record to the topic beside it, by one producer.
+    pub async fn produce_to_each(&self, records: &[(String, Record)]) {
+        let (mut config, records) = (self.client_config(), records.to_vec());
+        // Keeps the order where a new partition refuses its first records.
+        config.set("enable.idempotence", "true");
+        let work = move || {
+            let producer = producer(config);
+            let outcomes: Outcomes = Arc::new(Mutex::new(vec![None; records.len()]));
+            for (position, (topic, record)) in records.iter().enumerate() {
+                send(&producer, topic, record, position, &outcomes);
+            }
+            producer.flush(DEADLINE).expect("flushing the producer");
+            for outcome in outcomes.lock().expect("the outcomes' lock").drain(..) {
+                outcome.expect("an acknowledgement").expect("writing a record");
+            }
+        };
+        tokio::task::spawn_blocking(work).await.expect("producing records");
+    }
+
     /// Writes `count` records, in turns over the partitions, as a busy producer does: in large compressed batches. For backlogs that no list of records could hold.
     pub async fn fill(
         &self,
