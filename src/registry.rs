@@ -126,7 +126,7 @@ pub(crate) struct Previewed {
     /// What the records have of the places that the file names.
     pub(crate) account: Account,
     /// In the order of the records: a row, a delete, nothing, or why it is bad.
-    pub(crate) becomes: Vec<Result<Option<Preview>, BadRecord>>,
+    pub(crate) becomes: Vec<Result<Vec<(String, Preview)>, BadRecord>>,
 }
 
 struct Typed<S, K>(PhantomData<fn() -> (S, K)>);
@@ -236,7 +236,7 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
         store.rollback(tx).await;
         let opened = opened?;
         let fields: Vec<&str> = sampled.fields.iter().map(String::as_str).collect();
-        let becomes = sampled.records.iter().map(|record| match opened.preview(record) {
+        let becomes = sampled.records.iter().map(|record| match opened.previews(record) {
             Ok(becomes) => Ok(Ok(becomes)),
             Err(SinkError::Bad(bad)) => match bad.into_iter().next() {
                 Some(bad) => Ok(Err(bad)),

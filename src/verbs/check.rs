@@ -297,7 +297,7 @@ async fn mapping(context: &Context, sink: &SinkSection, topic: &str) -> Option<F
         1 => "1 record".to_owned(),
         more => format!("{more} records"),
     };
-    let known = outlook.known;
+    let (known, fields) = previewed.account.fields.unwrap_or((outlook.known, fields));
     let remarks: Vec<String> = previewed.account.remarks().into_iter().map(|(_, text)| text).collect();
     let there = previewed.account.places.iter().filter(|met| !met.is_missing());
     let there: Vec<String> = there.map(ToString::to_string).collect();

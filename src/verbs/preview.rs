@@ -42,8 +42,16 @@ impl Serialize for Cells {
 enum Becomes {
     Row(Cells),
     Delete(Cells),
+    Several(Vec<Change>),
     Skipped,
     Bad { reason: &'static str, column: Option<String>, message: String },
+}
+
+/// One of several things that a record does.
+#[derive(Debug, Serialize)]
+struct Change {
+    target: String,
+    becomes: Becomes,
 }
 
 #[derive(Debug, Default, Serialize)]
@@ -84,7 +92,28 @@ pub(crate) async fn run(context: &Context, arguments: &arguments::Preview) -> Re
     Ok(Exit::Done)
 }
 
-fn show(sink: &str, record: &Record<'_>, target: &str, becomes: Result<Option<Preview>, BadRecord>) -> Shown {
+fn show(
+    sink: &str,
+    record: &Record<'_>,
+    target: &str,
+    becomes: Result<Vec<(String, Preview)>, BadRecord>,
+) -> Shown {
+    let one = |preview| match preview {
+        Preview::Row(cells) => Becomes::Row(json(cells)),
+        Preview::Delete(cells) => Becomes::Delete(json(cells)),
+    };
+    let (target, becomes) = match becomes.map(<[_; 1]>::try_from) {
+        Ok(Ok([(target, preview)])) => (target, one(preview)),
+        Ok(Err(none)) if none.is_empty() => (target.to_owned(), Becomes::Skipped),
+        Ok(Err(several)) => {
+            let changes =
+                several.into_iter().map(|(target, preview)| Change { target, becomes: one(preview) });
+            (target.to_owned(), Becomes::Several(changes.collect()))
+        }
+        Err(bad) => {
+            (target.to_owned(), Becomes::Bad { reason: bad.code(), column: bad.column, message: bad.message })
+        }
+    };
     Shown {
         sink: sink.to_owned(),
         topic: record.topic().to_owned(),
@@ -94,13 +123,8 @@ fn show(sink: &str, record: &Record<'_>, target: &str, becomes: Result<Option<Pr
         key: record.key().map(bytes),
         value: record.value().map(bytes),
         headers: record.headers().iter().map(|(name, value)| (name.into_owned(), value.map(bytes))).collect(),
-        target: target.to_owned(),
-        becomes: match becomes {
-            Ok(Some(Preview::Row(cells))) => Becomes::Row(json(cells)),
-            Ok(Some(Preview::Delete(cells))) => Becomes::Delete(json(cells)),
-            Ok(None) => Becomes::Skipped,
-            Err(bad) => Becomes::Bad { reason: bad.code(), column: bad.column, message: bad.message },
-        },
+        target,
+        becomes,
     }
 }
 
@@ -130,21 +154,29 @@ fn text(shown: &Previews) -> String {
             text.push_str(&format!("  header {name} {}", said(value.as_ref())));
         }
         text.push_str(&format!("\n  {}\n", record.value.as_deref().unwrap_or("no value")));
-        let cells = |cells: &Cells| {
-            let one = |(name, value): &(String, Box<RawValue>)| format!("{name} = {value}");
-            cells.0.iter().map(one).collect::<Vec<_>>().join(", ")
-        };
-        text.push_str(&match &record.becomes {
-            Becomes::Row(row) => format!("  -> {target}: {}\n", cells(row)),
-            Becomes::Delete(key) => format!("  -> {target}: deletes {}\n", cells(key)),
-            Becomes::Skipped => "  -> skipped\n".to_owned(),
-            Becomes::Bad { reason, message, .. } => format!("  -> bad record ({reason}): {message}\n"),
-        });
+        text.push_str(&lines(target, &record.becomes));
     }
     for topic in &shown.empty {
         text.push_str(&format!("{topic}: no record to show\n"));
     }
     text
+}
+
+fn lines(target: &str, becomes: &Becomes) -> String {
+    let cells = |cells: &Cells| {
+        let one = |(name, value): &(String, Box<RawValue>)| format!("{name} = {value}");
+        cells.0.iter().map(one).collect::<Vec<_>>().join(", ")
+    };
+    match becomes {
+        Becomes::Row(row) => format!("  -> {target}: {}\n", cells(row)),
+        Becomes::Delete(key) if key.0.is_empty() => format!("  -> {target}: deletes all rows\n"),
+        Becomes::Delete(key) => format!("  -> {target}: deletes {}\n", cells(key)),
+        Becomes::Several(changes) => {
+            changes.iter().map(|change| lines(&change.target, &change.becomes)).collect()
+        }
+        Becomes::Skipped => "  -> skipped\n".to_owned(),
+        Becomes::Bad { reason, message, .. } => format!("  -> bad record ({reason}): {message}\n"),
+    }
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 //! Invariant: after this no batch has two rows that the server takes for equal; without it a key that is written in one spelling and deleted in another would end in the
 //! order of bytes instead of that of the records. Keys that are all certain, which is the usual case, are compared by us, and nobody is asked.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::fmt::Write;
 
 use oncesink_engine::SinkError;
@@ -23,9 +23,12 @@ const ASK_BYTES: usize = 256 * 1024;
 /// The server's, by class.
 pub(crate) async fn ask(tx: &mut Tx, targets: &[Target<Table>], plan: &Plan) -> Result<Same, SinkError> {
     let mut same = Same::default();
-    for work in &plan.work {
-        let Some(target) = targets.get(work.target).filter(|_| is_uncertain(work)) else { continue };
-        let keys = keys(work, target);
+    // All turns of a target at once: the answer may bring keys of different turns together.
+    let uncertain: BTreeSet<usize> =
+        plan.work.iter().filter(|work| is_uncertain(work)).map(|work| work.target).collect();
+    for index in uncertain {
+        let target = &targets[index];
+        let keys = keys(plan, index, target);
         let mut alike = alike(tx, target, &keys).await?;
         while !alike.is_empty() {
             let pairs: Vec<[&Vec<u8>; 2]> = alike.iter().flat_map(|keys| with_first(keys)).collect();
@@ -35,7 +38,7 @@ pub(crate) async fn ask(tx: &mut Tx, targets: &[Target<Table>], plan: &Plan) -> 
                 let first = keys.remove(0);
                 keys.retain(|key| match equal.next() {
                     Some(true) => {
-                        same.add(work.target, key, first);
+                        same.add(index, key, first);
                         false
                     }
                     _ => true,
@@ -54,7 +57,7 @@ fn with_first<'k>(keys: &[&'k Vec<u8>]) -> Vec<[&'k Vec<u8>; 2]> {
 }
 
 fn chosen(work: &Work) -> impl Iterator<Item = Chosen<'_>> {
-    std::iter::once(work.changes.deletes()).chain(work.changes.groups())
+    std::iter::once(work.changes.deletes()).chain(work.changes.groups()).chain(work.changes.updates())
 }
 
 /// Whether some key may be another one's in a form that we do not know.
@@ -76,9 +79,9 @@ fn is_uncertain(work: &Work) -> bool {
 }
 
 /// The different keys, in the form in which a batch compares them.
-fn keys(work: &Work, target: &Target<Table>) -> Vec<Vec<u8>> {
+fn keys(plan: &Plan, index: usize, target: &Target<Table>) -> Vec<Vec<u8>> {
     let mut keys: Vec<Vec<u8>> = Vec::new();
-    for chosen in chosen(work) {
+    for chosen in plan.work.iter().filter(|work| work.target == index).flat_map(chosen) {
         for row in chosen.rows {
             let mut key = Vec::new();
             target.key_of(chosen.group, *row, &mut key);

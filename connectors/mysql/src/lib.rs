@@ -18,6 +18,7 @@ pub use catalog::{column_types, folded_collations};
 mod value;
 
 mod equal_keys;
+mod run;
 mod statement;
 mod write;
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use oncesink_sql::plan::{Column, Mapping, Mappings, TableConfig, Takes};
+use oncesink_sql::plan::{Column, Mapping, Mappings, Section, Takes};
 
 use crate::Tables;
 use crate::catalog::{Declared, Kind, NAMES, Table, Unique};
@@ -16,9 +16,11 @@ const FURTHER: [&str; 4] = ["bigint unsigned", "decimal unsigned", "double unsig
 /// # Errors
 /// As [`Mapping::compile`].
 #[doc(hidden)]
-pub fn of_every_type(config: &TableConfig, topic: &str) -> Result<Tables, String> {
+pub fn of_every_type(section: impl Into<Section>, topic: &str) -> Result<Tables, String> {
     let mut mappings = Mappings::default();
-    mappings.add(topic, Mapping::compile(config, Arc::new(table(&config.key)))?);
+    let section = section.into();
+    let table = Arc::new(table(section.key()));
+    mappings.add(topic, Mapping::of(section, table)?);
     Ok(Tables::of(mappings))
 }
 
@@ -28,14 +30,9 @@ fn table(key: &[String]) -> Table {
     let mut table = Table {
         schema: "shop".to_owned(),
         name: "every".to_owned(),
-        columns: Vec::new(),
-        kinds: Vec::new(),
-        wires: Vec::new(),
-        numbered: None,
-        definition: String::new(),
         readable: true,
         unique: vec![unique],
-        cascades: false,
+        ..Table::default()
     };
     for name in NAMES.map(|(name, _)| name).into_iter().chain(FURTHER) {
         let kind = kind(name);

@@ -2,13 +2,15 @@
 
 use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
-use oncesink_sql::plan::{Config, Mappings, Same, TableConfig, TableName};
+use oncesink_sql::plan::capability::Target;
+use oncesink_sql::plan::{Config, Mappings, RecordAt, Same, Section, TableName};
+use oncesink_sql::statement::Statement;
 use oncesink_sql::{Database, sink};
 
 use crate::catalog::{self, Needs, Table};
 use crate::equal_keys;
 use crate::store::Tx;
-use crate::write;
+use crate::{run, write};
 
 /// JSON objects as rows of the tables that their topics name; opened with a [`Config`], as programs make it.
 pub type Tables = TableSink<Config>;
@@ -25,18 +27,29 @@ pub enum Mysql {}
 
 #[async_trait]
 impl Database for Mysql {
-    const KIND: &'static str = "mysql";
+    const TARGET: Target = Target::Mysql;
     type Tx = Tx;
     type Table = Table;
     type Plan = Plan;
 
-    async fn read(
-        tx: &mut Tx,
-        name: &TableName,
-        section: &str,
-        keys: &TableConfig,
-    ) -> Result<Table, SinkError> {
+    async fn read(tx: &mut Tx, name: &TableName, section: &str, keys: &Section) -> Result<Table, SinkError> {
         catalog::read(tx, name, section, Needs::of(keys)).await
+    }
+
+    async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
+        run::prepare(tx, statement).await
+    }
+
+    async fn feeds(tx: &mut Tx) -> Result<Vec<sink::Feed>, SinkError> {
+        let all = format!(
+            "SELECT CONVERT(topic USING utf8mb4), partition_id, last_offset, sink FROM {}",
+            tx.names.offsets
+        );
+        Ok(sqlx::query_as(&all).persistent(false).fetch_all(tx.sql()).await?)
+    }
+
+    fn truncates(plan: &Plan) -> Vec<(&Table, RecordAt)> {
+        plan.truncates()
     }
 
     fn is_same(one: &Table, other: &Table) -> bool {

@@ -5,7 +5,7 @@
 
 use std::fmt::Write;
 
-use oncesink_sql::plan::{Mode, Takes};
+use oncesink_sql::plan::{Merge, Mode, Takes};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Column as _, Row};
 
@@ -18,7 +18,14 @@ pub(crate) const ROWS: [usize; 4] = [500, 100, 10, 1];
 pub(crate) const PARAMETERS_MAX: usize = 65_535;
 
 /// New rows, by what the mode says of keys that are there.
-pub(crate) fn insert(table: &Table, mode: Mode, key: &[usize], columns: &[usize], rows: usize) -> String {
+pub(crate) fn insert(
+    table: &Table,
+    mode: Mode,
+    key: &[usize],
+    merge: &Merge,
+    columns: &[usize],
+    rows: usize,
+) -> String {
     let mut sql = format!("INSERT INTO {} ({}) VALUES ", table.sql(), quote::list(table.names(columns)));
     values(rows, columns.len(), &mut sql);
     if mode == Mode::Insert {
@@ -40,32 +47,59 @@ pub(crate) fn insert(table: &Table, mode: Mode, key: &[usize], columns: &[usize]
         let _ = write!(sql, "{name} = {}.{name}", table.sql());
         return sql;
     }
-    let set = table.names(&changed).map(quote::identifier).map(|name| format!("{name} = VALUES({name})"));
+    // Columns are set one after the other. Once the version is, it is equal to the new one, and the condition holds as before.
+    let condition = merge
+        .version_among(columns)
+        .map(|version| not_older(table, version, &format!("VALUES({})", name(table, version))));
+    let set = changed.iter().map(|column| {
+        let name = name(table, *column);
+        match &condition {
+            _ if merge.sums.contains(column) => format!("{name} = COALESCE({name}, 0) + VALUES({name})"),
+            // Within IF, bits would become the text of their number.
+            Some(condition) if matches!(table.kind(*column), Some(Kind::Bits(_))) => {
+                format!("{name} = IF({condition}, VALUES({name}) + 0, {name} + 0)")
+            }
+            Some(condition) => format!("{name} = IF({condition}, VALUES({name}), {name})"),
+            None => format!("{name} = VALUES({name})"),
+        }
+    });
     sql.push_str(&set.collect::<Vec<_>>().join(", "));
     sql
 }
 
-/// Deletes the rows with these keys; a key that has none is no error.
-pub(crate) fn delete(table: &Table, key: &[usize], rows: usize) -> String {
+/// Deletes the rows with these keys; a key that has none is no error. The place of a version stands behind those of its key.
+pub(crate) fn delete(table: &Table, key: &[usize], version: Option<usize>, rows: usize) -> String {
     let mut sql = format!("DELETE FROM {} WHERE ", table.sql());
-    if let [column] = key {
+    if let ([column], None) = (key, version) {
         let name = table.names(&[*column]).next().map(quote::identifier).unwrap_or_default();
         let place = place(table, *column);
         let _ = write!(sql, "{name} IN ({})", vec![place; rows].join(", "));
     } else {
-        let one = format!("({})", same_key(table, key));
+        let one = format!("({})", meant(table, key, version));
         sql.push_str(&vec![one; rows].join(" OR "));
     }
     sql
 }
 
-/// The carried columns of the row with a key; none when a row carries nothing but its key. First the places of the new values, then those of the key.
-pub(crate) fn update(table: &Table, key: &[usize], changed: &[usize]) -> Option<String> {
+/// The carried columns of the row with a key; none when a row carries nothing but its key. First the places of the new values, then those of the key
+/// and the version.
+pub(crate) fn update(table: &Table, key: &[usize], merge: &Merge, changed: &[usize]) -> Option<String> {
     if changed.is_empty() {
         return None;
     }
-    let set: Vec<_> = table.names(changed).map(|name| format!("{} = ?", quote::identifier(name))).collect();
-    Some(format!("UPDATE {} SET {} WHERE {}", table.sql(), set.join(", "), same_key(table, key)))
+    let set = |column: &usize| match name(table, *column) {
+        name if merge.sums.contains(column) => {
+            format!("{name} = COALESCE({name}, 0) + {}", place(table, *column))
+        }
+        name => format!("{name} = ?"),
+    };
+    let set: Vec<String> = changed.iter().map(set).collect();
+    Some(format!(
+        "UPDATE {} SET {} WHERE {}",
+        table.sql(),
+        set.join(", "),
+        meant(table, key, merge.version_among(changed))
+    ))
 }
 
 /// Whether there is a row with a key, which is locked.
@@ -94,6 +128,26 @@ fn values(rows: usize, parameters: usize, sql: &mut String) {
         }
         sql.push_str(&row);
     }
+}
+
+fn name(table: &Table, column: usize) -> String {
+    quote::identifier(&table.columns[column].name)
+}
+
+/// The row with a key, unless it has a newer version.
+fn meant(table: &Table, key: &[usize], version: Option<usize>) -> String {
+    let condition =
+        version.map(|version| format!(" AND {}", not_older(table, version, &place(table, version))));
+    same_key(table, key) + &condition.unwrap_or_default()
+}
+
+/// Whether this version is not older than the row's.
+fn not_older(table: &Table, column: usize, new: &str) -> String {
+    let compared = |value: &str| match table.kind(column) {
+        Some(Kind::Text(_)) => format!("CAST(CONVERT({value} USING utf8mb4) AS BINARY)"),
+        _ => value.to_owned(),
+    };
+    format!("({} > {}) IS NOT TRUE", compared(&name(table, column)), compared(new))
 }
 
 fn same_key(table: &Table, key: &[usize]) -> String {
@@ -145,7 +199,7 @@ mod tests {
             definition: String::new(),
             readable: true,
             unique: Vec::<Unique>::new(),
-            cascades: false,
+            ..Table::default()
         }
     }
 
@@ -153,7 +207,7 @@ mod tests {
     fn statements_have_the_shapes_that_both_servers_take() {
         let table = table("s", &[("a`", Kind::Signed(32)), ("b", Kind::Year)]);
         assert_eq!(
-            insert(&table, Mode::Upsert, &[0], &[0, 1], 2),
+            insert(&table, Mode::Upsert, &[0], &Merge::default(), &[0, 1], 2),
             "INSERT INTO `s`.`t` (`a```, `b`) VALUES (?,?),(?,?) ON DUPLICATE KEY UPDATE `b` = VALUES(`b`)"
         );
         let ignored = "ON DUPLICATE KEY UPDATE `a``` = `s`.`t`.`a```";
@@ -162,10 +216,10 @@ mod tests {
             (Mode::InsertIgnore, &[0], &[0, 1]),
             (Mode::InsertIgnore, &[], &[]),
         ] {
-            let sql = insert(&table, mode, key, columns, 1);
+            let sql = insert(&table, mode, key, &Merge::default(), columns, 1);
             assert!(sql.ends_with(ignored), "{sql}");
         }
-        assert_eq!(update(&table, &[0], &[]), None);
+        assert_eq!(update(&table, &[0], &Merge::default(), &[]), None);
     }
 
     #[tokio::test]
@@ -187,11 +241,11 @@ mod tests {
         let mut connection = database.connection().await;
         for key in [&[0][..], &[1], &[2], &[1, 0]] {
             for sql in [
-                delete(&table, key, 1),
-                delete(&table, key, 10),
-                delete(&table, key, 100),
+                delete(&table, key, None, 1),
+                delete(&table, key, None, 10),
+                delete(&table, key, None, 100),
                 look(&table, key),
-                update(&table, key, &[3]).unwrap(),
+                update(&table, key, &Merge::default(), &[3]).unwrap(),
             ] {
                 let explain = explain(&sql);
                 let mut query = sqlx::query(&explain);

@@ -7,10 +7,12 @@ use std::sync::Arc;
 
 use oncesink_engine::{Batch, Class, DataError, Failure, Reason, SinkError, Written};
 use oncesink_sql::plan::{self, Changes, Chosen, Group, Mode, RecordAt, Table as _};
+use oncesink_sql::statement::Statement;
 use sqlx::Arguments;
 use sqlx::mysql::MySqlArguments;
 
 use crate::catalog::{self, Table};
+use crate::run;
 use crate::sink::{Plan, Work};
 use crate::statement::{self, PARAMETERS_MAX, ROWS};
 use crate::store::Tx;
@@ -27,7 +29,7 @@ pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &Plan) -> Result<Wri
     let limit = tx.server().max_allowed_packet;
     let mut compared: Vec<&Arc<Table>> = Vec::new();
     for Work { table, .. } in &plan.work {
-        if !compared.iter().any(|known| Arc::ptr_eq(known, table)) {
+        if table.statement.is_none() && !compared.iter().any(|known| Arc::ptr_eq(known, table)) {
             compare(tx, table).await?;
             compared.push(table);
         }
@@ -72,6 +74,14 @@ impl Writer<'_> {
     async fn all(&mut self, batch: &Batch) -> Result<(), SinkError> {
         let work = self.work;
         let Work { table, mode, key, changes, .. } = work;
+        if let Some(statement) = &table.statement {
+            return self.run(batch, statement).await;
+        }
+        if changes.truncate().is_some() {
+            // No TRUNCATE, which commits.
+            let done = sqlx::query(&format!("DELETE FROM {}", table.sql())).execute(self.tx.sql()).await;
+            done.map_err(|error| self.failed("DELETE FROM", error))?;
+        }
         let mut missing = self.look(changes.changed_before_deletes()).await?;
         self.delete(changes.deletes()).await?;
         if *mode == Mode::Update {
@@ -79,6 +89,9 @@ impl Writer<'_> {
                 missing.extend(self.update(chosen).await?);
             }
             return self.none_missing(batch, &missing);
+        }
+        for chosen in changes.updates() {
+            missing.extend(self.update(chosen).await?);
         }
         self.none_missing(batch, &missing)?;
         // Rows of several shapes, of which a row may exclude another: the first one stays, so they go in the order of their records.
@@ -88,8 +101,30 @@ impl Writer<'_> {
             if runs.is_empty() { changes.groups().collect() } else { in_order.collect() };
         for chosen in chosen {
             let columns = &chosen.group.columns;
-            let text = |rows| statement::insert(table, *mode, key, columns, rows);
+            let text = |rows| statement::insert(table, *mode, key, changes.merge(), columns, rows);
             self.each(chosen, columns, ROWS[0], "INSERT INTO", text).await?;
+        }
+        Ok(())
+    }
+
+    /// A statement of the file for each row.
+    async fn run(&mut self, batch: &Batch, statement: &Statement) -> Result<(), SinkError> {
+        for chosen in self.work.changes.groups() {
+            let mut first = 0;
+            while first < chosen.len() {
+                let rows = first
+                    ..first
+                        + self.rows_of_next(
+                            chosen,
+                            first,
+                            &chosen.group.columns,
+                            run::rows_max(statement),
+                        )?;
+                first = rows.end;
+                let some =
+                    Chosen { rows: &chosen.rows[rows.clone()], sources: &chosen.sources[rows], ..chosen };
+                run::run(self.tx, batch, &self.work.table, statement, some).await?;
+            }
         }
         Ok(())
     }
@@ -108,7 +143,9 @@ impl Writer<'_> {
         const VERB: &str = "DELETE FROM";
         const BY_KEY: [&str; 5] = ["range", "const", "eq_ref", "ref", "system"];
         let Work { table, key, .. } = self.work;
-        let text = |rows| statement::delete(table, key, rows);
+        let version = self.work.changes.merge().version;
+        let text = |rows| statement::delete(table, key, version, rows);
+        let key: &[usize] = &key.iter().copied().chain(version).collect::<Vec<_>>();
         let mut most = ROWS[0];
         if chosen.len() > 1 {
             let rows = self.rows_of_next(chosen, 0, key, most)?;
@@ -157,15 +194,26 @@ impl Writer<'_> {
         let Work { table, key, .. } = self.work;
         let changed: Vec<usize> =
             chosen.group.columns.iter().copied().filter(|column| !key.contains(column)).collect();
-        let Some(sql) = statement::update(table, key, &changed) else { return self.look(chosen).await };
-        let columns: Vec<usize> = changed.iter().chain(key).copied().collect();
+        let merge = self.work.changes.merge();
+        let version = merge.version_among(&changed);
+        let Some(sql) = statement::update(table, key, merge, &changed) else {
+            return self.look(chosen).await;
+        };
+        let columns: Vec<usize> = changed.iter().chain(key).copied().chain(version).collect();
         let mut missing = Vec::new();
         for row in 0..chosen.len() {
             self.rows_of_next(chosen, row, &columns, 1)?;
             let arguments = self.arguments(chosen, &columns, row..row + 1, VERB)?;
             let done = sqlx::query_with(&sql, arguments).execute(self.tx.sql()).await;
             if done.map_err(|error| self.failed(VERB, error))?.rows_affected() == 0 {
-                missing.extend(chosen.sources.get(row).into_iter().flatten());
+                let one =
+                    Chosen { rows: &chosen.rows[row..=row], sources: &chosen.sources[row..=row], ..chosen };
+                // With a version the row may be there, and newer.
+                missing.extend(if version.is_some() {
+                    self.look(one).await?
+                } else {
+                    one.sources.iter().flatten().collect()
+                });
             }
         }
         Ok(missing)

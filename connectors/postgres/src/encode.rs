@@ -1,9 +1,10 @@
 //! A batch into statements, before its transaction begins and without the database.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use oncesink_engine::{Batch, SinkError, Written};
-use oncesink_sql::plan::Mappings;
+use oncesink_sql::plan::{Mappings, RecordAt};
 
 use crate::catalog::Table;
 use crate::statement::{self, Statement};
@@ -12,6 +13,11 @@ use crate::statement::{self, Statement};
 #[derive(Debug)]
 pub struct Plan {
     pub(crate) tables: Vec<(Arc<Table>, Vec<Statement>)>,
+    /// Those of them that are in the catalog, each once.
+    pub(crate) distinct: Vec<Arc<Table>>,
+    pub(crate) truncates: Vec<(Arc<Table>, RecordAt)>,
+    /// A COPY with as many rows as the batch has records has them in their order.
+    pub(crate) is_one_each: bool,
     pub(crate) written: Written,
 }
 
@@ -21,13 +27,27 @@ pub struct Plan {
 /// All bad records of the batch; `StaleCatalog` for a topic that was not there when the sink was opened.
 pub(crate) fn encode(batch: &Batch, mappings: &Mappings<Table>) -> Result<Plan, SinkError> {
     let planned = mappings.encode(batch)?;
-    let mut tables: Vec<(Arc<Table>, Vec<Statement>)> = Vec::with_capacity(planned.targets.len());
+    let is_one_each = planned.targets.iter().all(|(_, changes)| changes.is_one_each());
+    let mut plan = Plan {
+        tables: Vec::new(),
+        distinct: Vec::new(),
+        truncates: Vec::new(),
+        is_one_each,
+        written: planned.written,
+    };
+    // By table: its turns so far that staged rows.
+    let mut turns: HashMap<u32, usize> = HashMap::new();
     for (index, changes) in &planned.targets {
-        if let Some(target) = mappings.targets().get(*index) {
-            let nth = tables.iter().filter(|(table, _)| Arc::ptr_eq(table, &target.table)).count();
-            tables.push((Arc::clone(&target.table), statement::plan(target, changes, nth)));
-        }
+        let target = &mappings.targets()[*index];
+        let table = || Arc::clone(&target.table);
+        let nth = turns.entry(target.table.oid.0).or_insert_with(|| {
+            plan.distinct.extend(target.table.statement.is_none().then(table));
+            0
+        });
+        let statements = statement::plan(target, changes, *nth);
+        *nth += usize::from(statements.iter().any(|statement| matches!(statement, Statement::Staged { .. })));
+        plan.truncates.extend(changes.truncate().map(|from| (table(), from)));
+        plan.tables.push((table(), statements));
     }
-    tables.retain(|(_, statements): &(_, Vec<_>)| !statements.is_empty());
-    Ok(Plan { tables, written: planned.written })
+    Ok(plan)
 }

@@ -21,6 +21,7 @@ mod encode;
 mod statement;
 
 mod find_refused;
+mod run;
 mod write;
 
 #[cfg(feature = "testing")]

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use oncesink_sql::plan::{Column, Mapping, Mappings, TableConfig};
+use oncesink_sql::plan::{Column, Mapping, Mappings, Section};
 use sqlx::postgres::types::Oid;
 
 use crate::Tables;
@@ -27,9 +27,11 @@ const BOUNDED: [(&str, u32, i32); 9] = [
 /// # Errors
 /// As [`Mapping::compile`].
 #[doc(hidden)]
-pub fn of_every_type(config: &TableConfig, topic: &str) -> Result<Tables, String> {
+pub fn of_every_type(section: impl Into<Section>, topic: &str) -> Result<Tables, String> {
     let mut mappings = Mappings::default();
-    mappings.add(topic, Mapping::compile(config, Arc::new(table(&config.key)))?);
+    let section = section.into();
+    let table = Arc::new(table(section.key()));
+    mappings.add(topic, Mapping::of(section, table)?);
     Ok(Tables::of(mappings))
 }
 
@@ -38,16 +40,10 @@ fn table(key: &[String]) -> Table {
         oid: Oid(1),
         schema: "public".to_owned(),
         name: "every".to_owned(),
-        columns: Vec::new(),
-        types: Vec::new(),
-        fingerprint: String::new(),
-        row_security: false,
-        cascades: false,
         may_lock: true,
         may_stage: true,
-        overriding: false,
         unique: vec![key.to_vec()],
-        loose: Vec::new(),
+        ..Table::default()
     };
     for (name, oid, modifier) in BUILT_IN.map(|(name, oid)| (name, oid, -1)).into_iter().chain(BOUNDED) {
         let kind = if name == "citext" { Some(Kind::Citext) } else { Kind::of(oid, modifier) };

@@ -2,13 +2,15 @@
 
 use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
-use oncesink_sql::plan::{Config, Mappings, TableConfig, TableName};
+use oncesink_sql::plan::capability::Target;
+use oncesink_sql::plan::{Config, Mappings, RecordAt, Section, TableName};
+use oncesink_sql::statement::Statement;
 use oncesink_sql::{Database, sink};
 
 use crate::catalog::{self, Needs, Table};
 use crate::encode::{self, Plan};
 use crate::store::Tx;
-use crate::write;
+use crate::{run, write};
 
 /// JSON objects as rows of the tables that their topics name; opened with a [`Config`], as programs make it.
 pub type Tables = TableSink<Config>;
@@ -22,20 +24,29 @@ pub enum Postgres {}
 
 #[async_trait]
 impl Database for Postgres {
-    const KIND: &'static str = "postgres";
+    const TARGET: Target = Target::Postgres;
     type Tx = Tx;
     type Table = Table;
     type Plan = Plan;
 
-    async fn read(
-        tx: &mut Tx,
-        name: &TableName,
-        section: &str,
-        keys: &TableConfig,
-    ) -> Result<Table, SinkError> {
+    async fn read(tx: &mut Tx, name: &TableName, section: &str, keys: &Section) -> Result<Table, SinkError> {
         let table = catalog::read(tx, name, section, Needs::of(keys)).await?;
-        catalog::check_identity(tx, &table, Needs::of(keys), &keys.key).await?;
+        let key = if keys.key().is_empty() { &table.primary } else { keys.key() };
+        catalog::check_identity(tx, &table, Needs::of(keys), key).await?;
         Ok(table)
+    }
+
+    async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
+        run::prepare(tx, statement).await
+    }
+
+    async fn feeds(tx: &mut Tx) -> Result<Vec<sink::Feed>, SinkError> {
+        let all = format!("SELECT topic::text, partition_id, last_offset, sink FROM {}", tx.names().offsets);
+        Ok(sqlx::query_as(&all).persistent(false).fetch_all(tx.sql()).await?)
+    }
+
+    fn truncates(plan: &Plan) -> Vec<(&Table, RecordAt)> {
+        plan.truncates.iter().map(|(table, from)| (&**table, *from)).collect()
     }
 
     fn is_same(one: &Table, other: &Table) -> bool {

@@ -14,9 +14,9 @@ use sqlx::{Encode, Executor, Row, Type};
 
 use crate::catalog::{self, FINGERPRINTS, Present, Table};
 use crate::encode::Plan;
-use crate::find_refused;
 use crate::statement::{Bound, Parameter, Prepared, Statement};
 use crate::store::Tx;
+use crate::{find_refused, run};
 
 /// Bytes of one message of a COPY.
 const SEND_BYTES: usize = 256 * 1024;
@@ -31,7 +31,7 @@ const BINARY_MISMATCH: [&str; 4] = ["22P03", "22P04", "08P01", "XX000"];
 pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &Plan) -> Result<Written, SinkError> {
     if batch.is_suspected() {
         // What is refused now is called bad. So its rows must be made for the tables as they are, and these must stay so.
-        for (table, _) in plan.tables.iter().filter(|(table, _)| table.may_lock) {
+        for table in plan.distinct.iter().filter(|table| table.may_lock) {
             plain(tx, table, &format!("LOCK TABLE {} IN ROW EXCLUSIVE MODE", table.sql())).await?;
         }
         compare(plan, &catalog::fingerprints(tx, &oids(plan)).await?)?;
@@ -51,7 +51,7 @@ pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &Plan) -> Result<Wri
                         plain(tx, table, merge).await?;
                     }
                 }
-                Statement::Copy { sql, bytes } if batch.is_suspected() => {
+                Statement::Copy { sql, bytes } if batch.is_suspected() && plan.is_one_each => {
                     find_refused::copy(tx, batch, table, sql, bytes).await?;
                 }
                 Statement::Copy { sql, bytes } => copy(tx, table, sql, bytes).await?,
@@ -60,12 +60,13 @@ pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &Plan) -> Result<Wri
                     done.map_err(|error| failed(verb(&bound.sql), table, error))?;
                 }
                 Statement::Probe { ask, sources } => probe(tx, batch, table, ask, sources).await?,
+                Statement::Run { load, sources } => run::run(tx, batch, table, load, sources).await?,
             }
         }
     }
     let now = match now {
         Some(now) => now,
-        None if plan.tables.is_empty() => return Ok(plan.written.clone()),
+        None if plan.distinct.is_empty() => return Ok(plan.written.clone()),
         None => catalog::fingerprints(tx, &oids(plan)).await?,
     };
     compare(plan, &now)?;
@@ -73,7 +74,7 @@ pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &Plan) -> Result<Wri
 }
 
 fn oids(plan: &Plan) -> Vec<Oid> {
-    plan.tables.iter().map(|(table, _)| table.oid).collect()
+    plan.distinct.iter().map(|table| table.oid).collect()
 }
 
 /// A statement without parameters.
@@ -88,7 +89,10 @@ fn verb(sql: &str) -> &str {
     if sql.starts_with("UPDATE") { "UPDATE" } else { sql.get(..end).unwrap_or(sql) }
 }
 
-fn query(bound: &Bound, is_pooled: bool) -> sqlx::query::Query<'_, Postgres, sqlx::postgres::PgArguments> {
+pub(crate) fn query(
+    bound: &Bound,
+    is_pooled: bool,
+) -> sqlx::query::Query<'_, Postgres, sqlx::postgres::PgArguments> {
     let Bound { sql, parameters, bytes, prepared } = bound;
     let mut query = sqlx::query(sql).persistent(*prepared == Prepared::Named && !is_pooled);
     for Parameter { oid, value } in parameters {
@@ -199,7 +203,7 @@ fn mid_copy(error: SinkError) -> SinkError {
 const NOT_READY: &str = "55000";
 
 /// Adds what was being done and what the server says is concerned. Its DETAIL is left out: it quotes values.
-fn failed(doing: &str, table: &Table, error: sqlx::Error) -> SinkError {
+pub(crate) fn failed(doing: &str, table: &Table, error: sqlx::Error) -> SinkError {
     let answered = error.as_database_error().and_then(|error| error.try_downcast_ref::<PgDatabaseError>());
     let concerned = answered.map(concerned);
     let advice = answered.and_then(advice);
@@ -236,9 +240,9 @@ fn concerned(error: &PgDatabaseError) -> String {
 
 /// We hold a lock on each table by now that shuts every ALTER out, so what was read is what the server took our bytes for.
 fn compare(plan: &Plan, now: &[Present]) -> Result<(), SinkError> {
-    match plan.tables.iter().find(|(table, _)| !now.iter().any(|present| present.is(table))) {
+    match plan.distinct.iter().find(|table| !now.iter().any(|present| present.is(table))) {
         None => Ok(()),
-        Some((table, _)) => {
+        Some(table) => {
             // The session goes with the transaction: a statement that it prepared under a rule stays what the rule made of it, also when the rule is gone.
             Err(Failure::new(Class::StaleCatalog, format!("table {} was altered", table.display())).into())
         }

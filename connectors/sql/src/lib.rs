@@ -5,6 +5,7 @@
 
 #[doc(hidden)]
 pub mod bookkeeping;
+mod format;
 #[doc(hidden)]
 pub mod hosts;
 #[doc(hidden)]
@@ -13,6 +14,7 @@ pub mod plan;
 #[doc(hidden)]
 pub mod sink;
 pub use sink::{Database, TableSink};
+pub mod statement;
 pub mod value;
 
 /// The keys of `[sinks.<name>.table]`, to stand behind those of the engine.

@@ -2,16 +2,33 @@
 //!
 //! Invariant: immutable once opened; whatever changes in the catalog is found in `write` and answered by opening again.
 
+use std::collections::BTreeSet;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
 use async_trait::async_trait;
 use oncesink_engine::store::Store;
 use oncesink_engine::{
-    Account, Batch, Encoded, Failure, Origin, Outlook, Preview, Record, Sink, SinkError, Statements, Written,
+    Account, Batch, Class, Encoded, Failure, Origin, Outlook, Preview, Reason, Record, Sink, SinkError,
+    Statements, Touches, Written,
 };
 
-use crate::plan::{self, Changes, Config, Mappings, Mode, Same, Table, TableConfig, TableKeys, TableName};
+use crate::plan::capability::Target;
+use crate::plan::keys::Way;
+use crate::plan::{
+    self, Changes, Config, Mapping, Mappings, Mode, RecordAt, Same, Section, Table, TableKeys, TableName,
+    Taker,
+};
+use crate::statement::Statement;
+
+/// A row of the offsets table: topic, partition, stored offset, and `sink: target, target`.
+pub type Feed = (String, i32, i64, Option<String>);
+
+/// Whether that partition is written into this target.
+fn feeds((_, _, _, sink): &Feed, target: &str) -> bool {
+    let targets = sink.as_ref().and_then(|sink| sink.split_once(": "));
+    targets.is_some_and(|(_, targets)| format!(", {targets}, ").contains(&format!(", {target}, ")))
+}
 
 /// What a database has of its own, for a sink of its tables.
 ///
@@ -19,8 +36,8 @@ use crate::plan::{self, Changes, Config, Mappings, Mode, Same, Table, TableConfi
 /// `Fatal` for what a person must fix, naming the table or the key and the remedy; the database's errors by class.
 #[async_trait]
 pub trait Database: Send + Sync + 'static {
-    /// The `kind` in `[sinks.<name>.target]`.
-    const KIND: &'static str;
+    /// Which one it is.
+    const TARGET: Target;
     /// The transaction that rows and offsets share.
     type Tx: Send;
     /// A table as its catalog tells it.
@@ -33,8 +50,17 @@ pub trait Database: Send + Sync + 'static {
         tx: &mut Self::Tx,
         name: &TableName,
         section: &str,
-        keys: &TableConfig,
+        keys: &Section,
     ) -> Result<Self::Table, SinkError>;
+
+    /// Prepares a statement of the file; the columns of the answer are its parameters.
+    async fn prepare(tx: &mut Self::Tx, statement: Statement) -> Result<Self::Table, SinkError>;
+
+    /// The partitions that have a stored offset in this database, of whatever group.
+    async fn feeds(tx: &mut Self::Tx) -> Result<Vec<Feed>, SinkError>;
+
+    /// The tables that a plan empties, each with the record that asks for it.
+    fn truncates(plan: &Self::Plan) -> Vec<(&Self::Table, RecordAt)>;
 
     /// Whether two topics go into one table.
     fn is_same(one: &Self::Table, other: &Self::Table) -> bool;
@@ -59,6 +85,7 @@ pub trait Database: Send + Sync + 'static {
 #[derive(Debug)]
 pub struct TableSink<D: Database, C = Config> {
     mappings: Mappings<D::Table>,
+    statements: Statements,
     keys: PhantomData<fn() -> C>,
 }
 
@@ -66,7 +93,7 @@ impl<D: Database, C> TableSink<D, C> {
     /// Opened for these tables already.
     #[doc(hidden)]
     pub fn of(mappings: Mappings<D::Table>) -> Self {
-        Self { mappings, keys: PhantomData }
+        Self { mappings, statements: Statements::Known, keys: PhantomData }
     }
 
     /// What is mapped where.
@@ -75,20 +102,36 @@ impl<D: Database, C> TableSink<D, C> {
         &self.mappings
     }
 
-    /// The table that a topic's rows go to; the topic's name for a topic that was not there when the sink was opened.
+    /// The tables that a topic's rows go to; the topic's name for a topic that was not there when the sink was opened.
     pub fn table(&self, topic: &str) -> String {
-        self.mappings.of(topic).map_or_else(|| topic.to_owned(), |mapping| mapping.table.display())
+        let Some(mappings) = self.mappings.all_of(topic) else { return topic.to_owned() };
+        // Sorted: this is a part of the sink's identity, and the order of its sections is not.
+        let tables: BTreeSet<String> = mappings.iter().map(|mapping| mapping.table.display()).collect();
+        if tables.is_empty() { "no table".to_owned() } else { Vec::from_iter(tables).join(", ") }
     }
 
-    /// Whether the table of a topic holds rows that a first pass would add to: not asked of modes that find their rows by key.
+    /// Whether the table of a topic holds rows that a first pass would add to: not asked where a record that comes again changes nothing.
     ///
     /// # Errors
     /// The server's, by class.
     pub async fn holds_rows(&self, tx: &mut D::Tx, topic: &str) -> Result<bool, SinkError> {
-        match self.mappings.of(topic).filter(|mapping| mapping.mode == Mode::Insert) {
-            Some(mapping) => D::holds_rows(tx, &mapping.table).await,
-            None => Ok(false),
+        for mapping in
+            self.mappings.all_of(topic).unwrap_or_default().into_iter().filter(|mapping| mapping.doubles())
+        {
+            // Of a statement no table is known, and the rows that are updated are there anyway: these go by whether anybody has written the topic here.
+            let holds = if mapping.is_statement() || mapping.mode == Mode::Update {
+                D::feeds(tx)
+                    .await?
+                    .iter()
+                    .any(|feed| feed.0 == topic && feed.2 > 0 && feeds(feed, &mapping.table.display()))
+            } else {
+                D::holds_rows(tx, &mapping.table).await?
+            };
+            if holds {
+                return Ok(true);
+            }
         }
+        Ok(false)
     }
 
     /// Turns a batch into what is written.
@@ -104,10 +147,50 @@ impl<D: Database, C> TableSink<D, C> {
     /// # Errors
     /// The server's, by class. Where `session_alive` is false the connection must be closed.
     pub async fn write(&self, tx: &mut D::Tx, batch: &Batch) -> Result<Written, SinkError> {
-        match batch.encoded::<D::Plan>() {
-            Some(plan) => D::write(tx, batch, &self.mappings, plan).await,
-            None => D::write(tx, batch, &self.mappings, &D::plan(&self.mappings, batch)?).await,
+        let plan = match batch.encoded::<D::Plan>() {
+            Some(plan) => plan,
+            None => &D::plan(&self.mappings, batch)?,
+        };
+        for (table, from) in D::truncates(plan) {
+            self.may_truncate(tx, batch, &table.display(), from).await?;
         }
+        D::write(tx, batch, &self.mappings, plan).await
+    }
+
+    /// A truncate is in order with the records of its own partition only: rows from anywhere else may be newer than it, or older and yet to come.
+    async fn may_truncate(
+        &self,
+        tx: &mut D::Tx,
+        batch: &Batch,
+        table: &str,
+        from: RecordAt,
+    ) -> Result<(), SinkError> {
+        let Some(record) = batch.parts()[from.part].records().find(|record| record.offset() == from.offset)
+        else {
+            return Ok(());
+        };
+        let sections = self
+            .mappings
+            .all_of(record.topic())
+            .unwrap_or_default()
+            .iter()
+            .filter(|mapping| mapping.table.display() == table)
+            .count();
+        let is_other = |feed: &Feed| {
+            if feed.0 == record.topic() { feed.1 != record.partition() } else { feeds(feed, table) }
+        };
+        let other = match D::feeds(tx).await?.into_iter().find(is_other) {
+            Some((topic, partition, ..)) => format!("{topic}/{partition}"),
+            None if sections > 1 => "another section".to_owned(),
+            None => return Ok(()),
+        };
+        let message = format!(
+            "truncate = \"apply\" holds for a topic of one partition that feeds its table alone, and {other} feeds {table} too: nothing says which of its rows were \
+             there before. Write truncate = \"skip\", and delete the rows that the source no longer has"
+        );
+        let mut bad = record.bad_record(Reason::Rejected, message);
+        bad.table = Some(table.to_owned());
+        Err(bad.into())
     }
 }
 
@@ -117,34 +200,61 @@ impl<D: Database, C: TableKeys> TableSink<D, C> {
     /// # Errors
     /// `Fatal` for what a person must fix, naming the table or the key and the remedy; the server's errors by class.
     pub async fn open(config: &C, topics: &[String], tx: &mut D::Tx) -> Result<Self, SinkError> {
-        let mut mappings = Mappings::default();
+        let mut sink = Self::of(Mappings::default());
         let mut tables: Vec<Arc<D::Table>> = Vec::new();
         for topic in topics {
-            let (keys, section) = (config.config().of(topic), config.config().section(topic));
-            let wrong = |error: String| Failure::fatal(format!("{section}: {error}"));
-            let name = plan::expand(keys.table.as_deref().unwrap_or("${topic}"), topic).map_err(wrong)?;
-            let read = D::read(tx, &name, &section, keys).await?;
-            let table = match tables.iter().find(|known| D::is_same(known, &read)) {
-                Some(known) => Arc::clone(known),
-                None => {
-                    tables.push(Arc::new(read));
-                    Arc::clone(&tables[tables.len() - 1])
-                }
-            };
-            mappings.add(topic, config.mapping(topic, table).map_err(wrong)?);
+            let mut sections = Vec::new();
+            for (name, section) in config.sections(topic) {
+                let wrong = |error: String| Failure::fatal(format!("{name}: {error}"));
+                let table = if section.way == Way::Skip {
+                    sections.push(Taker::Skip(section.when));
+                    continue;
+                } else if let Some(sql) = &section.sql {
+                    sink.statements = Statements::Foreign;
+                    let wrong = |error: String| wrong(sql.mistake(&format!("sql: {error}")));
+                    let statement = Statement::of(&sql.value, &section, D::TARGET).map_err(wrong)?;
+                    Arc::new(D::prepare(tx, statement).await.map_err(|error| match error {
+                        SinkError::Failed(failure)
+                            if !matches!(
+                                failure.class,
+                                Class::Transient | Class::Timeout | Class::WrongServer
+                            ) =>
+                        {
+                            wrong(format!("the database does not take the statement: {failure}")).into()
+                        }
+                        passing => passing,
+                    })?)
+                } else {
+                    let table = plan::expand(section.config.table.as_deref().unwrap_or("${topic}"), topic)
+                        .map_err(wrong)?;
+                    let read = D::read(tx, &table, &name, &section).await?;
+                    let known =
+                        tables.iter().position(|known| D::is_same(known, &read)).unwrap_or_else(|| {
+                            tables.push(Arc::new(read));
+                            tables.len() - 1
+                        });
+                    Arc::clone(&tables[known])
+                };
+                sections.push(Taker::Write(Box::new(Mapping::of(section, table).map_err(wrong)?)));
+            }
+            sink.mappings.add_sections(topic, sections);
         }
-        Ok(Self::of(mappings))
+        Ok(sink)
     }
 }
 
 #[async_trait]
 impl<S: Store<Tx = D::Tx>, D: Database, C: TableKeys> Sink<S> for TableSink<D, C> {
-    const KIND: &'static str = D::KIND;
+    const KIND: &'static str = D::TARGET.kind();
     const STATEMENTS: Statements = Statements::Known;
     type Config = C;
 
     async fn open(config: C, topics: &[String], tx: &mut S::Tx) -> Result<Self, SinkError> {
         Self::open(&config, topics, tx).await
+    }
+
+    fn statements(&self) -> Statements {
+        self.statements
     }
 
     fn target(&self, topic: &str) -> String {
@@ -169,6 +279,14 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableKeys> Sink<S> for TableSink<D, C
 
     fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError> {
         self.mappings.preview(record)
+    }
+
+    fn previews(&self, record: &Record<'_>) -> Result<Vec<(String, Preview)>, SinkError> {
+        self.mappings.previews(record)
+    }
+
+    fn touches(&self, record: &Record<'_>) -> Touches {
+        self.mappings.touches(record)
     }
 
     fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
@@ -205,6 +323,11 @@ pub struct Work<T> {
 }
 
 impl<T: Table> Plan<T> {
+    /// See [`Database::truncates`].
+    pub fn truncates(&self) -> Vec<(&T, RecordAt)> {
+        self.work.iter().filter_map(|work| Some((&*work.table, work.changes.truncate()?))).collect()
+    }
+
     /// What a batch comes to. `same` are keys that only the database knows to be one.
     ///
     /// # Errors

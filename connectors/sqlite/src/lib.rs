@@ -13,6 +13,7 @@ mod catalog;
 
 mod value;
 
+mod run;
 mod statement;
 mod write;
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use oncesink_sql::plan::{Column, Mapping, Mappings, TableConfig};
+use oncesink_sql::plan::{Column, Mapping, Mappings, Section};
 
 use crate::Tables;
 use crate::catalog::{Kind, NAMES, Table, Unique};
@@ -15,22 +15,19 @@ const BOUNDED: [&str; 5] = ["DECIMAL(12,2)", "VARCHAR(3)", "BLOB(3)", "TIME(3)",
 /// # Errors
 /// As [`Mapping::compile`].
 #[doc(hidden)]
-pub fn of_every_type(config: &TableConfig, topic: &str) -> Result<Tables, String> {
+pub fn of_every_type(section: impl Into<Section>, topic: &str) -> Result<Tables, String> {
     let mut mappings = Mappings::default();
-    mappings.add(topic, Mapping::compile(config, Arc::new(table(&config.key)))?);
+    let section = section.into();
+    let table = Arc::new(table(section.key()));
+    mappings.add(topic, Mapping::of(section, table)?);
     Ok(Tables::of(mappings))
 }
 
 fn table(key: &[String]) -> Table {
     let mut table = Table {
         name: "every".to_owned(),
-        columns: Vec::new(),
-        kinds: Vec::new(),
-        defaults: Vec::new(),
-        fingerprint: String::new(),
-        schema_version: 0,
         unique: vec![Unique { columns: key.to_vec(), loose: None }],
-        cascades: false,
+        ..Table::default()
     };
     for name in NAMES.map(|(name, _)| name).into_iter().chain(BOUNDED) {
         let Some(kind) = Kind::of(name, true) else { continue };

@@ -6,9 +6,9 @@
 
 use std::fmt::Write;
 
-use oncesink_sql::plan::{Mode, quote};
+use oncesink_sql::plan::{Merge, Mode, quote};
 
-use crate::catalog::{Kind, Table};
+use crate::catalog::{Bounds, Kind, Table};
 
 /// Rows of one statement: more were slower.
 const ROWS_MAX: usize = 100;
@@ -22,7 +22,14 @@ pub(crate) fn rows_of_next(left: usize, variables: usize, limit: usize) -> usize
 }
 
 /// New rows, by what the mode says of keys that are there.
-pub(crate) fn insert(table: &Table, mode: Mode, key: &[usize], columns: &[usize], rows: usize) -> String {
+pub(crate) fn insert(
+    table: &Table,
+    mode: Mode,
+    key: &[usize],
+    merge: &Merge,
+    columns: &[usize],
+    rows: usize,
+) -> String {
     let mut sql = format!("INSERT INTO {}", table.sql());
     match (columns, mode) {
         ([], Mode::Insert) => sql.push_str(" DEFAULT VALUES"),
@@ -33,7 +40,7 @@ pub(crate) fn insert(table: &Table, mode: Mode, key: &[usize], columns: &[usize]
         }
     }
     if mode != Mode::Insert {
-        on_conflict(table, mode, key, columns, &mut sql);
+        on_conflict(table, mode, key, merge, columns, &mut sql);
     }
     sql
 }
@@ -46,7 +53,7 @@ fn default_row(table: &Table, sql: &mut String) {
     let _ = write!(sql, " ({}) VALUES (({default}))", quote::list(table.names(&named)));
 }
 
-fn on_conflict(table: &Table, mode: Mode, key: &[usize], columns: &[usize], sql: &mut String) {
+fn on_conflict(table: &Table, mode: Mode, key: &[usize], merge: &Merge, columns: &[usize], sql: &mut String) {
     sql.push_str(" ON CONFLICT");
     if !key.is_empty() {
         let _ = write!(sql, " ({})", quote::list(table.names(key)));
@@ -59,18 +66,61 @@ fn on_conflict(table: &Table, mode: Mode, key: &[usize], columns: &[usize], sql:
         sql.push_str(" DO NOTHING");
         return;
     }
-    let set = table.names(&changed).map(quote::identifier).map(|name| format!("{name} = excluded.{name}"));
+    let (row, new) = (quote::identifier(&table.name), |column| format!("excluded.{}", name(table, column)));
+    let set = changed.iter().map(|column| assignment(table, merge, *column, &row, &new(*column)));
     let _ = write!(sql, " DO UPDATE SET {}", set.collect::<Vec<_>>().join(", "));
+    sql.extend(
+        merge
+            .version_among(columns)
+            .map(|version| format!(" WHERE {}", not_older(table, version, &row, &new(version)))),
+    );
+}
+
+fn name(table: &Table, column: usize) -> String {
+    quote::identifier(&table.columns[column].name)
+}
+
+/// Sets a column of this row to a new value, or adds it. SQLite would go on in floats where a sum outgrows its column: here that is an error.
+fn assignment(table: &Table, merge: &Merge, column: usize, row: &str, new: &str) -> String {
+    /// Decimal digits that a float keeps.
+    const EXACT: u32 = 15;
+    let name = name(table, column);
+    if !merge.sums.contains(&column) {
+        return format!("{name} = {new}");
+    }
+    let sum = format!("COALESCE({row}.{name}, 0) + {new}");
+    let whole =
+        |most: i64, least: i64| format!("typeof({sum}) = 'integer' AND {sum} BETWEEN {least} AND {most}");
+    let (fits, exact) = match table.kind(column) {
+        Some(Kind::Integer(bits)) => (whole(i64::MAX >> (64 - bits), i64::MIN >> (64 - bits)), sum),
+        Some(Kind::Numeric(Some(Bounds { precision, scale: 0 }))) => {
+            let most = 10_i64.saturating_pow(precision) - 1;
+            (whole(most, -most), sum)
+        }
+        Some(Kind::Numeric(Some(Bounds { precision, scale }))) => {
+            let rounded = format!("round({sum}, {scale})");
+            (format!("abs({rounded}) < 1e{}", i64::from(precision.min(EXACT)) - i64::from(scale)), rounded)
+        }
+        _ => (format!("abs({sum}) < 9e999"), sum),
+    };
+    // The only way for an expression to fail: "integer overflow".
+    format!("{name} = CASE WHEN {fits} THEN {exact} ELSE abs({}) END", i64::MIN)
+}
+
+/// Whether a new version is not older than that of this row.
+fn not_older(table: &Table, column: usize, row: &str, new: &str) -> String {
+    format!("({row}.{} COLLATE BINARY > {new}) IS NOT 1", name(table, column))
 }
 
 /// Deletes the rows with these keys; a key that has none is no error. (A row of columns IN (VALUES ..) would read the whole table.)
-pub(crate) fn delete(table: &Table, key: &[usize], rows: usize) -> String {
+pub(crate) fn delete(table: &Table, key: &[usize], version: Option<usize>, rows: usize) -> String {
     let mut sql = format!("DELETE FROM {} AS t WHERE ", table.sql());
-    if let [column] = key {
+    if let ([column], None) = (key, version) {
         let _ = write!(sql, "{} IN ", compared(table, *column));
         values(1, rows, None, &mut sql);
     } else {
-        let one = format!("({})", same_key(table, key, |_| "?".to_owned()));
+        let condition = version.map(|version| format!(" AND {}", not_older(table, version, "t", "?")));
+        let one = format!("({}{})", same_key(table, key, |_| "?".to_owned()), condition.unwrap_or_default());
         let _ = write!(sql, "{}", vec![one; rows].join(" OR "));
     }
     sql
@@ -90,7 +140,13 @@ pub(crate) fn missing(table: &Table, key: &[usize], rows: usize) -> String {
 }
 
 /// The carried columns of rows that are there; none when a row carries nothing but its key.
-pub(crate) fn update(table: &Table, key: &[usize], columns: &[usize], rows: usize) -> Option<String> {
+pub(crate) fn update(
+    table: &Table,
+    key: &[usize],
+    merge: &Merge,
+    columns: &[usize],
+    rows: usize,
+) -> Option<String> {
     let place = |column: usize| {
         let nth = columns.binary_search(&column).unwrap_or(usize::MAX - 1);
         format!("k.column{}", nth + 1)
@@ -98,10 +154,7 @@ pub(crate) fn update(table: &Table, key: &[usize], columns: &[usize], rows: usiz
     let set: Vec<String> = columns
         .iter()
         .filter(|column| !key.contains(column))
-        .flat_map(|column| {
-            let name = table.names(std::slice::from_ref(column)).next().map(quote::identifier);
-            name.map(|name| format!("{name} = {}", place(*column)))
-        })
+        .map(|column| assignment(table, merge, *column, "t", &place(*column)))
         .collect();
     if set.is_empty() {
         return None;
@@ -110,6 +163,11 @@ pub(crate) fn update(table: &Table, key: &[usize], columns: &[usize], rows: usiz
     values(rows, columns.len(), None, &mut sql);
     let same = same_key(table, key, |nth| key.get(nth).map_or_else(String::new, |column| place(*column)));
     let _ = write!(sql, ") AS k WHERE {same}");
+    sql.extend(
+        merge
+            .version_among(columns)
+            .map(|version| format!(" AND {}", not_older(table, version, "t", &place(version)))),
+    );
     Some(sql)
 }
 
@@ -169,8 +227,7 @@ mod tests {
             defaults: vec![None; names.len()],
             fingerprint: String::new(),
             schema_version: 0,
-            cascades: false,
-            unique: Vec::new(),
+            ..Table::default()
         }
     }
 
@@ -189,9 +246,9 @@ mod tests {
         for key in [&[0][..], &[0, 1], &[1, 0]] {
             for rows in [1, 10, 100] {
                 for sql in [
-                    delete(&table, key, rows),
+                    delete(&table, key, None, rows),
                     missing(&table, key, rows),
-                    update(&table, key, &[0, 1, 2], rows).unwrap(),
+                    update(&table, key, &Merge::default(), &[0, 1, 2], rows).unwrap(),
                 ] {
                     let plan = file.rows(&format!("EXPLAIN QUERY PLAN {sql}")).await;
                     let steps: Vec<String> = plan.iter().map(|row| sqlx::Row::get(row, "detail")).collect();

@@ -8,6 +8,7 @@ use sqlx::sqlite::SqliteArguments;
 use sqlx::{Arguments, Row};
 
 use crate::catalog;
+use crate::run;
 use crate::sink::{Plan, Work};
 use crate::statement;
 use crate::store::Tx;
@@ -31,8 +32,11 @@ pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &Plan) -> Result<Wri
 /// The same version means the same definitions; another one means to look at ours.
 async fn compare(tx: &mut Tx, plan: &Plan) -> Result<(), SinkError> {
     let version = catalog::schema_version(tx).await?;
+    let mut compared = std::collections::HashSet::new();
     for Work { table, .. } in &plan.work {
         if version != table.schema_version
+            && table.statement.is_none()
+            && compared.insert(&table.name)
             && catalog::fingerprint(tx, &table.name).await? != table.fingerprint
         {
             let mut failure =
@@ -67,12 +71,31 @@ impl Writer<'_> {
     async fn all(&mut self, batch: &Batch) -> Result<(), SinkError> {
         let work = self.work;
         let Work { table, mode, key, changes, .. } = work;
+        if let Some(statement) = &table.statement {
+            return run::run(self.tx, batch, statement, changes).await;
+        }
+        if changes.truncate().is_some() {
+            let done = sqlx::query(&format!("DELETE FROM {}", table.sql())).execute(self.tx.sql()).await;
+            done.map_err(|error| self.failed("DELETE FROM", error))?;
+        }
+        let merge = changes.merge();
+        let meant: Vec<usize> = key.iter().copied().chain(merge.version).collect();
         self.all_there(batch, [changes.changed_before_deletes()]).await?;
-        self.each(changes.deletes(), key, "DELETE FROM", |rows| Some(statement::delete(table, key, rows)))
-            .await?;
+        self.each(changes.deletes(), &meant, "DELETE FROM", |rows| {
+            Some(statement::delete(table, key, merge.version, rows))
+        })
+        .await?;
+        let updates: Vec<Chosen<'_>> =
+            changes.groups().filter(|_| *mode == Mode::Update).chain(changes.updates()).collect();
+        // All keys are looked for before the first row is changed.
+        self.all_there(batch, updates.clone()).await?;
+        for chosen in updates {
+            let columns = &chosen.group.columns;
+            self.each(chosen, columns, "UPDATE", |rows| statement::update(table, key, merge, columns, rows))
+                .await?;
+        }
         if *mode == Mode::Update {
-            // All keys are looked for before the first row is changed.
-            self.all_there(batch, changes.groups()).await?;
+            return Ok(());
         }
         // Rows of several shapes, of which a row may exclude another: the first one stays, so they go in the order of their records.
         let runs = if changes.groups().nth(1).is_some() { runs(changes) } else { Vec::new() };
@@ -81,13 +104,8 @@ impl Writer<'_> {
             if runs.is_empty() { changes.groups().collect() } else { in_order.collect() };
         for chosen in chosen {
             let columns = &chosen.group.columns;
-            if *mode == Mode::Update {
-                self.each(chosen, columns, "UPDATE", |rows| statement::update(table, key, columns, rows))
-                    .await?;
-            } else {
-                let text = |rows| Some(statement::insert(table, *mode, key, columns, rows));
-                self.each(chosen, columns, "INSERT INTO", text).await?;
-            }
+            let text = |rows| Some(statement::insert(table, *mode, key, merge, columns, rows));
+            self.each(chosen, columns, "INSERT INTO", text).await?;
         }
         Ok(())
     }

@@ -43,11 +43,19 @@ impl Counts {
 ///
 /// A sink that makes rows of all records says [`Written::records`]. One that leaves some out, folds or deletes counts by topic, with [`Written::topic`],
 /// every record once.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, Eq)]
 pub struct Written {
     /// Records that became rows, of whatever topic.
     all: usize,
     topics: BTreeMap<Arc<str>, Counts>,
+    rows: BTreeMap<Arc<str>, usize>,
+}
+
+/// By what became of the records: not every sink tells their rows.
+impl PartialEq for Written {
+    fn eq(&self, other: &Self) -> bool {
+        (self.all, &self.topics) == (other.all, &other.topics)
+    }
 }
 
 /// What was read of a topic in a batch, and what became of it.
@@ -57,13 +65,20 @@ pub struct TopicBooks {
     pub(crate) topic: Arc<str>,
     pub(crate) read: usize,
     pub(crate) counts: Counts,
+    pub(crate) rows: usize,
     /// Records kept as dead letters, by what is wrong with them.
     pub(crate) dead_lettered: BTreeMap<&'static str, usize>,
 }
 
 impl TopicBooks {
     fn new(topic: &Arc<str>) -> Self {
-        Self { topic: Arc::clone(topic), read: 0, counts: Counts::default(), dead_lettered: BTreeMap::new() }
+        Self {
+            topic: Arc::clone(topic),
+            read: 0,
+            rows: 0,
+            counts: Counts::default(),
+            dead_lettered: BTreeMap::new(),
+        }
     }
 
     /// Number of records accounted for.
@@ -96,7 +111,7 @@ fn opened(batch: &Batch, policy: OnBadRecord) -> BTreeMap<Arc<str>, TopicBooks> 
 impl Written {
     /// All records of the batch became rows; `records` is their number.
     pub const fn records(records: usize) -> Self {
-        Self { all: records, topics: BTreeMap::new() }
+        Self { all: records, topics: BTreeMap::new(), rows: BTreeMap::new() }
     }
 
     /// The counts of a topic, to add to: `written.topic(record.topic()).records += 1` for a record that became rows.
@@ -104,6 +119,11 @@ impl Written {
         // Asked for each record: only the first one of a topic costs an allocation.
         let known = self.topics.get_key_value(topic).map(|(known, _)| Arc::clone(known));
         self.topics.entry(known.unwrap_or_else(|| topic.into())).or_default()
+    }
+
+    /// Tells the metrics how many rows the records of a topic held, before any were folded. Without it each record that was written or collapsed counts as one.
+    pub fn add_rows(&mut self, topic: &Arc<str>, rows: usize) {
+        *self.rows.entry(Arc::clone(topic)).or_default() += rows;
     }
 
     /// The counts of all topics together.
@@ -138,6 +158,7 @@ impl Written {
             }
             if let Some(books) = opened.get_mut(topic) {
                 books.counts.add(&counts);
+                books.rows = self.rows.get(topic).copied().unwrap_or(counts.records + counts.collapsed);
             }
         }
         if !whole && self.all > 0 {

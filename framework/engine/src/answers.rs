@@ -14,13 +14,17 @@ pub struct Account {
     pub places: Vec<Met>,
     /// Fields of objects that a path leads into, which go nowhere although the file has no word on them.
     pub left_out: Vec<String>,
+    /// How many of the rows' fields go somewhere, and how many they have; none where rows are the values as they stand.
+    pub fields: Option<(usize, usize)>,
+    /// The places that `when` asks for, if no section that writes took any record.
+    pub unmet: Vec<String>,
 }
 
 /// In how many records a place is there.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Met {
-    /// The column that takes it.
+    /// The column that takes it; empty for the place of the rows.
     pub column: String,
     /// The place, as in the file.
     pub path: String,
@@ -35,15 +39,23 @@ pub struct Met {
 impl Account {
     /// What was found out.
     pub fn new(places: Vec<Met>, left_out: Vec<String>) -> Self {
-        Self { places, left_out }
+        Self { places, left_out, ..Self::default() }
     }
 
     /// What a person should hear of, each under a name by which it is told once: places that no record has, and fields that go nowhere.
     pub fn remarks(&self) -> Vec<(String, String)> {
         let missing = self.places.iter().filter(|met| met.is_missing());
         let mut remarks: Vec<(String, String)> = missing
-            .map(|met| (format!("columns.{}", met.column), format!("columns.{}: {met}", met.column)))
+            .map(|met| {
+                let key =
+                    if met.column.is_empty() { "rows".to_owned() } else { format!("columns.{}", met.column) };
+                (key.clone(), format!("{key}: {met}"))
+            })
             .collect();
+        if !self.unmet.is_empty() {
+            let places = names::list(self.unmet.iter().map(String::as_str));
+            remarks.push(("when".to_owned(), format!("when: no record that was looked at fits a section that writes; compare {places} with the records")));
+        }
         if !self.left_out.is_empty() {
             let names = names::list(self.left_out.iter().map(String::as_str));
             let text = format!(
@@ -102,7 +114,7 @@ pub enum Preview {
 #[non_exhaustive]
 pub enum Touches {
     /// The rows with these keys, each in a form that is the same for records that mean the same row. Empty where the order does not matter: for a record that
-    /// is skipped, only makes new rows, or is compared by its version.
+    /// is skipped, or only makes new rows.
     Keys(Vec<Vec<u8>>),
     /// It only adds to the sums of the rows with these keys: its order matters beside records that overwrite or delete them, not beside others that add.
     Sums(Vec<Vec<u8>>),

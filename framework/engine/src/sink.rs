@@ -87,6 +87,14 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
         Err(crate::Failure::fatal(message).into())
     }
 
+    /// The same for a sink that makes several rows of a record: each with its target. A delete without a key is one of all rows.
+    ///
+    /// # Errors
+    /// As [`preview`](Sink::preview).
+    fn previews(&self, record: &Record<'_>) -> Result<Vec<(String, Preview)>, SinkError> {
+        Ok(self.preview(record)?.map(|preview| (self.target(record.topic()), preview)).into_iter().collect())
+    }
+
     /// Which of these top-level fields of values the mapping of a topic knows, and how its records are written, for people who look before they run; none where
     /// a sink cannot say.
     fn outlook(&self, topic: &str, fields: &[&str]) -> Option<Outlook> {

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use oncesink::plan::{Chosen, Mode, Planned, TableConfig};
+use oncesink::plan::{Chosen, Mode, Planned, Section};
 use oncesink::store::Store;
 use oncesink::{Batch, Part, Reason, Record, Sink, SinkError, SliceBuilder, TopicPartition};
 
@@ -16,24 +16,31 @@ const TOPIC: &str = "shop.orders";
 
 pub(crate) fn run(input: &[u8]) {
     let mut lines = input.split(|byte| *byte == b'\n');
-    let Ok(config) = serde_json::from_slice::<TableConfig>(lines.next().unwrap_or_default()) else { return };
+    let first = lines.next().unwrap_or_default();
+    let Ok(config) = serde_json::from_slice::<Section>(first) else { return };
     // The topic may be a part of the name, whatever the database.
-    let _ = oncesink::plan::expand(config.table.as_deref().unwrap_or("${topic}"), TOPIC);
+    let keys: serde_json::Value = serde_json::from_slice(first).unwrap_or_default();
+    let _ = oncesink::plan::expand(keys["table"].as_str().unwrap_or("${topic}"), TOPIC);
     let batch = Batch::new(vec![part(lines)]);
 
-    if let Ok(tables) = oncesink_postgres::of_every_type(&config, TOPIC) {
+    if let Ok(tables) = oncesink_postgres::of_every_type(config.clone(), TOPIC) {
         check::<oncesink::postgres::Postgres, _>(
             &tables,
             tables.mappings().encode(&batch),
             &batch,
-            config.mode,
+            config.mode(),
         );
     }
-    if let Ok(tables) = oncesink_mysql::of_every_type(&config, TOPIC) {
-        check::<oncesink::mysql::Mysql, _>(&tables, tables.mappings().encode(&batch), &batch, config.mode);
+    if let Ok(tables) = oncesink_mysql::of_every_type(config.clone(), TOPIC) {
+        check::<oncesink::mysql::Mysql, _>(&tables, tables.mappings().encode(&batch), &batch, config.mode());
     }
-    if let Ok(tables) = oncesink_sqlite::of_every_type(&config, TOPIC) {
-        check::<oncesink::sqlite::Sqlite, _>(&tables, tables.mappings().encode(&batch), &batch, config.mode);
+    if let Ok(tables) = oncesink_sqlite::of_every_type(config.clone(), TOPIC) {
+        check::<oncesink::sqlite::Sqlite, _>(
+            &tables,
+            tables.mappings().encode(&batch),
+            &batch,
+            config.mode(),
+        );
     }
 }
 
@@ -58,7 +65,7 @@ fn check<S: Store, K: Sink<S>>(tables: &K, planned: Result<Planned, SinkError>, 
         Ok(planned) => {
             assert_eq!(planned.written.total().total(), batch.len(), "every record is accounted for once");
             for (_, changes) in &planned.targets {
-                changes.groups().chain([changes.deletes()]).for_each(whole);
+                changes.groups().chain(changes.updates()).chain([changes.deletes()]).for_each(whole);
             }
         }
         Err(SinkError::Bad(found)) => bad = found,
@@ -77,7 +84,7 @@ fn check<S: Store, K: Sink<S>>(tables: &K, planned: Result<Planned, SinkError>, 
         }
         // Alone, a record cannot lack a row that the batch has deleted.
         let missing = found.is_some_and(|bad| bad.reason == Reason::MissingRow);
-        assert!(!missing || mode == Mode::Update);
+        assert!(!missing || mode.folds());
         assert_eq!(tables.preview(&record).is_err(), found.is_some() && !missing, "{found:?}");
     }
 }
@@ -100,4 +107,42 @@ fn hides(message: &str, record: &Record<'_>) {
     let named = texts.any(|text| text.split(SECRET).skip(1).any(is_name))
         || record.headers().iter().any(|(name, _)| name.contains(SECRET));
     assert!(named || !message.contains(SECRET), "tells a value: {message}");
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Chance would take long to spell the name of a type.
+    #[test]
+    fn any_value_under_any_type_of_a_schema_is_a_row_or_a_bad_record() {
+        let named = "time.Date time.Time time.NanoTime time.Timestamp time.MicroTimestamp time.IsoDate time.MicroDuration data.Bits data.Json \
+                     data.VariableScaleDecimal connect.data.Decimal connect.data.Timestamp";
+        let named = named.split(' ').map(|name| format!(r#""type":"bytes","name":"io.debezium.{name}","parameters":{{"scale":"-2147483648","length":"3"}}"#));
+        let compound = [
+            r#""type":"float""#,
+            r#""type":"int64""#,
+            r#""type":"array","items":{"type":"bytes"}"#,
+            r#""type":"map","keys":{"type":"int8"},"values":{"type":"bytes"}"#,
+        ];
+        let values = format!(
+            r#"0 -1 9223372036854775807 -9223372036854775807 1e99999999999999999999 "" "/w==" "NaN" "\ud800" "{SECRET}" true [[1],[[],2],null] {{"scale":2147483647,"value":"AQ=="}}"#
+        );
+        let columns = "numeric real text jsonb bytea date time(3) timestamptz(0) interval bit(3) date[] datetime decimal TIMESTAMP JSON";
+        for kind in named.chain(compound.map(ToOwned::to_owned)) {
+            let mut records = String::new();
+            for (column, value) in
+                columns.split(' ').flat_map(|column| values.split(' ').map(move |value| (column, value)))
+            {
+                records += &format!(
+                    "\n{{\"schema\":{{\"type\":\"struct\",\"fields\":[{{\"field\":\"{column}\",{kind}}}]}},\"payload\":{{\"{column}\":{value}}}}}"
+                );
+            }
+            for section in
+                [r#"{"zone":"Europe/Berlin"}"#, r#"{"format":"debezium","mode":"insert","times":"adaptive"}"#]
+            {
+                run(format!("{section}{records}").as_bytes());
+            }
+        }
+    }
 }

@@ -39,7 +39,12 @@ pub(crate) async fn run<W: World>(name: &str, case: Case) {
 }
 
 /// One cut into batches of so many records; with fillers, each batch goes the large way.
-async fn cut<W: World>(name: &str, case: &Case, size: usize, large: bool) {
+pub(super) async fn written<W: World>(
+    name: &str,
+    case: &Case,
+    size: usize,
+    large: bool,
+) -> (W, Vec<BadRecord>, Books) {
     let ddl: Vec<String> = case.ddl_on(W::DATABASE).map(W::dialect).collect();
     let ddl: Vec<&str> = ddl.iter().map(String::as_str).collect();
     // Names of schemas are cut beyond 63 bytes, and the part behind this one tells them apart.
@@ -70,15 +75,19 @@ async fn cut<W: World>(name: &str, case: &Case, size: usize, large: bool) {
     if large {
         world.execute(&case.unfill).await;
     }
+    (world, bad, written)
+}
+
+/// The same, held against what the case expects.
+async fn cut<W: World>(name: &str, case: &Case, size: usize, large: bool) {
+    let (world, bad, written) = written::<W>(name, case, size, large).await;
     let context =
         format!("{name} on {:?}, batches of {size}{}", W::DATABASE, if large { ", large" } else { "" });
     let expected = case.expected_on(W::DATABASE);
     let messages: Vec<&str> = bad.iter().map(|bad| bad.message.as_str()).collect();
     let mut found: Vec<_> = bad
         .iter()
-        .map(|bad| {
-            (&*bad.place.topic, bad.place.partition, bad.offset, bad.reason.code(), bad.column.as_deref())
-        })
+        .map(|bad| (&*bad.place.topic, bad.place.partition, bad.offset, bad.code(), bad.column.as_deref()))
         .collect();
     found.sort_unstable();
     assert_eq!(found, expected.bad, "{context}: bad records: {messages:#?}");
@@ -175,7 +184,7 @@ impl<W: World> Writer<'_, W> {
             Some(session) => session,
             None => store.connect().await?,
         };
-        let mut tx = store.begin(session, <W::Sink as Sink<W::Store>>::STATEMENTS).await?;
+        let mut tx = store.begin(session, self.sink.statements()).await?;
         let outcome = match self.sink.write(&mut tx, &batch).await {
             Ok(written) => store.guard(&mut tx).await.map(|()| written).map_err(SinkError::from),
             Err(error) => Err(error),

@@ -6,7 +6,7 @@ cases!(
     c027_a_delete_is_read_for_its_key_only,
     c085_no_value_leaks_from_one_record_into_another,
     c099_deletes_keep_their_place_among_the_rows,
-    c125_null_empty_and_nothing_are_three_different_things,
+    c125_null_is_no_value_and_an_empty_one_is_bad,
     a_deleted_parent_takes_only_the_rows_that_are_its_children_then,
     a_delete_needs_a_whole_key,
 );
@@ -82,15 +82,15 @@ fn c099_deletes_keep_their_place_among_the_rows() -> Case {
     )
 }
 
-fn c125_null_empty_and_nothing_are_three_different_things() -> Case {
+fn c125_null_is_no_value_and_an_empty_one_is_bad() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, v integer); INSERT INTO t VALUES (1, 1), (2, 2), (3, 3)",
         r#""mode":"upsert","key":["id"],"delete":"tombstone""#,
     )
     .records([kv("1", "null"), kv("2", ""), gone("3")])
-    .rows("SELECT id, v FROM t ORDER BY id", ["1|1", "2|2"])
-    .bad([("t", 0, 0, "invalid_json", None), ("t", 0, 1, "invalid_json", None)])
-    .books([0, 0, 1, 0])
+    .rows("SELECT id, v FROM t ORDER BY id", ["2|2"])
+    .bad([("t", 0, 1, "invalid_json", None)])
+    .books([0, 0, 2, 0])
 }
 
 /// A foreign key from a table to itself: what a delete takes with it depends on the records before it, so they keep their places.

@@ -73,11 +73,16 @@ macro_rules! cases {
 mod absent;
 mod deletes;
 mod keys;
+mod manual;
 mod modes;
 mod names;
 mod nulls;
 mod paths;
 mod reports;
+mod sections;
+mod shuffled;
+mod statements;
+mod sums;
 mod trips;
 mod values;
 
@@ -92,6 +97,9 @@ pub(crate) fn differences() -> Vec<(&'static str, Database, &'static str)> {
         nulls::ALL,
         paths::ALL,
         reports::ALL,
+        sections::ALL,
+        statements::ALL,
+        sums::ALL,
         values::ALL,
     ];
     let mut found = Vec::new();

@@ -5,5 +5,6 @@ mod bench;
 pub(crate) use bench::{Ended, ended};
 mod configuration;
 mod preview;
+mod sections;
 mod start;
 mod verbs;

@@ -21,9 +21,15 @@ async fn every_configuration_of_the_documents_is_one() {
             // The pages of the connectors show a sink alone.
             let kafka =
                 if block.contains("[kafka]") { "" } else { "[kafka]\nbrokers = \"localhost:9092\"\n" };
+            // Examples of a mapping show its sections alone.
+            let sink = if block.contains("topics") {
+                ""
+            } else {
+                "[sinks.shop]\ntopics = ['t']\ntarget = { kind = 'sqlite', url = 'sqlite:shop.db' }\n"
+            };
             let file = block.replace("/run/secrets", &here).replace("/etc/oncesink", &here);
             let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink"))
-                .file("oncesink.toml", &format!("{kafka}{file}"))
+                .file("oncesink.toml", &format!("{kafka}{sink}{file}"))
                 .args(["config", "--resolved"]);
             let (code, lines) = launch.run(PATIENCE).await;
             assert_eq!(code, 0, "{}: {block}: {lines:?}", page.name);

@@ -61,8 +61,8 @@ async fn the_file() {
         ),
         wrong(
             "a mode without its key",
-            &[("table = \"@t\"", "mode = \"upsert\"")],
-            &["oncesink.toml:15: ", "key = [\"id\"]"],
+            &[("table = \"@t\"", "mode = \"replace\"")],
+            &["oncesink.toml:15: ", "key = [\"order_id\"]"],
         ),
     ];
     super::all("file", rows).await;

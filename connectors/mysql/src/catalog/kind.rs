@@ -59,6 +59,8 @@ pub(crate) enum Kind {
     Inet4,
     /// MariaDB's type.
     Inet6,
+    /// A parameter of a statement, whose type the driver does not tell: each value brings its own.
+    Any,
 }
 
 /// Decimal digits in all, and behind the point.
@@ -183,7 +185,7 @@ impl Kind {
     pub(crate) const fn takes(&self) -> Takes {
         match self {
             Self::Date | Self::Time(_) | Self::Datetime(_) | Self::Timestamp { .. } => Takes::Time,
-            Self::Text(_) => Takes::Text,
+            Self::Text(_) | Self::Any => Takes::Text,
             Self::Binary(_) | Self::Bytes(_) => Takes::Bytes,
             Self::Json { .. } => Takes::Json,
             _ => Takes::Plain,
@@ -211,6 +213,7 @@ impl Kind {
             Self::Set(_) => Class::Set,
             Self::Uuid => Class::Uuid,
             Self::Inet4 | Self::Inet6 => Class::Network,
+            Self::Any => Class::Untyped,
         }
     }
 

@@ -12,7 +12,8 @@ mod unique;
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::{Class, Target};
-use oncesink_sql::plan::{self, Cell, Mode};
+use oncesink_sql::plan::{self, Cell, Detail, Mode};
+use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{Fault, Form};
 
 pub(crate) use charset::Collation;
@@ -38,7 +39,7 @@ pub fn folded_collations() -> impl Iterator<Item = &'static str> {
 }
 
 /// A table that rows can go to.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Table {
     pub(crate) schema: String,
     pub(crate) name: String,
@@ -58,6 +59,8 @@ pub struct Table {
     pub(crate) unique: Vec<Unique>,
     /// Deleting a row may reach other rows of the table, by foreign keys that lead back to it.
     pub(crate) cascades: bool,
+    /// Where it is no table, but stands for a statement of the file.
+    pub(crate) statement: Option<Statement>,
 }
 
 impl Table {
@@ -79,7 +82,7 @@ impl Table {
 
 impl plan::Table for Table {
     fn display(&self) -> String {
-        format!("{}.{}", self.schema, self.name)
+        if self.statement.is_some() { self.name.clone() } else { format!("{}.{}", self.schema, self.name) }
     }
 
     fn sql(&self) -> String {
@@ -113,6 +116,29 @@ impl plan::Table for Table {
             ));
         }
         Ok(())
+    }
+
+    fn detail(&self, column: usize) -> Detail {
+        let mut detail = Detail::default();
+        match self.kind(column) {
+            Some(Kind::Time(digits) | Kind::Datetime(digits) | Kind::Timestamp { digits, .. }) => {
+                detail.digits = *digits
+            }
+            kind => detail.is_single = matches!(kind, Some(Kind::Float { .. })),
+        }
+        detail
+    }
+
+    fn primary_key(&self) -> Vec<String> {
+        self.unique
+            .iter()
+            .filter(|index| index.name == "PRIMARY")
+            .flat_map(|index| index.columns.iter().flatten().cloned())
+            .collect()
+    }
+
+    fn knows_equal_keys(&self, column: usize) -> bool {
+        !self.kind(column).is_some_and(Kind::is_loose)
     }
 
     fn key_form(&self, column: usize, encoded: &[u8], out: &mut Vec<u8>) {

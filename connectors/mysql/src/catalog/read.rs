@@ -3,7 +3,7 @@
 //! `information_schema` as MySQL 8 and MariaDB both have it; numbers are cast, since the two have them in different types.
 
 use oncesink_engine::{Failure, SinkError};
-use oncesink_sql::plan::{self, Column, Mode, TableConfig, TableName, Takes};
+use oncesink_sql::plan::{self, Column, Mode, Section, TableName, Takes};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row};
 
@@ -74,14 +74,14 @@ pub(crate) struct Needs {
 
 impl Needs {
     /// What these keys will do to a table.
-    pub(crate) fn of(config: &TableConfig) -> Self {
-        let delete = config.mode.folds() && config.delete == Some(plan::Delete::Tombstone);
+    pub(crate) fn of(config: &Section) -> Self {
+        let delete = config.deletes();
         Self {
-            insert: config.mode != Mode::Update,
+            insert: config.mode() != Mode::Update,
             // insert-ignore sets a column to what it is, which the server takes for an UPDATE.
-            update: config.mode != Mode::Insert,
+            update: config.mode() != Mode::Insert,
             delete,
-            select: config.mode != Mode::Insert,
+            select: delete || config.mode() != Mode::Insert,
         }
     }
 
@@ -126,14 +126,7 @@ pub(crate) async fn read(
     let mut table = Table {
         schema: text(&relation, "db")?.unwrap_or(schema),
         name: text(&relation, "name")?.unwrap_or_default(),
-        columns: Vec::new(),
-        kinds: Vec::new(),
-        wires: Vec::new(),
-        numbered: None,
-        definition: String::new(),
-        readable: false,
-        unique: Vec::new(),
-        cascades: false,
+        ..Table::default()
     };
     refuse_unfit(&table, &relation)?;
     table.definition =

@@ -19,7 +19,7 @@ const KEEP_ALL: &str = "SET SESSION max_error_count = 65535";
 const WORD: &[u8] = b"ignore";
 
 /// Whether a statement has the word IGNORE, wherever. One that has it within a text costs a look at no warnings.
-pub(super) fn may_hide(sql: &str) -> bool {
+pub(crate) fn may_hide(sql: &str) -> bool {
     let text = sql.as_bytes();
     let is_name = |at: Option<usize>| {
         at.and_then(|at| text.get(at))

@@ -28,7 +28,7 @@ mod advance;
 mod claim;
 mod dead_letters;
 mod frozen_sessions;
-mod ignored;
+pub(crate) mod ignored;
 mod places;
 mod settle;
 mod tables;

@@ -26,7 +26,7 @@ pub struct Tx {
     sql: Sql,
     id: SessionId,
     server: Arc<Server>,
-    pub(super) names: Arc<Names>,
+    pub(crate) names: Arc<Names>,
     form: Form,
     /// What this transaction moves.
     pub(super) places: Vec<TopicPartition>,

@@ -3,6 +3,7 @@
 //! Invariant: what passes is stored as it stands, whatever the server would do in silence with something else. Cells are bytes that sort as their values do where
 //! that costs nothing: whole numbers of eight bytes, floats by their bits, everything else as the text or bytes that are sent. Must not: quote a value in a message.
 
+pub(crate) mod any;
 mod document;
 mod label;
 mod network;
@@ -49,6 +50,7 @@ pub(crate) fn encode(kind: &Kind, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>
         Kind::Uuid => network::uuid(raw, out)?,
         Kind::Inet4 => network::inet4(raw, out)?,
         Kind::Inet6 => network::inet6(raw, out)?,
+        Kind::Any => any::encode(raw, form, out)?,
     }
     Ok(())
 }

@@ -10,7 +10,7 @@ mod types;
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::{Class, Target};
-use oncesink_sql::plan::{self, Cell};
+use oncesink_sql::plan::{self, Cell, Detail, NonFinite};
 use oncesink_sql::value::{Fault, Form};
 use sqlx::postgres::types::Oid;
 
@@ -19,7 +19,7 @@ pub(crate) use identity::check_identity;
 pub(crate) use kind::BUILT_IN;
 pub(crate) use kind::{IntervalBounds, IntervalField, Kind, NumericBounds};
 pub(crate) use read::{FINGERPRINTS, Needs, Present, fingerprints, read};
-pub(crate) use types::Type;
+pub(crate) use types::{Type, Types};
 
 use crate::value;
 
@@ -37,7 +37,7 @@ pub fn column_types() -> impl Iterator<Item = (&'static str, plan::Takes)> {
 }
 
 /// A table that rows can go to.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Table {
     pub(crate) oid: Oid,
     pub(crate) schema: String,
@@ -62,6 +62,10 @@ pub struct Table {
     pub(crate) unique: Vec<Vec<String>>,
     /// Columns whose collation takes different texts for equal.
     pub(crate) loose: Vec<String>,
+    /// The columns of its primary key.
+    pub(crate) primary: Vec<String>,
+    /// Where it is no table, but stands for a statement of the file.
+    pub(crate) statement: Option<crate::run::Loop>,
 }
 
 impl Table {
@@ -88,7 +92,7 @@ impl Table {
 
 impl plan::Table for Table {
     fn display(&self) -> String {
-        format!("{}.{}", self.schema, self.name)
+        if self.statement.is_some() { self.name.clone() } else { format!("{}.{}", self.schema, self.name) }
     }
 
     fn sql(&self) -> String {
@@ -112,6 +116,18 @@ impl plan::Table for Table {
             Some(sort) => value::encode(sort, cell, form, out),
             None => Err(Fault::new(Reason::WrongType, "a value")),
         }
+    }
+
+    fn detail(&self, column: usize) -> Detail {
+        self.sort(column).map(value::detail).unwrap_or_default()
+    }
+
+    fn non_finite(&self, column: usize, value: NonFinite) -> Option<Vec<u8>> {
+        value::non_finite(self.sort(column).filter(|sort| sort.element.is_none())?.kind, value)
+    }
+
+    fn primary_key(&self) -> Vec<String> {
+        self.primary.clone()
     }
 
     fn key_form(&self, column: usize, encoded: &[u8], out: &mut Vec<u8>) {

@@ -1,7 +1,7 @@
 //! The queries on the catalog, and the errors of a start: each names the object and the remedy.
 
 use oncesink_engine::{Failure, SinkError};
-use oncesink_sql::plan::{Column, Mode, TableConfig, TableName, Takes};
+use oncesink_sql::plan::{Column, Mode, Section, TableName, Takes};
 use sqlx::Row;
 use sqlx::postgres::PgRow;
 use sqlx::postgres::types::Oid;
@@ -49,7 +49,7 @@ const COLUMNS: &str = "
 const UNIQUE: &str = "
     SELECT ARRAY(SELECT a.attname::text FROM UNNEST(i.indkey::int2[]) WITH ORDINALITY AS k (attnum, place)
                    JOIN pg_catalog.pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum
-                  WHERE k.place <= i.indnkeyatts ORDER BY k.place) AS columns
+                  WHERE k.place <= i.indnkeyatts ORDER BY k.place) AS columns, i.indisprimary AS is_primary
       FROM pg_catalog.pg_index i
      WHERE i.indrelid = $1 AND i.indisunique AND i.indimmediate AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL";
 
@@ -91,13 +91,13 @@ pub(crate) struct Needs {
 
 impl Needs {
     /// What these keys will do to a table.
-    pub(crate) fn of(config: &TableConfig) -> Self {
-        let delete = config.mode.folds() && config.delete == Some(oncesink_sql::plan::Delete::Tombstone);
+    pub(crate) fn of(config: &Section) -> Self {
+        let delete = config.deletes();
         Self {
-            insert: config.mode != Mode::Update,
-            update: config.mode.folds(),
+            insert: config.mode() != Mode::Update,
+            update: config.mode().folds(),
             delete,
-            select: config.mode != Mode::Insert,
+            select: delete || config.mode() != Mode::Insert,
         }
     }
 
@@ -147,24 +147,24 @@ pub(crate) async fn read(
         oid: relation.try_get("oid")?,
         schema: relation.try_get("schema")?,
         name: relation.try_get("name")?,
-        columns: Vec::new(),
-        types: Vec::new(),
-        fingerprint: String::new(),
         row_security: relation.try_get("row_security")?,
         cascades: relation.try_get("cascades")?,
         may_lock: relation.try_get("may_lock")?,
         may_stage: relation.try_get("may_stage")? && !tx.is_pooled(),
-        overriding: false,
-        unique: Vec::new(),
-        loose: Vec::new(),
+        ..Table::default()
     };
     refuse_unfit(&table, &relation, needs)?;
     let filled_by_trigger: bool = relation.try_get("filled")?;
-    let types = Types::read(tx, table.oid).await?;
-    for row in sqlx::query(COLUMNS).persistent(false).bind(table.oid).fetch_all(tx.sql()).await? {
+    let columns = sqlx::query(COLUMNS).persistent(false).bind(table.oid).fetch_all(tx.sql()).await?;
+    let oids = columns.iter().map(|row| row.try_get("type_oid")).collect::<Result<Vec<Oid>, _>>()?;
+    let types = Types::read(tx, &oids).await?;
+    for row in columns {
         add_column(&mut table, &row, &types, filled_by_trigger)?;
     }
     for row in sqlx::query(UNIQUE).persistent(false).bind(table.oid).fetch_all(tx.sql()).await? {
+        if row.try_get("is_primary")? {
+            table.primary = row.try_get("columns")?;
+        }
         table.unique.push(row.try_get("columns")?);
     }
     let read = fingerprints(tx, &[table.oid]).await?;

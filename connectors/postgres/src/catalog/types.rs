@@ -17,7 +17,7 @@ use crate::quote;
 /// citext is the extension's own; what it takes in binary form is its text.
 const TYPES: &str = "
     WITH RECURSIVE needed (oid) AS (
-        SELECT a.atttypid FROM pg_catalog.pg_attribute a WHERE a.attrelid = $1 AND a.attnum > 0 AND NOT a.attisdropped
+        SELECT UNNEST($1::oid[])
         UNION
         SELECT below.oid FROM needed n JOIN pg_catalog.pg_type t ON t.oid = n.oid
          CROSS JOIN LATERAL (VALUES (t.typbasetype), (t.typelem)) AS below (oid) WHERE below.oid <> 0)
@@ -73,17 +73,17 @@ impl Entry {
 
 /// The types of a table's columns, by object id.
 #[derive(Debug)]
-pub(super) struct Types(HashMap<u32, Entry>);
+pub(crate) struct Types(HashMap<u32, Entry>);
 
 impl Types {
     /// Reads them.
-    pub(super) async fn read(tx: &mut Tx, table: Oid) -> Result<Self, sqlx::Error> {
-        let rows = sqlx::query(TYPES).persistent(false).bind(table).fetch_all(tx.sql()).await?;
+    pub(crate) async fn read(tx: &mut Tx, oids: &[Oid]) -> Result<Self, sqlx::Error> {
+        let rows = sqlx::query(TYPES).persistent(false).bind(oids).fetch_all(tx.sql()).await?;
         rows.iter().map(entry).collect::<Result<_, _>>().map(Self)
     }
 
     /// The type in which values of a column of this type are sent.
-    pub(super) fn of(&self, oid: u32, modifier: i32) -> Option<Type> {
+    pub(crate) fn of(&self, oid: u32, modifier: i32) -> Option<Type> {
         let (oid, modifier) = self.made_of(oid, modifier);
         let entry = self.0.get(&oid)?;
         let kind = match entry.element {

@@ -10,6 +10,8 @@ use crate::catalog::{Table, Type};
 pub(super) struct Source {
     /// What stands behind FROM, without an alias.
     pub(super) from: String,
+    /// Which of the chosen rows.
+    pub(super) rows: std::ops::Range<usize>,
     parameters: Vec<Parameter>,
     bytes: Vec<u8>,
     prepared: Prepared,
@@ -66,7 +68,7 @@ pub(super) fn arrays<'c>(
             array(sort, cells, &mut bytes);
             parameters.push(Parameter { oid: sort.array_oid, value: Some(start..bytes.len()) });
         }
-        Source { from: unnest(table, columns), parameters, bytes, prepared: Prepared::Named }
+        Source { from: unnest(table, columns), rows, parameters, bytes, prepared: Prepared::Named }
     })
 }
 
@@ -81,7 +83,7 @@ fn unnest(table: &Table, columns: &[usize]) -> String {
 /// `(VALUES ($1, $2), ...)`; a parameter brings its type with it.
 fn values(table: &Table, chosen: Chosen<'_>, columns: &[usize], rows: std::ops::Range<usize>) -> Source {
     let (mut lines, mut parameters, mut bytes) = (Vec::with_capacity(rows.len()), Vec::new(), Vec::new());
-    for row in rows {
+    for row in rows.clone() {
         let first = parameters.len();
         for column in columns {
             let Some(sort) = table.sort(*column) else { continue };
@@ -95,7 +97,13 @@ fn values(table: &Table, chosen: Chosen<'_>, columns: &[usize], rows: std::ops::
         let names: Vec<_> = (first..parameters.len()).map(|nth| format!("${}", nth + 1)).collect();
         lines.push(format!("({})", names.join(", ")));
     }
-    Source { from: format!("(VALUES {})", lines.join(", ")), parameters, bytes, prepared: Prepared::Once }
+    Source {
+        from: format!("(VALUES {})", lines.join(", ")),
+        rows,
+        parameters,
+        bytes,
+        prepared: Prepared::Once,
+    }
 }
 
 /// Where a column stands in its group.

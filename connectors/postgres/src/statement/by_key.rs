@@ -2,9 +2,9 @@
 //!
 //! ON CONFLICT always probes the index; a MERGE from a table without statistics can choose another plan and is not safe against concurrent inserts.
 
-use oncesink_sql::plan::{Chosen, Mode, Target};
+use oncesink_sql::plan::{Chosen, Merge, Mode, Takes, Target};
 
-use super::{Bound, Prepared, Statement, array, stage};
+use super::{Bound, Statement, array, stage};
 use crate::catalog::Table;
 use crate::quote;
 use crate::statement::insert::into;
@@ -13,7 +13,8 @@ use crate::statement::insert::into;
 const UNNEST_ROWS_MAX: usize = 1000;
 
 /// Deletes the rows with these keys; a key that has none is no error.
-pub(super) fn deletes(table: &Table, chosen: Chosen<'_>) -> Vec<Statement> {
+pub(super) fn deletes(target: &Target<Table>, merge: &Merge, chosen: Chosen<'_>) -> Vec<Statement> {
+    let table = &*target.table;
     if chosen.is_empty() {
         return Vec::new();
     }
@@ -27,10 +28,11 @@ pub(super) fn deletes(table: &Table, chosen: Chosen<'_>) -> Vec<Statement> {
                 format!("DELETE FROM {} WHERE {name} = ANY ($1::{}[])", table.sql(), sort.sql)
             }
             _ => format!(
-                "DELETE FROM {} AS t USING {from} AS k ({}) WHERE {}",
+                "DELETE FROM {} AS t USING {from} AS k ({}) WHERE {}{}",
                 table.sql(),
                 quote::list(table.names(columns)),
-                same_key(table, columns, "k")
+                same_key(table, &target.key, "k"),
+                unless_older(table, merge, columns, "AND", "k")
             ),
         };
     sources
@@ -44,23 +46,19 @@ pub(super) fn deletes(table: &Table, chosen: Chosen<'_>) -> Vec<Statement> {
 /// New rows, or the carried columns of those that are there; for `insert-ignore` new rows only.
 pub(super) fn upsert(
     target: &Target<Table>,
+    merge: &Merge,
     chosen: Chosen<'_>,
     nth: usize,
     statements: &mut Vec<Statement>,
 ) {
     let table = &*target.table;
     let columns = &chosen.group.columns;
-    let conflict = on_conflict(target, columns);
+    let conflict = on_conflict(target, merge, columns);
     if columns.is_empty() {
         // Nothing but defaults: each row for itself, which is rare.
         for _ in chosen.rows {
             let sql = format!("INSERT INTO {} DEFAULT VALUES{conflict}", table.sql());
-            statements.push(Statement::Bound(Bound {
-                sql,
-                parameters: Vec::new(),
-                bytes: Vec::new(),
-                prepared: Prepared::Named,
-            }));
+            statements.push(Statement::Bound(Bound::plain(sql)));
         }
         return;
     }
@@ -79,7 +77,7 @@ pub(super) fn upsert(
     }));
 }
 
-fn on_conflict(target: &Target<Table>, columns: &[usize]) -> String {
+fn on_conflict(target: &Target<Table>, merge: &Merge, columns: &[usize]) -> String {
     let table = &*target.table;
     let key = match target.key.as_slice() {
         [] => String::new(),
@@ -87,19 +85,23 @@ fn on_conflict(target: &Target<Table>, columns: &[usize]) -> String {
     };
     let set = match target.mode {
         Mode::InsertIgnore => Vec::new(),
-        _ => assignments(table, &target.key, columns, "EXCLUDED"),
+        _ => assignments(table, &target.key, merge, columns, "EXCLUDED"),
     };
     if set.is_empty() {
         return format!(" ON CONFLICT{key} DO NOTHING");
     }
-    format!(" ON CONFLICT{key} DO UPDATE SET {}", set.join(", "))
+    format!(
+        " ON CONFLICT{key} DO UPDATE SET {}{}",
+        set.join(", "),
+        unless_older(table, merge, columns, "WHERE", "EXCLUDED")
+    )
 }
 
 /// Which of these keys are there, by their place in the list; their rows are locked. None for no keys.
 pub(super) fn probe(table: &Table, key: &[usize], chosen: Chosen<'_>) -> Option<Statement> {
     let source = array::arrays(table, chosen, key, usize::MAX).next()?;
     let sql = format!(
-        "SELECT k.\"oncesink place\" FROM {} WITH ORDINALITY AS k ({}, \"oncesink place\") JOIN {} AS t ON {} FOR UPDATE OF t",
+        "SELECT k.\"oncesink place\" FROM {} WITH ORDINALITY AS k ({}, \"oncesink place\") JOIN {} AS t ON {} ORDER BY 1 FOR UPDATE OF t",
         source.from,
         quote::list(table.names(key)),
         table.sql(),
@@ -110,23 +112,25 @@ pub(super) fn probe(table: &Table, key: &[usize], chosen: Chosen<'_>) -> Option<
 
 /// The carried columns of rows that are there.
 pub(super) fn update(
-    table: &Table,
-    key: &[usize],
+    target: &Target<Table>,
+    merge: &Merge,
     chosen: Chosen<'_>,
     nth: usize,
     statements: &mut Vec<Statement>,
 ) {
     let columns = &chosen.group.columns;
-    let set = assignments(table, key, columns, "k");
+    let (table, key) = (&*target.table, &target.key);
+    let set = assignments(table, key, merge, columns, "k");
     if set.is_empty() {
         return;
     }
     let update = |from: &str| {
         format!(
-            "UPDATE {} AS t SET {} FROM {from} WHERE {}",
+            "UPDATE {} AS t SET {} FROM {from} WHERE {}{}",
             table.sql(),
             set.join(", "),
-            same_key(table, key, "k")
+            same_key(table, key, "k"),
+            unless_older(table, merge, columns, "AND", "k")
         )
     };
     if chosen.len() > UNNEST_ROWS_MAX && table.may_stage {
@@ -141,17 +145,30 @@ pub(super) fn update(
 }
 
 /// Carried columns that a row that is there takes over: neither its key nor an identity.
-fn assignments(table: &Table, key: &[usize], columns: &[usize], from: &str) -> Vec<String> {
+fn assignments(table: &Table, key: &[usize], merge: &Merge, columns: &[usize], from: &str) -> Vec<String> {
+    let set = |index: &usize| {
+        let name = quote::identifier(&table.columns[*index].name);
+        if merge.sums.contains(index) {
+            format!("{name} = COALESCE(t.{name}, 0) + {from}.{name}")
+        } else {
+            format!("{name} = {from}.{name}")
+        }
+    };
     columns
         .iter()
-        .filter(|index| !key.contains(index))
-        .filter_map(|index| table.columns.get(*index))
-        .filter(|column| !column.insert_only)
-        .map(|column| {
-            let name = quote::identifier(&column.name);
-            format!("{name} = {from}.{name}")
-        })
+        .filter(|index| !key.contains(index) && !table.columns[**index].insert_only)
+        .map(set)
         .collect()
+}
+
+/// The condition under which a change with a version is made, behind this word.
+fn unless_older(table: &Table, merge: &Merge, columns: &[usize], word: &str, from: &str) -> String {
+    let Some(column) = merge.version_among(columns).map(|index| &table.columns[index]) else {
+        return String::new();
+    };
+    let name = quote::identifier(&column.name);
+    let bytes = if column.takes == Takes::Text { " COLLATE \"C\"" } else { "" };
+    format!(" {word} (t.{name} > {from}.{name}{bytes}) IS NOT TRUE")
 }
 
 fn same_key(table: &Table, key: &[usize], other: &str) -> String {

@@ -46,7 +46,7 @@ pub(super) fn plan(table: &Table, changes: &Changes, statements: &mut Vec<Statem
 /// Table, columns, and what lets an identity column take our values.
 pub(super) fn into(table: &Table, columns: &[usize]) -> String {
     let overriding = if table.overriding { " OVERRIDING SYSTEM VALUE" } else { "" };
-    format!("{} ({}){overriding}", table.sql(), quote::list(table.names(columns)))
+    format!("{} AS t ({}){overriding}", table.sql(), quote::list(table.names(columns)))
 }
 
 /// A whole binary COPY of some rows.

@@ -15,6 +15,7 @@ use std::ops::Range;
 use oncesink_sql::plan::{Changes, Chosen, Mode, RecordAt, Target};
 
 use crate::catalog::Table;
+use crate::run;
 
 /// Rows of one UNNEST: longer arrays were slower.
 const UNNEST_CHUNK: usize = 1000;
@@ -34,6 +35,8 @@ pub(crate) enum Statement {
     Staged { create: String, copy: String, bytes: Vec<u8>, merge: String },
     /// Answers which keys are there, and locks their rows; the records of the others are bad.
     Probe { ask: Bound, sources: Vec<Vec<RecordAt>> },
+    /// Hands over the parameters of some runs of the file's statement, which follow.
+    Run { load: Bound, sources: Vec<Vec<RecordAt>> },
 }
 
 /// A statement with parameters in binary form.
@@ -43,6 +46,13 @@ pub(crate) struct Bound {
     pub(crate) parameters: Vec<Parameter>,
     pub(crate) bytes: Vec<u8>,
     pub(crate) prepared: Prepared,
+}
+
+impl Bound {
+    /// Without parameters.
+    fn plain(sql: String) -> Self {
+        Self { sql, parameters: Vec::new(), bytes: Vec::new(), prepared: Prepared::Named }
+    }
 }
 
 /// Whether a statement's text will come again.
@@ -63,9 +73,15 @@ pub(crate) struct Parameter {
 /// taken up by the next.
 pub(crate) fn plan(target: &Target<Table>, changes: &Changes, nth: usize) -> Vec<Statement> {
     let table = &*target.table;
-    let mut statements: Vec<Statement> =
-        by_key::probe(table, &target.key, changes.changed_before_deletes()).into_iter().collect();
-    statements.extend(by_key::deletes(table, changes.deletes()));
+    if table.statement.is_some() {
+        return changes.groups().flat_map(|chosen| runs(table, chosen)).collect();
+    }
+    let merge = changes.merge();
+    // No TRUNCATE: it would wait for every reader, and hide the rows from older snapshots.
+    let truncate = changes.truncate().map(|_| Bound::plain(format!("DELETE FROM {}", table.sql())));
+    let mut statements: Vec<Statement> = truncate.map(Statement::Bound).into_iter().collect();
+    statements.extend(by_key::probe(table, &target.key, changes.changed_before_deletes()));
+    statements.extend(by_key::deletes(target, merge, changes.deletes()));
     match target.mode {
         Mode::Insert => insert::plan(table, changes, &mut statements),
         // Rows of several shapes, of which a row may exclude another: the first one stays, so they go in the order of their records.
@@ -74,19 +90,32 @@ pub(crate) fn plan(target: &Target<Table>, changes: &Changes, nth: usize) -> Vec
         }
         Mode::InsertIgnore | Mode::Upsert => {
             for chosen in changes.groups() {
-                by_key::upsert(target, chosen, nth, &mut statements);
+                by_key::upsert(target, merge, chosen, 2 * nth, &mut statements);
             }
         }
-        Mode::Update => {
-            // All keys are looked for before the first row is changed.
-            let groups: Vec<Chosen<'_>> = changes.groups().collect();
-            for chosen in &groups {
-                statements.extend(by_key::probe(table, &target.key, *chosen));
-            }
-            for chosen in groups {
-                by_key::update(table, &target.key, chosen, nth, &mut statements);
-            }
-        }
+        Mode::Update => {}
+    }
+    // All keys are looked for before the first row is changed.
+    let updates: Vec<Chosen<'_>> =
+        changes.groups().filter(|_| target.mode == Mode::Update).chain(changes.updates()).collect();
+    statements.extend(updates.iter().filter_map(|chosen| by_key::probe(table, &target.key, *chosen)));
+    for chosen in updates {
+        by_key::update(target, merge, chosen, 2 * nth + 1, &mut statements);
     }
     statements
+}
+
+/// A statement of the file for each of these rows.
+fn runs(table: &Table, chosen: Chosen<'_>) -> Vec<Statement> {
+    let columns = &chosen.group.columns;
+    if columns.is_empty() {
+        let load = Bound::plain(run::load(0, &format!("generate_series(1, {})", chosen.len())));
+        return vec![Statement::Run { load, sources: chosen.sources.to_vec() }];
+    }
+    let run = |source: array::Source| {
+        let (sql, sources) =
+            (run::load(columns.len(), &source.from), chosen.sources[source.rows.clone()].to_vec());
+        Statement::Run { load: source.bound(sql), sources }
+    };
+    array::usual(table, chosen, columns).map(run).collect()
 }

@@ -45,7 +45,7 @@ impl Tx {
         self.session.id
     }
 
-    pub(super) fn names(&self) -> Arc<Names> {
+    pub(crate) fn names(&self) -> Arc<Names> {
         Arc::clone(&self.session.names)
     }
 

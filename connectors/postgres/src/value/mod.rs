@@ -11,7 +11,7 @@ mod numeric;
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::Class;
-use oncesink_sql::plan::{Cell, Takes};
+use oncesink_sql::plan::{Cell, Detail, NonFinite, Takes};
 use oncesink_sql::value::{self, Fault, Form, TextRule};
 
 use crate::catalog::{Kind, Type};
@@ -163,6 +163,35 @@ pub(crate) const fn class_of_one(kind: Kind) -> Option<Class> {
         Kind::Bit(_) | Kind::Varbit(_) => Class::Bits,
         Kind::Json | Kind::Jsonb => Class::Json,
         Kind::Unwritten => return None,
+    })
+}
+
+/// What the class of a type does not tell.
+pub(crate) fn detail(sort: &Type) -> Detail {
+    let mut detail = Detail::default();
+    detail.element = sort.element.and(class_of_one(sort.kind));
+    (detail.is_single, detail.is_varying) = (sort.kind == Kind::Real, matches!(sort.kind, Kind::Varbit(_)));
+    if let Kind::TimestampTz(digits) | Kind::Timestamp(digits) | Kind::Time(digits) = sort.kind {
+        detail.digits = digits;
+    }
+    detail
+}
+
+/// The bytes of infinity or NaN, in the types that have them.
+pub(crate) fn non_finite(kind: Kind, value: NonFinite) -> Option<Vec<u8>> {
+    // A numeric says it by its sign; times by the ends of their numbers.
+    let (float, sign, ends) = match value {
+        NonFinite::Infinity => (f32::INFINITY, 0xd0, Some((i64::MAX, i32::MAX))),
+        NonFinite::MinusInfinity => (f32::NEG_INFINITY, 0xf0, Some((i64::MIN, i32::MIN))),
+        NonFinite::NaN => (f32::NAN, 0xc0, None),
+    };
+    Some(match kind {
+        Kind::Real => float.to_be_bytes().into(),
+        Kind::Double => f64::from(float).to_be_bytes().into(),
+        Kind::Numeric(_) => vec![0, 0, 0, 0, sign, 0, 0, 0],
+        Kind::TimestampTz(_) | Kind::Timestamp(_) => ends?.0.to_be_bytes().into(),
+        Kind::Date => ends?.1.to_be_bytes().into(),
+        _ => return None,
     })
 }
 

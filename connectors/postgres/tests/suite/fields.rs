@@ -181,8 +181,8 @@ async fn what_is_no_object_is_bad_and_its_content_is_not_told() {
     let secret: &[&[u8]] = &[
         b"",
         b"hush",
-        b"null",
-        b"[{\"id\":1}]",
+        b"[null]",
+        b"[{\"id\":1},\"hush\"]",
         b"\"hush\"",
         b"{\"id\":1",
         b"{\"id\":1}x",

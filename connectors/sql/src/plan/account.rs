@@ -3,67 +3,137 @@
 //! Names of fields are told, values are not.
 
 use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
 
 use oncesink_engine::config::nearest;
-use oncesink_engine::{Account, Met, Record, names};
+use oncesink_engine::{Account, Met, Reason, Record, names};
 
 use super::column::Table;
 use super::encode::Mappings;
+use super::keys::Place;
 use super::mapping::{Mapping, Unknown};
 use super::path::Path;
-use super::reader::{Key, below, fields, utf8};
+use super::topic::{Action, Step, Walker};
 use super::used::places;
+use crate::format::json::{below, fields};
+use crate::format::key::Key;
 use crate::value;
+
+/// Rows of one record that are looked at.
+const ROWS_MAX: usize = 10;
+
+/// What a section was given, by where paths begin.
+#[derive(Default)]
+struct Seen<'r> {
+    values: Vec<Root<'r>>,
+    rows: Vec<Root<'r>>,
+    keys: Vec<Root<'r>>,
+    headers: Vec<Root<'r>>,
+}
 
 impl<T: Table> Mappings<T> {
     /// What these records of a topic have of the places that the file names; none for a topic that is not mapped.
     pub fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
-        let mapping = self.of(topic)?;
-        let met = mapping.places.iter().filter_map(|(column, path)| {
-            let column = mapping.table.columns().get(*column)?.name.clone();
-            Some(met(column, path, records))
-        });
-        Some(Account::new(met.collect(), left_out(mapping, records)))
+        let topic = self.topic(topic).ok()?;
+        let mut seen: Vec<Seen<'_>> = topic.sections.iter().map(|_| Seen::default()).collect();
+        let (mut left, mut known, mut walker) = (Vec::new(), BTreeMap::new(), Walker::new(topic));
+        for record in records {
+            // What is wrong with a record is told by whoever writes it.
+            let _ = walker.walk(record, &mut |step| {
+                if step.element.max(step.input.nth) >= Some(ROWS_MAX) {
+                    return Ok(());
+                }
+                let members = step
+                    .row
+                    .filter(|row| step.is_at_top() || row.raw.starts_with('{'))
+                    .map(|row| fields(row.raw))
+                    .transpose();
+                for (name, _) in
+                    members.map_err(|_| record.bad_record(Reason::InvalidJson, ""))?.unwrap_or_default()
+                {
+                    let mapping = step.mapping;
+                    let is_known = matches!(mapping.unknown, Unknown::Column(_))
+                        || mapping.slot(&name).is_some()
+                        || step.is_taken(&name);
+                    *known.entry((mapping.section.rows.clone(), name)).or_insert(false) |= is_known;
+                }
+                seen[step.section].note(step);
+                left_out(step, &mut left);
+                Ok(())
+            });
+        }
+        let mut places = Vec::new();
+        for (mapping, seen) in
+            topic.sections.iter().zip(&seen).filter_map(|(section, seen)| Some((section.mapping()?, seen)))
+        {
+            let rows = mapping.section.rows.iter().filter(|path| !path.is_empty());
+            places
+                .extend(rows.map(|path| seen.met(mapping, "", &[Place::Record(Path::Value(path.clone()))])));
+            places.extend(
+                mapping.places.iter().map(|(column, places)| {
+                    seen.met(mapping, &mapping.table.columns()[*column].name, places)
+                }),
+            );
+        }
+        // With a section that skips the rest, a mistake in a `when` would leave out every record.
+        let asked: BTreeSet<String> = topic
+            .mappings()
+            .flat_map(|mapping| mapping.section.when.places())
+            .map(ToString::to_string)
+            .collect();
+        let mut account = Account::new(places, left);
+        account.fields = Some((known.values().filter(|is_known| **is_known).count(), known.len()));
+        if !records.is_empty() && seen.iter().all(|seen| seen.headers.is_empty()) {
+            account.unmet = asked.into_iter().collect();
+        }
+        Some(account)
     }
 }
 
-fn met(column: String, path: &Path, records: &[Record<'_>]) -> Met {
-    let roots: Vec<Root<'_>> = records.iter().filter_map(|record| Root::of(path, record)).collect();
-    let names: &[String] = match path {
-        Path::Value(names) | Path::Key(names) => names,
-        Path::Header(name) => std::slice::from_ref(name),
-        _ => &[],
-    };
-    let found = roots.iter().filter(|root| root.at(names).is_some()).count();
-    let instead = if found == 0 { instead(path, names, &roots) } else { String::new() };
-    Met::new(column, path.to_string(), found, roots.len(), instead)
+impl<'r> Seen<'r> {
+    fn note<T: Table>(&mut self, step: &Step<'_, 'r, T>) {
+        let input = step.input;
+        self.rows.extend(step.row.filter(|_| step.action == Action::Write).map(|row| Root::Json(row.raw)));
+        if step.element > Some(0) || matches!(step.action, Action::Clear | Action::Truncate) {
+            return;
+        }
+        self.values.extend(input.value.map(|value| Root::Json(value.node.raw)));
+        self.keys.extend(match input.key {
+            Ok(Key::Text(_)) => Some(Root::Json("\"\"")),
+            key => key.as_ref().ok().and_then(|key| key.at(&[])).map(|key| Root::Json(key.raw)),
+        });
+        self.headers
+            .push(Root::Headers(input.record.headers().iter().map(|(name, _)| name.into_owned()).collect()));
+    }
+
+    /// The one of these places that most records have.
+    fn met<T: Table>(&self, mapping: &Mapping<T>, column: &str, places: &[Place]) -> Met {
+        let one = |place: &Place| {
+            let (roots, names) = match (mapping.in_row(place), place) {
+                (Some(names), _) => (&self.rows, names),
+                (_, Place::Record(Path::Key(names))) => (&self.keys, &names[..]),
+                (_, Place::Record(Path::Header(name))) => (&self.headers, std::slice::from_ref(name)),
+                (_, Place::Record(Path::Value(names))) => (&self.values, &names[..]),
+                _ => (&self.values, &[][..]),
+            };
+            let found = roots.iter().filter(|root| root.at(names).is_some()).count();
+            let instead = if found == 0 { instead(place, names, roots) } else { String::new() };
+            Met::new(column.to_owned(), place.to_string(), found, roots.len(), instead)
+        };
+        places[1..]
+            .iter()
+            .map(one)
+            .fold(one(&places[0]), |best, met| if met.found > best.found { met } else { best })
+    }
 }
 
 /// Where a path begins in a record.
 enum Root<'r> {
-    Json(Cow<'r, str>),
+    Json(&'r str),
     Headers(Vec<String>),
 }
 
-impl<'r> Root<'r> {
-    /// None where a record has no such part, or one that cannot be read.
-    fn of(path: &Path, record: &Record<'r>) -> Option<Self> {
-        match path {
-            Path::Value(_) => {
-                let text = utf8(record.value()?).ok()?.trim();
-                fields(text).ok().map(|_| Self::Json(Cow::Borrowed(text)))
-            }
-            Path::Key(_) => match Key::read(record.key()?).ok()? {
-                Key::Scalar(raw) => Some(Self::Json(raw)),
-                _ => Some(Self::Json(Cow::Borrowed(utf8(record.key()?).ok()?.trim()))),
-            },
-            Path::Header(_) => {
-                Some(Self::Headers(record.headers().iter().map(|(name, _)| name.into_owned()).collect()))
-            }
-            _ => None,
-        }
-    }
-
+impl Root<'_> {
     fn at(&self, names: &[String]) -> Option<&str> {
         match self {
             Self::Json(raw) => below(raw, names),
@@ -75,9 +145,9 @@ impl<'r> Root<'r> {
 }
 
 /// What the records have where the path ends, or where it comes off the way.
-fn instead(path: &Path, names: &[String], roots: &[Root<'_>]) -> String {
+fn instead(path: &Place, names: &[String], roots: &[Root<'_>]) -> String {
     let root = match path {
-        Path::Header(_) => {
+        Place::Record(Path::Header(_)) => {
             let mut there = Vec::new();
             for root in roots {
                 if let Root::Headers(headers) = root {
@@ -86,7 +156,8 @@ fn instead(path: &Path, names: &[String], roots: &[Root<'_>]) -> String {
             }
             return has("a record", &there, names.last());
         }
-        Path::Key(_) => "the key",
+        Place::Record(Path::Key(_)) => "the key",
+        Place::Row(_) => "the row",
         _ => "the value",
     };
     for depth in (0..names.len()).rev() {
@@ -127,25 +198,31 @@ fn has(place: &str, there: &[String], wanted: Option<&String>) -> String {
 }
 
 /// What paths leave of the objects that they lead into, where the file does not say what becomes of it.
-fn left_out<T: Table>(mapping: &Mapping<T>, records: &[Record<'_>]) -> Vec<String> {
-    let mut out: Vec<String> = Vec::new();
+fn left_out<T: Table>(step: &Step<'_, '_, T>, out: &mut Vec<String>) {
+    let mapping = step.mapping;
     if mapping.deep || mapping.unknown == Unknown::Ignore {
-        return out;
+        return;
     }
-    for record in records {
-        let value = record.value().and_then(|value| utf8(value).ok()).map(str::trim);
-        for (slot, used) in &mapping.parts_used {
-            let Some(name) = mapping.slots.get(*slot) else { continue };
-            let raw = value.and_then(|value| below(value, std::slice::from_ref(name)));
-            if let Some(Ok(Some(left))) = raw.map(|raw| used.left(raw)) {
-                places(&[(Cow::Borrowed(name.as_str()), left)]).iter().for_each(|place| add(&mut out, place));
-            }
-        }
-        if let (true, Some(Ok(Key::Object(fields)))) = (mapping.reads_key, record.key().map(Key::read)) {
-            let mut left = mapping.key_used.left_of(fields).unwrap_or_default();
-            left.retain(|(name, _)| mapping.key_used.asks(name));
-            places(&left).iter().for_each(|place| add(&mut out, &format!("key.{place}")));
+    for (slot, used) in &mapping.parts_used {
+        let name = &mapping.slots[*slot];
+        let raw = step
+            .row
+            .filter(|_| !step.is_taken(name))
+            .and_then(|row| below(row.raw, std::slice::from_ref(name)));
+        if let Some(Ok(Some(left))) = raw.map(|raw| used.left(raw)) {
+            places(&[(Cow::Borrowed(name.as_str()), left)]).iter().for_each(|place| add(out, place));
         }
     }
-    out
+    if let (Some(used), Some(Ok(members))) =
+        (step.input.outer(), step.input.value.map(|value| value.members()))
+    {
+        places(&used.left_of(members.clone()).unwrap_or_default())
+            .iter()
+            .for_each(|place| add(out, &format!("value.{place}")));
+    }
+    if let Some(fields) = step.input.key.as_ref().ok().and_then(Key::members) {
+        let mut left = mapping.key_used.left_of(fields.clone()).unwrap_or_default();
+        left.retain(|(name, _)| mapping.key_used.asks(name));
+        places(&left).iter().for_each(|place| add(out, &format!("key.{place}")));
+    }
 }

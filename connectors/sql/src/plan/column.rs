@@ -69,6 +69,31 @@ pub enum Cell<'v> {
     Bytes(&'v [u8]),
 }
 
+/// What a column's class does not tell of its type.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Detail {
+    /// Of an array: the class of its elements, which the other fields then speak of.
+    pub element: Option<Class>,
+    /// Digits of a second that a time keeps.
+    pub digits: u8,
+    /// A float of 32 bits.
+    pub is_single: bool,
+    /// Bits whose number is a part of the value.
+    pub is_varying: bool,
+}
+
+/// A time or a number that JSON has no word for, and a schema or a change event does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NonFinite {
+    /// Behind all others.
+    Infinity,
+    /// Before all others.
+    MinusInfinity,
+    /// Not a number.
+    NaN,
+}
+
 /// A table that a connector has read from its catalog.
 pub trait Table: fmt::Debug + Send + Sync + 'static {
     /// The table as people write it, such as `schema.table`.
@@ -103,6 +128,35 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
     /// # Errors
     /// What the column cannot hold as it stands.
     fn encode(&self, column: usize, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault>;
+
+    /// More of a column's type.
+    fn detail(&self, column: usize) -> Detail {
+        let _ = column;
+        Detail::default()
+    }
+
+    /// Such a value in the connector's own form; none where the column does not hold it.
+    fn non_finite(&self, column: usize, value: NonFinite) -> Option<Vec<u8>> {
+        let _ = (column, value);
+        None
+    }
+
+    /// The names of the columns of its primary key; none where it has none.
+    fn primary_key(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Whether [`Table::key_form`] tells all equal values of a column, so that the database need not be asked.
+    fn knows_equal_keys(&self, column: usize) -> bool {
+        let _ = column;
+        true
+    }
+
+    /// Why the database cannot add up a column of numbers exactly, and what helps.
+    fn refuses_sums(&self, column: usize) -> Option<&'static str> {
+        let _ = column;
+        None
+    }
 
     /// Appends a form in which two encoded values of a key column are the same bytes exactly when the database takes them for the same key.
     fn key_form(&self, column: usize, encoded: &[u8], out: &mut Vec<u8>) {

@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::Deserialize;
-use serde::de::{self, Deserializer, MapAccess, Visitor};
+use serde::de::{self, Deserializer, Visitor};
 
 use super::capability::{self, Goes};
-use super::keys::Written;
+use super::keys::{ColumnKeys, Section};
 use super::path::Path;
 use crate::value::Reading;
 
@@ -45,13 +45,13 @@ impl Config {
 ///
 /// Programs name every field of it, so it has no others: what the file says beside them is in [`Keys`](super::Keys).
 #[derive(Clone, Debug, Default, Deserialize)]
-#[serde(try_from = "Written")]
+#[serde(try_from = "Section")]
 pub struct TableConfig {
     /// The table; `${topic}` when left out. A dot written here separates schema and table, a dot that comes from `${topic}` never does.
     pub table: Option<String>,
     /// How rows are written.
     pub mode: Mode,
-    /// The key columns, for all modes but `insert`.
+    /// The key columns, for all modes but `insert`; left out with `upsert` and `update`, the table's primary key.
     pub key: Vec<String>,
     /// Unique indexes beside the key that may stand in the way of a row, by name: for databases where writing by key does not name its index.
     pub accept_unique_indexes: Vec<String>,
@@ -69,13 +69,10 @@ pub struct TableConfig {
     pub columns: BTreeMap<String, ColumnConfig>,
 }
 
-/// What keys of one section may say together.
-pub(super) fn rules(config: &TableConfig) -> Result<(), String> {
+/// What keys of one section may say together. Where other keys have `implied` the mode, a record without a value is bad until the file says otherwise.
+pub(super) fn rules(config: &TableConfig, implied: bool) -> Result<(), String> {
     let (mode, rules) = (config.mode.name(), capability::rules(config.mode));
-    if rules.key == Goes::Must && config.key.is_empty() {
-        return Err(format!("mode = {mode:?} needs the key columns; write for instance key = [\"id\"]"));
-    }
-    if rules.delete == Goes::Must && config.delete.is_none() {
+    if rules.delete == Goes::Must && config.delete.is_none() && !implied {
         return Err(format!(
             "mode = {mode:?} needs a word on records without a value; write delete = \"tombstone\" (they delete the row with their key) or delete = \"none\" (they are skipped)"
         ));
@@ -85,7 +82,7 @@ pub(super) fn rules(config: &TableConfig) -> Result<(), String> {
             "mode = {mode:?} takes no key: every record becomes a row; write mode = \"upsert\", or leave key out"
         ));
     }
-    if config.key.is_empty() && config.key_from.is_some() {
+    if config.key.is_empty() && config.key_from.is_some() && !rules.folds {
         return Err("key_from without key: name the key columns".to_owned());
     }
     if rules.tombstone == Goes::Not && config.delete == Some(Delete::Tombstone) {
@@ -170,9 +167,6 @@ impl<'de> Deserialize<'de> for Delete {
         match name.as_str() {
             "none" => Ok(Self::None),
             "tombstone" => Ok(Self::Tombstone),
-            name if name.starts_with("soft:") => Err(de::Error::custom(
-                "delete = \"soft:...\" is planned; this version knows \"none\" and \"tombstone\"",
-            )),
             _ => Err(de::Error::custom(format!("unknown delete {name:?}; known: \"none\", \"tombstone\""))),
         }
     }
@@ -214,7 +208,8 @@ impl<'de> Deserialize<'de> for UnknownFields {
 }
 
 /// `columns.<column> = "value.customer.id"`, `{ from = "value.placed", as = "epoch-ms" }`, `{ as = "epoch-ms" }` or `{ constant = "eu" }`.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(try_from = "ColumnKeys")]
 pub struct ColumnConfig {
     /// Where the column's values come from; none: where they would come from without this key.
     pub from: Option<ColumnFrom>,
@@ -229,68 +224,6 @@ pub enum ColumnFrom {
     Path(Path),
     /// The same for every record, as JSON.
     Constant(String),
-}
-
-impl<'de> Deserialize<'de> for ColumnConfig {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(ColumnVisitor)
-    }
-}
-
-struct ColumnVisitor;
-
-impl<'de> Visitor<'de> for ColumnVisitor {
-    type Value = ColumnConfig;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a path such as \"value.customer.id\", or a table with from and as, or with constant")
-    }
-
-    fn visit_str<E: de::Error>(self, path: &str) -> Result<ColumnConfig, E> {
-        let from = Path::parse(path).map_err(E::custom)?;
-        Ok(ColumnConfig { from: Some(ColumnFrom::Path(from)), reading: None })
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<ColumnConfig, A::Error> {
-        let (mut path, mut constant, mut reading) = (None, None, None);
-        while let Some(key) = map.next_key::<ColumnKey>()? {
-            match key {
-                ColumnKey::From => {
-                    path = Some(Path::parse(&map.next_value::<String>()?).map_err(de::Error::custom)?);
-                }
-                ColumnKey::As => reading = Some(read_as(&map.next_value::<String>()?)?),
-                ColumnKey::Constant => {
-                    constant = Some(map.next_value::<serde_json::Value>()?.to_string());
-                }
-            }
-        }
-        let from = match (path, constant) {
-            (Some(_), Some(_)) => return Err(de::Error::custom("from and constant exclude each other")),
-            (Some(path), None) => Some(ColumnFrom::Path(path)),
-            (None, Some(constant)) => Some(ColumnFrom::Constant(constant)),
-            (None, None) => None,
-        };
-        if from.is_none() && reading.is_none() {
-            return Err(de::Error::invalid_length(0, &self));
-        }
-        Ok(ColumnConfig { from, reading })
-    }
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "lowercase")]
-enum ColumnKey {
-    From,
-    As,
-    Constant,
-}
-
-fn read_as<E: de::Error>(name: &str) -> Result<Reading, E> {
-    let known = Reading::ALL.iter().find(|(known, _)| *known == name).map(|(_, reading)| *reading);
-    known.ok_or_else(|| {
-        let names: Vec<_> = Reading::ALL.iter().map(|(name, _)| format!("{name:?}")).collect();
-        E::custom(format!("unknown as = {name:?}; known: {}", names.join(", ")))
-    })
 }
 
 #[cfg(test)]
@@ -313,27 +246,17 @@ mod tests {
     /// What the reference says in comments, since sinks of other people have no such keys.
     #[test]
     fn the_reference_lists_every_key_with_its_default() {
-        let listed: Vec<&str> = crate::REFERENCE
-            .lines()
-            .skip_while(|line| !line.starts_with("# [sinks.example.table]"))
-            .filter_map(|line| line.strip_prefix("# ")?.split([' ', '=', '.']).next())
-            .filter(|key| !key.is_empty() && !key.starts_with('['))
-            .collect();
-        let mut expected = vec![
-            "table",
-            "mode",
-            "key",
-            "accept_unique_indexes",
-            "key_from",
-            "delete",
-            "unknown_fields",
-            "by_name",
-            "zone",
-        ];
-        expected.extend(["columns"; 3]);
-        assert_eq!(listed, expected);
         let error = table(r#"{"tabel":""}"#).unwrap_err();
-        assert!(expected.iter().all(|key| error.contains(&format!("`{key}`"))), "{error}");
+        let keys: Vec<&str> = error.split('`').skip(3).step_by(2).collect();
+        assert!(keys.contains(&"table") && keys.contains(&"sql"), "{error}");
+        for key in keys {
+            assert!(
+                [format!(" {key} = "), format!("# {key}.")]
+                    .iter()
+                    .any(|written| crate::REFERENCE.contains(written)),
+                "{key}"
+            );
+        }
     }
 
     #[test]
@@ -367,7 +290,15 @@ mod tests {
     #[test]
     fn mistakes_are_named() {
         for (json, expected) in [
-            (r#"{"mode":"upsert","delete":"none"}"#, "needs the key columns"),
+            (
+                r#"{"mode":"replace","rows":"value.lines"}"#,
+                "needs the columns that the rows of one record share",
+            ),
+            (r#"{"sql":"CALL p()","table":"t"}"#, "sql says all that is done"),
+            (r#"{"mode":"insert","columns":{"a":{"add":true}}}"#, "add goes with"),
+            (r#"{"newer":"v","columns":{"a":{"add":true}}}"#, "add and newer exclude each other"),
+            (r#"{"when":{"value":{"type":"paid"}}}"#, "a place stands in quotes"),
+            (r#"{"format":"debezium"}"#, "this connector takes none of"),
             (r#"{"mode":"upsert","key":["id"]}"#, "needs a word on records without a value"),
             (r#"{"key":["id"]}"#, "takes no key"),
             (r#"{"mode":"insert-ignore","key_from":"value"}"#, "key_from without key"),
@@ -377,7 +308,7 @@ mod tests {
                 "accept_unique_indexes goes with mode = \"upsert\" or \"insert-ignore\";",
             ),
             (r#"{"mode":"inset"}"#, "unknown variant `inset`"),
-            (r#"{"delete":"soft:gone"}"#, "is planned"),
+            (r#"{"delete":"soft:gone"}"#, "goes with mode"),
             (r#"{"delete":"all"}"#, "unknown delete \"all\""),
             (r#"{"unknown_fields":"drop"}"#, "\"column:<json column>\""),
             (r#"{"unknown_fields":"column:"}"#, "\"column:<json column>\""),

@@ -1,242 +1,291 @@
-//! The net effect of a batch on each key.
+//! The net effect of a stage on each key.
 //!
 //! Invariant: what is left, deletes first and then rows, ends in the same table as applying the records one by one would: a row that was deleted and made again
 //! is deleted and made again, a column that no record carried is not touched, and no key occurs twice. Every record is counted once: as written, as
 //! deleted, or as collapsed into another one of its key.
 
 use std::collections::HashMap;
-use std::collections::hash_map::Entry as Slot;
 
 use oncesink_engine::Counts;
 
+use super::changes::{Changes, RecordAt};
+use super::column::{Cell, Table};
+use super::config::Mode;
+use super::mapping::Mapping;
+use super::merge::Version;
+use super::row::RowReader;
 use super::rows::{Group, Groups, RowAt};
+use crate::value::{self, Form, Sum};
 
-/// A record's place in the batch.
+/// Whether a row has to be there before it is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RecordAt {
-    /// Index of the part.
-    pub part: usize,
-    /// The record's offset.
-    pub offset: i64,
+pub(super) enum Need {
+    /// It is made otherwise.
+    Make,
+    /// Its record is bad otherwise.
+    Must,
+    /// Nothing happens otherwise.
+    IfThere,
+}
+
+/// How a record stands in the books.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Counted {
+    pub(super) part: usize,
+    pub(super) deletes: bool,
+}
+
+/// One more step for a key.
+pub(super) struct Entry<'e, 'b, T> {
+    pub(super) key: &'e [u8],
+    pub(super) from: RecordAt,
+    /// None where its record has other steps, and stays written whatever becomes of this one.
+    pub(super) counted: Option<Counted>,
+    pub(super) mapping: &'e Mapping<T>,
+    pub(super) row: &'e RowReader<'b>,
+}
+
+/// What became of a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Folded {
+    In,
+    /// What it comes to with those before it depends on what the table holds. Nothing was changed.
+    Apart,
+    /// Its row must be there, and was deleted.
+    Gone,
 }
 
 /// What is left of the records of one key.
 #[derive(Debug, Default)]
 struct Net {
-    /// The row with this key is deleted first: index into the group of deletes, and the part that asked for it.
-    deleted: Option<(usize, usize)>,
-    /// Then this row is written; the part of the last record in it.
-    put: Option<(RowAt, usize)>,
-    /// Where the rows of `put` came from; only kept where a row without a match makes its records bad.
+    /// The row with this key is deleted first: index into the group of deletes, and whether that depends on its version.
+    deleted: Option<(usize, bool)>,
+    /// Then this row is written, for this last record.
+    put: Option<(RowAt, Need, Option<Counted>)>,
+    /// A record has made the row, so that it is there for those behind it.
+    is_made: bool,
+    /// Boxed, since plain upserts have none of it.
+    more: Option<Box<More>>,
+}
+
+#[derive(Debug, Default)]
+struct More {
+    /// The records of `put` that are bad without a row.
     sources: Vec<RecordAt>,
     /// The records that changed the row before it was deleted: it had to be there for them, too.
     sources_before: Vec<RecordAt>,
+    version: Option<Version>,
+    /// By column of the sums: the amounts so far and, once there are several, the cell of their sum.
+    sums: Vec<(Option<Sum>, Vec<u8>)>,
+    /// Under [`Rule::All`], instead of `put`.
+    rows: Vec<RowAt>,
 }
 
-/// What several records of one key come to.
+/// What several rows of one key come to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Rule {
-    /// A later record changes what it carries.
+enum Rule {
+    /// A later one changes what it carries.
     Last,
-    /// The same, of a row that must be there before: a batch that lacks it knows whose records are bad.
-    MustExist,
-    /// The first record counts; later ones are left out.
+    /// The first one counts; later ones are left out.
     First,
+    /// All of them since the last delete.
+    All,
 }
 
-/// Folds records of one target as they come.
+/// Folds the steps of one target as they come.
 #[derive(Debug)]
 pub(super) struct Fold {
     by_key: HashMap<Box<[u8]>, Net>,
     deletes: Group,
-    columns: usize,
+    sums: Vec<usize>,
+    mode: Mode,
     rule: Rule,
 }
 
 impl Fold {
-    /// Of a table with so many columns, by these key columns.
-    pub(super) fn new(columns: usize, key: &[usize], rule: Rule) -> Self {
-        let mut key = key.to_vec();
-        key.sort_unstable();
-        Self { by_key: HashMap::new(), deletes: Group::new(key, 0), columns, rule }
+    /// None where rows have no key.
+    pub(super) fn of<T: Table>(mapping: &Mapping<T>) -> Option<Self> {
+        let rule = match mapping.mode {
+            Mode::Upsert | Mode::Update => Rule::Last,
+            Mode::InsertIgnore if !mapping.key.is_empty() => Rule::First,
+            Mode::Insert if mapping.replaces() => Rule::All,
+            Mode::InsertIgnore | Mode::Insert => return None,
+        };
+        let mut columns: Vec<usize> = mapping.key.iter().copied().chain(mapping.merge.version).collect();
+        // As in every group: in the table's order, whatever the file's.
+        columns.sort_unstable();
+        Some(Self {
+            by_key: HashMap::new(),
+            deletes: Group::new(columns, 0),
+            sums: mapping.merge.sums.clone(),
+            mode: mapping.mode,
+            rule,
+        })
     }
 
-    /// The last row of its group is one more record of this key; answers whether it may be: a row that must exist and that this batch deletes is not there to
-    /// be updated.
-    pub(super) fn put(
+    pub(super) fn has(&self, key: &[u8]) -> bool {
+        self.by_key.contains_key(key)
+    }
+
+    /// The columns of which a delete has cells.
+    pub(super) fn delete_columns(&self) -> &[usize] {
+        &self.deletes.columns
+    }
+
+    /// A row for this key.
+    pub(super) fn put<T: Table>(
         &mut self,
-        key: &[u8],
+        entry: &Entry<'_, '_, T>,
         row: RowAt,
-        from: RecordAt,
+        need: Need,
         groups: &mut Groups,
         counts: &mut [Counts],
-    ) -> bool {
-        let net = net_of(&mut self.by_key, key);
-        if self.rule == Rule::MustExist && net.deleted.is_some() {
-            return false;
-        }
-        let row = match net.put {
-            Some(_) if self.rule == Rule::First => {
-                count(counts, from.part, |counts| counts.collapsed += 1);
-                return true;
+    ) -> Folded {
+        let net = self.by_key.entry(entry.key.into()).or_default();
+        let (mapping, version) = (entry.mapping, &entry.row.version);
+        match (self.rule, net.put) {
+            (Rule::All, _) => net.more().rows.push(row),
+            (_, None) if need == Need::Must && matches!(net.deleted, Some((_, false))) => {
+                return Folded::Gone;
             }
-            Some((earlier, part)) => {
-                supersede(counts, part);
-                if groups.differ(earlier, row, &self.deletes.columns) {
-                    // Another spelling of the same key: a row keeps the one that it was made with.
-                    groups.merge(self.columns, earlier, row, &self.deletes.columns)
-                } else if covers(groups, row, earlier) {
-                    row
-                } else {
-                    groups.merge(self.columns, earlier, row, &[])
+            (_, None) => {
+                net.add(entry);
+                net.set((row, need, entry.counted), version);
+            }
+            (Rule::First, Some(_)) => collapse(counts, entry.counted),
+            (Rule::Last, Some((earlier, needed, counted))) => {
+                let covers = covers(groups, row, earlier);
+                let is_older = match (version, net.more.as_ref().and_then(|more| more.version.as_ref())) {
+                    (None, None) => false,
+                    // The table's version may lie between the two: then nothing of the earlier one is to be written.
+                    (Some(new), Some(old)) if need == needed && (new < old || covers) => new < old,
+                    _ => return Folded::Apart,
+                };
+                if (needed == Need::IfThere && !covers) || !net.add(entry) {
+                    return Folded::Apart;
+                }
+                collapse(counts, if is_older { entry.counted } else { counted });
+                if !is_older {
+                    let columns = mapping.table.columns().len();
+                    let row = if needed != Need::IfThere && groups.differ(earlier, row, &mapping.key) {
+                        // Another spelling of the same key: a row keeps the one that it was made with.
+                        groups.merge(columns, earlier, row, &mapping.key)
+                    } else if covers {
+                        row
+                    } else {
+                        groups.merge(columns, earlier, row, &[])
+                    };
+                    net.set(
+                        (row, if needed == Need::IfThere { need } else { needed }, entry.counted),
+                        version,
+                    );
                 }
             }
-            None => row,
-        };
-        net.put = Some((row, from.part));
-        count(counts, from.part, |counts| counts.records += 1);
-        if self.rule == Rule::MustExist {
-            net.sources.push(from);
         }
-        true
+        net.is_made |= need == Need::Make;
+        if need == Need::Must && !net.is_made {
+            net.more().sources.push(entry.from);
+        }
+        Folded::In
     }
 
-    /// A record that deletes this key, whose cells `write` appends in the table's order.
-    pub(super) fn delete(
+    /// A delete of this key, with its cells.
+    pub(super) fn delete<T>(
         &mut self,
-        key: &[u8],
-        part: usize,
+        entry: &Entry<'_, '_, T>,
+        cells: &[Option<Vec<u8>>],
         counts: &mut [Counts],
-        write: impl FnOnce(&mut Group),
-    ) {
-        let net = net_of(&mut self.by_key, key);
-        if let Some((_, part)) = net.put.take() {
-            supersede(counts, part);
+    ) -> Folded {
+        let net = self.by_key.entry(entry.key.into()).or_default();
+        let has_version = entry.row.version.is_some();
+        if (has_version && net.put.is_some()) || matches!(net.deleted, Some((_, true))) {
+            return Folded::Apart;
         }
-        net.sources_before.append(&mut net.sources);
-        match net.deleted {
-            Some(_) => count(counts, part, |counts| counts.collapsed += 1),
-            None => {
-                self.deletes.begin_row();
-                write(&mut self.deletes);
-                net.deleted = Some((self.deletes.len() - 1, part));
-                count(counts, part, |counts| counts.deleted += 1);
-            }
+        if let Some((_, _, counted)) = net.put.take() {
+            collapse(counts, counted);
         }
+        if let Some(more) = &mut net.more {
+            more.sources_before.append(&mut more.sources);
+            **more = More { sources_before: std::mem::take(&mut more.sources_before), ..More::default() };
+        }
+        net.is_made = false;
+        if net.deleted.is_some() {
+            collapse(counts, entry.counted);
+        } else {
+            self.deletes.begin_row();
+            cells.iter().for_each(|cell| self.deletes.cell(cell.as_deref()));
+            net.deleted = Some((self.deletes.len() - 1, has_version));
+        }
+        Folded::In
     }
 
     /// What is left, sorted by key, so that transactions that write the same keys lock them in the same order.
     pub(super) fn finish(self, groups: Groups) -> Changes {
         let mut nets: Vec<(Box<[u8]>, Net)> = self.by_key.into_iter().collect();
         nets.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
-        let (mut deletes, mut before) = (Vec::new(), (Vec::new(), Vec::new()));
-        let mut puts: Vec<Vec<usize>> = groups.groups().iter().map(|_| Vec::new()).collect();
-        let mut sources: Vec<Vec<Vec<RecordAt>>> = groups.groups().iter().map(|_| Vec::new()).collect();
+        let mut changes = Changes::none(groups);
+        changes.deletes.0 = self.deletes;
         for (_, net) in nets {
-            deletes.extend(net.deleted.map(|(row, _)| row));
-            if let Some((row, _)) = net.deleted.filter(|_| !net.sources_before.is_empty()) {
-                before.0.push(row);
-                before.1.push(net.sources_before);
+            let more = net.more.map(|more| *more).unwrap_or_default();
+            if let Some((row, _)) = net.deleted {
+                changes.deletes.1.rows.push(row);
+                if !more.sources_before.is_empty() {
+                    changes.before.rows.push(row);
+                    changes.before.sources.push(more.sources_before);
+                }
             }
-            if let Some((at, _)) = net.put {
-                if let Some(rows) = puts.get_mut(at.group) {
-                    rows.push(at.row);
-                }
-                if let Some(of) = sources.get_mut(at.group).filter(|_| self.rule == Rule::MustExist) {
-                    of.push(net.sources);
-                }
+            more.rows.iter().for_each(|at| changes.rows[at.group].rows.push(at.row));
+            let Some((mut at, need, _)) = net.put else { continue };
+            if more.sums.iter().any(|(_, cell)| !cell.is_empty()) {
+                at = changes
+                    .groups
+                    .with(at, |column| Some(&more.sums[self.sums.iter().position(|sum| *sum == column)?].1));
+            }
+            let picked = if need == Need::Make || self.mode == Mode::Update {
+                &mut changes.rows
+            } else {
+                &mut changes.updates
+            };
+            picked[at.group].rows.push(at.row);
+            if need != Need::Make {
+                picked[at.group].sources.push(more.sources);
             }
         }
-        Changes { groups, rows: puts, sources, deletes: (self.deletes, deletes), before, order: Vec::new() }
+        changes
     }
 }
 
-/// What is to be written into one target: first the deletes, then the rows of each group.
-#[derive(Debug)]
-pub struct Changes {
-    groups: Groups,
-    rows: Vec<Vec<usize>>,
-    sources: Vec<Vec<Vec<RecordAt>>>,
-    deletes: (Group, Vec<usize>),
-    /// Of the deletes, those whose rows were to be changed before, and by which records.
-    before: (Vec<usize>, Vec<Vec<RecordAt>>),
-    order: Vec<RowAt>,
-}
-
-/// The rows of a group that are to be written.
-#[derive(Clone, Copy, Debug)]
-pub struct Chosen<'c> {
-    /// The group.
-    pub group: &'c Group,
-    /// Indices of its rows, in the order of writing.
-    pub rows: &'c [usize],
-    /// The records behind each of these rows; empty where nobody asks.
-    pub sources: &'c [Vec<RecordAt>],
-}
-
-impl<'c> Chosen<'c> {
-    /// The cells of the n-th row.
-    pub fn cells(&self, nth: usize) -> super::rows::Cells<'c> {
-        self.group.cells(self.rows.get(nth).copied().unwrap_or(usize::MAX))
+impl Net {
+    fn more(&mut self) -> &mut More {
+        self.more.get_or_insert_default()
     }
 
-    /// Number of rows.
-    pub fn len(&self) -> usize {
-        self.rows.len()
+    fn set(&mut self, put: (RowAt, Need, Option<Counted>), version: &Option<Version>) {
+        self.put = Some(put);
+        if version.is_some() {
+            self.more().version.clone_from(version);
+        }
     }
 
-    /// Whether there is no row.
-    pub fn is_empty(&self) -> bool {
-        self.rows.is_empty()
-    }
-}
-
-impl Changes {
-    /// Every row of every group, in the order in which it came; `order` is that of all groups together, where somebody asks for it.
-    pub(super) fn all(groups: Groups, order: Vec<RowAt>) -> Self {
-        let rows = groups.groups().iter().map(|group| (0..group.len()).collect()).collect();
-        let deletes = (Group::new(Vec::new(), 0), Vec::new());
-        Self { groups, rows, sources: Vec::new(), deletes, before: (Vec::new(), Vec::new()), order }
-    }
-
-    /// Rows that are deleted, but that records before the deleting one were to change: the mode wants them to be there. To be looked for before anything else.
-    pub fn changed_before_deletes(&self) -> Chosen<'_> {
-        Chosen { group: &self.deletes.0, rows: &self.before.0, sources: &self.before.1 }
-    }
-
-    /// The rows of all groups one by one, in the order of their records: for `insert-ignore` without a key, where the first of two rows that exclude each other
-    /// is the one that stays. Empty in all other modes.
-    pub fn in_order(&self) -> impl Iterator<Item = (&Group, usize)> {
-        self.order.iter().filter_map(|at| Some((self.groups.groups().get(at.group)?, at.row)))
-    }
-
-    /// The keys whose rows are deleted first; the group's columns are the key columns.
-    pub fn deletes(&self) -> Chosen<'_> {
-        Chosen { group: &self.deletes.0, rows: &self.deletes.1, sources: &[] }
-    }
-
-    /// The rows that are written then, by the columns that they carry.
-    pub fn groups(&self) -> impl Iterator<Item = Chosen<'_>> {
-        let sources = self.sources.iter().map(Vec::as_slice).chain(std::iter::repeat(&[][..]));
-        self.groups
-            .groups()
-            .iter()
-            .zip(&self.rows)
-            .zip(sources)
-            .map(|((group, rows), sources)| Chosen { group, rows, sources })
-            .filter(|chosen| !chosen.rows.is_empty())
-    }
-
-    /// Whether there is nothing to do.
-    pub fn is_empty(&self) -> bool {
-        self.deletes.1.is_empty() && self.rows.iter().all(Vec::is_empty)
-    }
-}
-
-fn net_of<'n>(by_key: &'n mut HashMap<Box<[u8]>, Net>, key: &[u8]) -> &'n mut Net {
-    match by_key.entry(key.into()) {
-        Slot::Occupied(slot) => slot.into_mut(),
-        Slot::Vacant(slot) => slot.insert(Net::default()),
+    /// Adds a row's amounts to those before it. Changes nothing, and says so, where a sum is more than its column holds: added to the table's value it may not be.
+    fn add<T: Table>(&mut self, entry: &Entry<'_, '_, T>) -> bool {
+        let (columns, form) = (&entry.mapping.merge.sums, Form::default());
+        if !columns.iter().any(|column| entry.row.carries(*column)) {
+            return true;
+        }
+        let amount =
+            |column: usize| Sum::of(&value::number(entry.row.cells[column].as_ref()?.text(&form)?.0).ok()?);
+        let sums = &mut self.more().sums;
+        if sums.is_empty() {
+            sums.extend(columns.iter().map(|column| (amount(*column), Vec::new())));
+            return true;
+        }
+        let added = columns.iter().zip(&*sums).map(|(column, (sum, _))| {
+            let (sum, mut cell) = ((*sum)?.plus(amount(*column)?)?, Vec::with_capacity(24));
+            entry.mapping.table.encode(*column, Cell::Json(&sum.to_string()), &form, &mut cell).ok()?;
+            Some((Some(sum), cell))
+        });
+        added.collect::<Option<Vec<_>>>().map(|added| *sums = added).is_some()
     }
 }
 
@@ -248,16 +297,10 @@ fn covers(groups: &Groups, later: RowAt, earlier: RowAt) -> bool {
     columns(earlier).iter().all(|column| columns(later).binary_search(column).is_ok())
 }
 
-/// The record counted as written before is collapsed into a later one.
-fn supersede(counts: &mut [Counts], part: usize) {
-    count(counts, part, |counts| {
-        counts.records = counts.records.saturating_sub(1);
-        counts.collapsed += 1;
-    });
-}
-
-fn count(counts: &mut [Counts], part: usize, change: impl FnOnce(&mut Counts)) {
-    if let Some(counts) = counts.get_mut(part) {
-        change(counts);
-    }
+/// A record that was counted as written or deleted is collapsed into another one.
+fn collapse(counts: &mut [Counts], counted: Option<Counted>) {
+    let Some(Counted { part, deletes }) = counted else { return };
+    let counts = &mut counts[part];
+    *(if deletes { &mut counts.deleted } else { &mut counts.records }) -= 1;
+    counts.collapsed += 1;
 }

@@ -1,21 +1,24 @@
-//! Places in records onto columns: what one topic's records become, compiled once against the catalog.
+//! Places in records onto columns: what the records of one section become, compiled once against the catalog.
 //!
 //! Invariant: names are compared exactly. A column has one source. The column that takes the unknown fields takes no field of its own name: such a field is
 //! unknown like any other, and nothing is written twice.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use oncesink_engine::{BadRecord, Reason, Record, names};
 
 use super::capability::{self, Choice, Target};
 use super::column::{Column, Table, Takes};
-use super::config::{ColumnFrom, Delete, KeyFrom, Mode, TableConfig, UnknownFields};
-use super::path::Path;
+use super::config::{Delete, Mode, TableConfig, UnknownFields};
+use super::convert::Converter;
+use super::keys::{Place, Section, Way};
+use super::merge::Merge;
+use super::source::Source;
 use super::used::{LeftFields, Used, places};
 use crate::value::{Fault, Form, Zone};
 
-/// One topic's way into its table.
+/// One section's way into its table.
 #[derive(Debug)]
 pub struct Mapping<T> {
     /// The table.
@@ -24,6 +27,8 @@ pub struct Mapping<T> {
     pub mode: Mode,
     /// Indices of the key columns, in the file's order.
     pub key: Vec<usize>,
+    pub(super) section: Section,
+    pub(super) merge: Merge,
     pub(super) unknown: Unknown,
     pub(super) tombstones: Tombstones,
     /// Top-level fields that somebody asks for, in the table's order as far as they go by name.
@@ -32,15 +37,21 @@ pub struct Mapping<T> {
     /// By column: where its values come from; none where nothing does.
     pub(super) sources: Vec<Option<Source>>,
     /// By column: how its values are read.
-    pub(super) forms: Vec<Form>,
+    pub(super) converters: Vec<Converter>,
+    /// Plain JSON goes to the connector as it stands.
+    pub(super) is_verbatim: bool,
+    /// Columns that are null where a record does not carry them.
+    pub(super) optional: Vec<usize>,
+    /// What is asked for of the value around the row.
+    pub(super) outer: Used,
     /// Some source asks for the key.
     pub(super) reads_key: bool,
     /// What is asked for of the key.
     pub(super) key_used: Used,
     /// Slots of which only places below are asked for, with these.
     pub(super) parts_used: Vec<(usize, Used)>,
-    /// By column: the place that the file names for it, in value, key or headers.
-    pub(super) places: Vec<(usize, Path)>,
+    /// By column: the places that the file names for it, in value, key or headers.
+    pub(super) places: Vec<(usize, Vec<Place>)>,
     /// Whether `unknown` holds below the top, too.
     pub(super) deep: bool,
     /// Key columns that a field of the value bears the name of, with the field's slot: the two must agree.
@@ -66,42 +77,24 @@ pub(super) enum Tombstones {
     Delete,
 }
 
-/// Where a column's values come from.
-#[derive(Clone, Debug, PartialEq)]
-pub(super) enum Source {
-    /// A top-level field of the value.
-    Field(usize),
-    /// A place below one.
-    Below(usize, Vec<String>),
-    /// The whole value.
-    Value,
-    /// The key's field of this column's name, or the whole key when it is a scalar and there is no other key column.
-    KeyColumn {
-        alone: bool,
-    },
-    /// A place in the key; all of it without names.
-    Key(Vec<String>),
-    Header(String),
-    Topic,
-    Partition,
-    Offset,
-    Timestamp,
-    Constant(String),
-}
-
-impl Source {
-    /// Whether a record without a value has it.
-    fn beside_the_value(&self) -> bool {
-        !matches!(self, Self::Field(_) | Self::Below(..) | Self::Value)
-    }
-}
-
 impl<T: Table> Mapping<T> {
     /// Compiles the keys of a section against a table.
     ///
     /// # Errors
     /// For people: what in the section does not fit, and what helps.
     pub fn compile(config: &TableConfig, table: Arc<T>) -> Result<Self, String> {
+        Self::of(config.into(), table)
+    }
+
+    /// The same with all that a file can say.
+    ///
+    /// # Errors
+    /// As [`Mapping::compile`].
+    pub fn of(mut section: Section, table: Arc<T>) -> Result<Self, String> {
+        if section.config.key.is_empty() && section.config.mode.folds() {
+            section.config.key = primary_key(&*table, &section)?;
+        }
+        let config = &section.config;
         let key =
             config.key.iter().map(|name| column_of(&*table, "key", name)).collect::<Result<Vec<_>, _>>()?;
         if let Some(double) = config
@@ -116,7 +109,7 @@ impl<T: Table> Mapping<T> {
             capability::check(target, config.mode, &asked(config))?;
             key.iter().try_for_each(|index| check_key_column(&*table, target, *index))?;
         }
-        if !key.is_empty() {
+        if !key.is_empty() && section.way != Way::Replace {
             table.check_key(&key)?;
         }
         table.check_accepted(config.mode, &key, &config.accept_unique_indexes)?;
@@ -127,6 +120,9 @@ impl<T: Table> Mapping<T> {
         };
         let zone = config.zone.as_deref().map(Zone::find).transpose()?;
         let columns = table.columns().len();
+        let converter = |column| {
+            Converter::new(&*table, column, Form { reading: None, zone: zone.clone() }, section.times)
+        };
         let mut mapping = Self {
             mode: config.mode,
             key,
@@ -139,128 +135,28 @@ impl<T: Table> Mapping<T> {
             slots: Vec::new(),
             by_field: HashMap::new(),
             sources: vec![None; columns],
-            forms: vec![Form { reading: None, zone }; columns],
+            converters: (0..columns).map(converter).collect(),
+            is_verbatim: false,
+            optional: Vec::new(),
+            outer: Used::default(),
+            section: section.clone(),
+            merge: Merge::default(),
             reads_key: false,
             key_used: Used::default(),
             parts_used: Vec::new(),
             places: Vec::new(),
-            deep: config.unknown_fields != UnknownFields::Error,
+            deep: section.judges || config.unknown_fields != UnknownFields::Error,
             twins: Vec::new(),
             guarded: (0..columns).filter(|index| guarded(&*table, *index)).collect(),
             table,
         };
-        mapping.find_sources(config)?;
-        mapping.check_sources(config)?;
+        mapping.find_sources(&section)?;
+        mapping.check_sources()?;
+        mapping.merge = Merge::of(&mapping)?;
         Ok(mapping)
     }
 
-    /// Fields that a path leaves of an object are bad as well where unknown ones are.
-    pub(super) fn below_the_top(self) -> Self {
-        Self { deep: true, ..self }
-    }
-
-    fn find_sources(&mut self, config: &TableConfig) -> Result<(), String> {
-        let mut written: BTreeMap<usize, Option<ColumnFrom>> = BTreeMap::new();
-        for (name, column) in &config.columns {
-            let index = column_of(&*self.table, "columns", name)?;
-            self.read_as(index, name, column.reading)?;
-            written.insert(index, column.from.clone());
-        }
-        let places = written.iter().filter_map(|(index, from)| match from {
-            Some(ColumnFrom::Path(Path::Value(names) | Path::Key(names))) if names.is_empty() => None,
-            Some(ColumnFrom::Path(path @ (Path::Value(_) | Path::Key(_) | Path::Header(_)))) => {
-                Some((*index, path.clone()))
-            }
-            _ => None,
-        });
-        self.places = places.collect();
-        let from_key = config.key_from.unwrap_or(KeyFrom::Key) == KeyFrom::Key;
-        let table = Arc::clone(&self.table);
-        let mut used: BTreeMap<usize, Used> = BTreeMap::new();
-        for (index, column) in table.columns().iter().enumerate() {
-            let named = written.get(&index);
-            let source = match named {
-                Some(Some(ColumnFrom::Path(path))) => Some(self.source(path)),
-                Some(Some(ColumnFrom::Constant(raw))) => Some(Source::Constant(raw.clone())),
-                _ if self.unknown == Unknown::Column(index) => None,
-                _ if self.key.contains(&index) && from_key => {
-                    let alone = self.key.len() == 1;
-                    if config.by_name != Some(false) {
-                        let slot = self.slot_of(&column.name);
-                        self.twins.push((index, slot));
-                    }
-                    Some(Source::KeyColumn { alone })
-                }
-                // A field of its own name is known, whatever becomes of it. `key_from` is a word on the key columns, also where others are not found by name.
-                _ if config.by_name != Some(false) || named.is_some() || self.key.contains(&index) => {
-                    Some(Source::Field(self.slot_of(&column.name)))
-                }
-                _ => None,
-            };
-            match &source {
-                Some(Source::Field(slot)) => used.entry(*slot).or_default().ask(&[]),
-                Some(Source::Below(slot, path)) => used.entry(*slot).or_default().ask(path),
-                Some(Source::Key(path)) => self.key_used.ask(path),
-                Some(Source::KeyColumn { .. }) => self.key_used.ask(std::slice::from_ref(&column.name)),
-                _ => {}
-            }
-            if matches!(named, Some(Some(_))) && column.takes == Takes::Generated {
-                return Err(format!("columns.{}: the column is computed by the database", column.name));
-            }
-            if let Some(slot) = self.sources.get_mut(index) {
-                *slot = source.filter(|_| column.takes != Takes::Generated);
-            }
-        }
-        self.twins.iter().for_each(|(_, slot)| used.entry(*slot).or_default().ask(&[]));
-        self.parts_used = used.into_iter().filter(|(_, used)| *used != Used::All).collect();
-        self.reads_key = self
-            .sources
-            .iter()
-            .flatten()
-            .any(|source| matches!(source, Source::Key(_) | Source::KeyColumn { .. }));
-        Ok(())
-    }
-
-    fn read_as(
-        &mut self,
-        index: usize,
-        name: &str,
-        reading: Option<crate::value::Reading>,
-    ) -> Result<(), String> {
-        let Some(reading) = reading else { return Ok(()) };
-        let Some(column) = self.table.columns().get(index) else { return Ok(()) };
-        if !column.takes.allows(reading) {
-            return Err(format!(
-                "columns.{name}: as = {:?} does not suit column {}.{} {}",
-                reading.name(),
-                self.table.display(),
-                column.name,
-                column.type_name
-            ));
-        }
-        if let Some(form) = self.forms.get_mut(index) {
-            form.reading = Some(reading);
-        }
-        Ok(())
-    }
-
-    fn source(&mut self, path: &Path) -> Source {
-        match path {
-            Path::Value(names) => match names.split_first() {
-                None => Source::Value,
-                Some((field, [])) => Source::Field(self.slot_of(field)),
-                Some((field, rest)) => Source::Below(self.slot_of(field), rest.to_vec()),
-            },
-            Path::Key(names) => Source::Key(names.clone()),
-            Path::Header(name) => Source::Header(name.clone()),
-            Path::Topic => Source::Topic,
-            Path::Partition => Source::Partition,
-            Path::Offset => Source::Offset,
-            Path::Timestamp => Source::Timestamp,
-        }
-    }
-
-    fn slot_of(&mut self, field: &str) -> usize {
+    pub(super) fn slot_of(&mut self, field: &str) -> usize {
         if let Some(slot) = self.by_field.get(field) {
             return *slot;
         }
@@ -269,33 +165,26 @@ impl<T: Table> Mapping<T> {
         self.slots.len() - 1
     }
 
-    fn check_sources(&mut self, config: &TableConfig) -> Result<(), String> {
-        let table = Arc::clone(&self.table);
-        for (index, column) in table.columns().iter().enumerate() {
-            let source = self.sources.get(index).and_then(Option::as_ref);
-            if source == Some(&Source::Timestamp)
-                && let Some(form) = self.forms.get_mut(index).filter(|_| column.takes == Takes::Time)
-            {
-                // What the unit of a record's timestamp is, Kafka says.
-                form.reading.get_or_insert(crate::value::Reading::Epoch(crate::value::Unit::Milliseconds));
-            }
-            let Some(source) = source.filter(|_| self.key.contains(&index)) else {
-                if self.key.contains(&index) {
-                    return Err(format!("key column {}: nothing is mapped to it", column.name));
-                }
-                continue;
-            };
-            if self.tombstones == Tombstones::Delete && !source.beside_the_value() {
-                return Err(format!(
-                    "delete = \"tombstone\": key column {} comes from the value, which a record without a value does not have; write key_from = \"key\", or columns.{} = \"key...\"",
-                    column.name, column.name
-                ));
-            }
-        }
-        if config.mode == Mode::Insert && config.by_name == Some(false) && config.columns.is_empty() {
-            return Err("by_name = false and no columns: nothing would be written".to_owned());
-        }
-        Ok(())
+    /// Whether the rows of a key become those of its last record.
+    pub(super) fn replaces(&self) -> bool {
+        self.section.way == Way::Replace
+    }
+
+    /// Whether its table stands for a statement of the file.
+    pub(crate) fn is_statement(&self) -> bool {
+        self.section.sql.is_some()
+    }
+
+    /// Whether a record that is written a second time counts twice.
+    pub(crate) fn doubles(&self) -> bool {
+        (self.mode == Mode::Insert && !self.replaces()) || !self.merge.sums.is_empty()
+    }
+
+    /// Whether it goes by the event that deletes and passes over the tombstone behind it, which has no value to tell its table or its version.
+    pub(super) fn ignores_tombstones(&self) -> bool {
+        let version = self.merge.version.and_then(|column| self.sources[column].as_ref());
+        self.section.is_debezium
+            && (self.section.when.reads_value() || version.is_some_and(|source| !source.beside_the_value()))
     }
 
     /// The slot of a field.
@@ -341,6 +230,13 @@ impl<T: Table> Mapping<T> {
 
     /// A bad record because of a field that is missing.
     pub(super) fn lacking(&self, record: &Record<'_>, column: &Column) -> BadRecord {
+        if self.is_statement() {
+            let message = format!(
+                "parameter :{0}: the record does not carry it (columns.{0} = {{ optional = true }} would make it NULL)",
+                column.name
+            );
+            return self.concerning(record.bad_record(Reason::MissingField, message), Some(column));
+        }
         let message = format!(
             "field {} is missing, and column {}.{} is NOT NULL without a default",
             names::field(&column.name),
@@ -414,7 +310,20 @@ fn guarded<T: Table>(table: &T, index: usize) -> bool {
     table.columns().get(index).is_some_and(|column| column.not_null || column.required)
 }
 
-fn column_of<T: Table>(table: &T, what: &str, name: &str) -> Result<usize, String> {
+fn primary_key<T: Table>(table: &T, section: &Section) -> Result<Vec<String>, String> {
+    let key = table.primary_key();
+    if !key.is_empty() {
+        return Ok(key);
+    }
+    let history = if section.is_debezium { "; mode = \"insert\" keeps every change as a row" } else { "" };
+    Err(format!(
+        "mode = {:?} needs the key columns, and table {} has no primary key; give it one, or write for instance key = [\"id\"]{history}",
+        section.config.mode.name(),
+        table.display()
+    ))
+}
+
+pub(super) fn column_of<T: Table>(table: &T, what: &str, name: &str) -> Result<usize, String> {
     table.columns().iter().position(|column| column.name == name).ok_or_else(|| {
         format!("{what}: table {} has no column {name:?} (it has {})", table.display(), column_names(table))
     })

@@ -1,36 +1,46 @@
 //! From records to rows of tables: what every sink that writes tables shares, whatever its database.
 //!
 //! Data flows as the modules stand: the file's keys ([`Config`]) and the columns that a connector read from its catalog ([`Table`]) are compiled into a
-//! [`Mapping`] per topic; [`Mappings::encode`] turns a batch into encoded rows and deletes ([`Planned`]), folded per key where the mode asks for it. The
+//! [`Mapping`] per section; [`Mappings::encode`] turns a batch into encoded rows and deletes ([`Planned`]), folded per key where the mode asks for it. The
 //! connector makes statements of them. No value is altered on its way: what a column cannot hold as it stands is a bad record.
 
 pub mod capability;
 mod config;
 pub use config::{ColumnConfig, ColumnFrom, Config, Delete, KeyFrom, Mode, TableConfig, UnknownFields};
-mod keys;
-pub use keys::{Keys, TableKeys};
+pub(crate) mod keys;
+pub use keys::{Keys, Section, TableKeys};
 mod path;
 pub use path::Path;
 mod template;
 pub use template::{TableName, expand};
 mod column;
-pub use column::{Cell, Column, Table, Takes};
+pub use column::{Cell, Column, Detail, NonFinite, Table, Takes};
 mod mapping;
 pub use mapping::Mapping;
+mod merge;
+mod source;
+pub use merge::Merge;
+mod topic;
+pub(crate) use topic::Taker;
+mod cell;
+mod convert;
 mod reader;
+mod records;
 mod row;
 mod rows;
 mod used;
 mod words;
 pub use rows::{Cells, Group, Groups, RowAt};
+mod changes;
 mod fold;
-pub use fold::{Changes, Chosen, RecordAt};
+mod stages;
+pub use changes::{Changes, Chosen, RecordAt};
 mod encode;
 mod equal_keys;
 pub use equal_keys::Same;
 mod preview;
 pub mod quote;
-pub use encode::{Mappings, Planned, Target, missing_rows};
+pub use encode::{Mappings, Planned, Target, missing_rows, none_unmatched};
 pub use oncesink_engine::{Account, Met, Origin, Outlook, Preview};
 mod account;
 mod origin;

@@ -4,7 +4,7 @@ use oncesink_engine::Origin;
 
 use super::column::{Table, Takes};
 use super::encode::Mappings;
-use super::mapping::Source;
+use super::source::Source;
 
 impl<T: Table> Mappings<T> {
     /// By which columns the rows of a topic tell their records; none where partition or offset go into no column, or into one of text.

@@ -9,15 +9,30 @@ use super::mapping::{Mapping, Unknown};
 impl<T: Table> Mappings<T> {
     /// What becomes of these top-level fields of a topic's values, and how its records are written; none for a topic that is not mapped.
     pub fn outlook(&self, topic: &str, fields: &[&str]) -> Option<Outlook> {
-        let mapping = self.of(topic)?;
-        let extra = matches!(mapping.unknown, Unknown::Column(_));
-        let known = fields.iter().filter(|field| extra || mapping.slot(field).is_some()).count();
-        Some(Outlook { known, way: way(mapping) })
+        let mappings = self.all_of(topic)?;
+        let takes = |mapping: &Mapping<T>, field| {
+            matches!(mapping.unknown, Unknown::Column(_)) || mapping.slot(field).is_some()
+        };
+        let known =
+            fields.iter().filter(|field| mappings.iter().any(|mapping| takes(mapping, **field))).count();
+        let way = match mappings.as_slice() {
+            [] => "mode skip".to_owned(),
+            [one] => way(one),
+            several => several
+                .iter()
+                .map(|mapping| format!("{}: {}", mapping.table.display(), way(mapping)))
+                .collect::<Vec<_>>()
+                .join("; "),
+        };
+        Some(Outlook { known, way })
     }
 }
 
 fn way<T: Table>(mapping: &Mapping<T>) -> String {
-    let mode = mapping.mode.name();
+    if mapping.is_statement() {
+        return "a statement for each row".to_owned();
+    }
+    let mode = if mapping.replaces() { "replace" } else { mapping.mode.name() };
     let columns = mapping.table.columns();
     let key: Vec<&str> = mapping
         .key
@@ -25,8 +40,12 @@ fn way<T: Table>(mapping: &Mapping<T>) -> String {
         .filter_map(|index| columns.get(*index))
         .map(|column| column.name.as_str())
         .collect();
+    let sums = mapping.merge.sums.iter().map(|column| format!(", adds to {}", columns[*column].name));
+    let merge: String = sums
+        .chain(mapping.merge.version.map(|column| format!(", newer by {}", columns[column].name)))
+        .collect();
     match key.as_slice() {
         [] => format!("mode {mode}, no key needed"),
-        key => format!("mode {mode}, key ({})", key.join(", ")),
+        key => format!("mode {mode}, key ({}){merge}", key.join(", ")),
     }
 }

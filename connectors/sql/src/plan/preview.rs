@@ -1,61 +1,106 @@
-//! What a record would become, for people who look before they run.
+//! What a record would do, without doing it: for people who look before they run, and for a replay.
 
-use oncesink_engine::{BadRecord, Preview, Reason, Record};
+use oncesink_engine::{Preview, Record, SinkError, Touches};
 
+use super::capability::Class;
+use super::cell::RowCell;
 use super::column::Table;
-use super::encode::key_cell;
-use super::mapping::{Mapping, Tombstones};
-use super::row::{RowCell, RowReader, encode_cell};
+use super::convert::Converter;
+use super::encode::Mappings;
+use super::records::Records;
+use super::topic::Action;
+use crate::value;
 
-/// Reads and encodes a record as a batch would.
-pub(super) fn preview<T: Table>(
-    mapping: &Mapping<T>,
-    record: &Record<'_>,
-) -> Result<Option<Preview>, Box<BadRecord>> {
-    let mut row = RowReader::new(mapping);
-    if record.value().is_none() {
-        return match mapping.tombstones {
-            Tombstones::Skip => Ok(None),
-            Tombstones::Bad => {
-                let message = "a record without a value (delete = \"none\" would skip it)".to_owned();
-                Err(Box::new(mapping.bad(record, Reason::Tombstone, message, None)))
-            }
-            Tombstones::Delete => {
-                row.read(mapping, record, None)?;
-                mapping
-                    .key
-                    .iter()
-                    .try_for_each(|column| key_cell(mapping, record, &row, *column).map(drop))?;
-                Ok(Some(Preview::Delete(shown(mapping, record, &row, |column| {
-                    mapping.key.contains(&column)
-                })?)))
-            }
-        };
+impl<T: Table> Mappings<T> {
+    /// What a record would become: each column that it carries, with the value as JSON; none for a record that is skipped, the first of several rows.
+    ///
+    /// # Errors
+    /// Why it is bad.
+    pub fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError> {
+        Ok(self.previews(record)?.into_iter().next().map(|(_, preview)| preview))
     }
-    let read = row.read(mapping, record, record.value());
-    let shown = read
-        .and_then(|()| row.check_carried(mapping, record))
-        .and_then(|()| shown(mapping, record, &row, |_| true));
-    shown.map(|cells| Some(Preview::Row(cells))).map_err(|found| row.with_others(mapping, record, found))
+
+    /// All that a record would become, each with its table.
+    ///
+    /// # Errors
+    /// Why it is bad.
+    pub fn previews(&self, record: &Record<'_>) -> Result<Vec<(String, Preview)>, SinkError> {
+        let mut previews = Vec::new();
+        let outcome = Records::new(self.topic(record.topic())?).read(record, |step, row| {
+            let mut cells = Vec::new();
+            for (index, column) in step.mapping.table.columns().iter().enumerate() {
+                row.encoded(step, index)?;
+                cells.extend(
+                    row.cells[index]
+                        .as_ref()
+                        .map(|cell| (column.name.clone(), shown(cell, &step.mapping.converters[index]))),
+                );
+            }
+            let stays = step.action == Action::Write || step.mapping.section.soft.is_some();
+            previews.push((
+                step.mapping.table.display(),
+                if stays { Preview::Row(cells) } else { Preview::Delete(cells) },
+            ));
+            Ok(())
+        });
+        outcome.map(|()| previews).map_err(|bad| (*bad).into())
+    }
+
+    /// The rows for which it matters when a record is written.
+    pub fn touches(&self, record: &Record<'_>) -> Touches {
+        let Ok(topic) = self.topic(record.topic()) else { return Touches::Unknown };
+        let (mut keys, mut only_adds, mut whole) = (Vec::new(), true, None);
+        let outcome = Records::new(topic).read(record, |step, row| {
+            let mapping = step.mapping;
+            if step.action == Action::Truncate {
+                whole = Some(Touches::Everything);
+            } else if mapping.is_statement() {
+                whole.get_or_insert(Touches::Unknown);
+            } else if !mapping.key.is_empty() {
+                keys.push([mapping.table.sql().into_bytes(), row.key(step)?].concat());
+                let sets = |column: usize| {
+                    row.carries(column)
+                        && !mapping.key.contains(&column)
+                        && !mapping.merge.sums.contains(&column)
+                };
+                only_adds &= step.action == Action::Write
+                    && !mapping.merge.sums.is_empty()
+                    && !(0..row.cells.len()).any(sets);
+            }
+            Ok(())
+        });
+        keys.dedup();
+        match (outcome, whole) {
+            (Err(_), _) => Touches::Unknown,
+            (_, Some(whole)) => whole,
+            _ if only_adds && !keys.is_empty() => Touches::Sums(keys),
+            _ => Touches::Keys(keys),
+        }
+    }
 }
 
-fn shown<T: Table>(
-    mapping: &Mapping<T>,
-    record: &Record<'_>,
-    row: &RowReader<'_>,
-    wanted: impl Fn(usize) -> bool,
-) -> Result<Vec<(String, String)>, Box<BadRecord>> {
-    let mut shown = Vec::new();
-    for (index, column) in mapping.table.columns().iter().enumerate().filter(|(index, _)| wanted(*index)) {
-        let Some(cell) = row.cells.get(index).and_then(Option::as_ref) else { continue };
-        let mut bytes = Vec::new();
-        encode_cell(mapping, record, index, column, cell, &mut bytes)?;
-        let text = match cell {
-            RowCell::Null => "null".to_owned(),
-            RowCell::Json(raw) => raw.clone().into_owned(),
-            RowCell::Bytes(bytes) => format!("\\x{}", hex::encode(bytes)),
-        };
-        shown.push((column.name.clone(), text));
+/// A cell as JSON; a time that a schema or `times` explains as the time that it is taken for.
+fn shown(cell: &RowCell<'_>, converter: &Converter) -> String {
+    match cell {
+        RowCell::Null | RowCell::Unfit(_) => "null".to_owned(),
+        RowCell::Json(raw) => raw.to_string(),
+        RowCell::Bytes(bytes) => format!("\\x{}", hex::encode(bytes)),
+        RowCell::NonFinite(value) => format!("\"{value:?}\""),
+        RowCell::Read(read) => {
+            let (raw, form) = &**read;
+            let written = |micros: Result<i64, _>, part: std::ops::Range<usize>| {
+                Some(value::written(micros.ok()?, 6)?[part].to_owned())
+            };
+            let time = match converter.class {
+                Class::Instant => written(value::instant(raw, 6, form), 0..26).map(|text| text + "Z"),
+                Class::WallTime => written(value::wall(raw, 6, form), 0..26),
+                Class::Date => {
+                    written(value::date(raw, form).map(|days| days.saturating_mul(value::DAY)), 0..10)
+                }
+                Class::TimeOfDay => written(value::time_of_day(raw, 6, form), 11..26),
+                _ => None,
+            };
+            time.map_or_else(|| raw.to_string(), |time| format!("\"{time}\""))
+        }
     }
-    Ok(shown)
 }

@@ -1,27 +1,31 @@
-//! The cells of one record: each column's value, from wherever the mapping says that it comes.
+//! The cells of one row: each column's value, from wherever the mapping says that it comes.
 //!
 //! Invariant: what a record does not carry has no cell, and null is a cell. Must not: copy a value that can be borrowed.
 
+mod find;
+
 use std::borrow::Cow;
+use std::rc::Rc;
 
 use oncesink_engine::{BadRecord, Reason, Record};
 
-use super::capability;
-use super::column::{Cell, Column, Table, Takes};
+use super::cell::{RowCell, encode_cell};
+use super::column::Table;
 use super::config::Mode;
 use super::encode::append_key;
-use super::mapping::{Mapping, Source, Unknown};
-use super::reader::{Key, Reader, Refusal, below, utf8};
-use super::used::gather;
+use super::mapping::{Mapping, Unknown};
+use super::merge::Version;
+use super::reader::Reader;
+use super::source::Source;
+use super::topic::{Action, Outcome, Step};
+use super::used::{Left, LeftFields, gather};
 use super::words;
-use crate::value;
+use crate::format::debezium::is_unavailable;
+use crate::format::document::Node;
+use crate::format::json::Refusal;
+use crate::format::schema::Schema;
 
-pub(super) fn no_key<T: Table>(
-    mapping: &Mapping<T>,
-    record: &Record<'_>,
-    column: usize,
-    null: bool,
-) -> BadRecord {
+fn no_key<T: Table>(mapping: &Mapping<T>, record: &Record<'_>, column: usize, null: bool) -> BadRecord {
     let name = mapping.table.columns().get(column).map_or("", |column| column.name.as_str());
     let table = mapping.table.display();
     let (reason, message) = if null {
@@ -34,67 +38,36 @@ pub(super) fn no_key<T: Table>(
     mapping.bad(record, reason, message, Some(column))
 }
 
-/// Appends a value that is not null.
-pub(super) fn encode_cell<T: Table>(
-    mapping: &Mapping<T>,
-    record: &Record<'_>,
-    index: usize,
-    column: &Column,
-    cell: &RowCell<'_>,
-    out: &mut Vec<u8>,
-) -> Result<(), Box<BadRecord>> {
-    if column.takes == Takes::Unsupported {
-        let why = capability::unwritten(mapping.table.target(), &column.type_name);
-        return Err(Box::new(mapping.closed(record, column, Reason::WrongType, &format!("is {why}"))));
-    }
-    let cell = match cell {
-        RowCell::Json(raw) => Cell::Json(raw),
-        RowCell::Bytes(bytes) => Cell::Bytes(bytes),
-        RowCell::Null => return Ok(()),
-    };
-    let Some(form) = mapping.forms.get(index) else { return Ok(()) };
-    let encoded = mapping.table.encode(index, cell, form, out);
-    encoded.map_err(|fault| Box::new(mapping.unfit(record, column, &fault)))
-}
+/// The type of a row, and by slot those of its fields.
+type Typed = (Rc<Schema>, Vec<Option<Rc<Schema>>>);
 
-/// A value of one record, for one column.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum RowCell<'b> {
-    Null,
-    Json(Cow<'b, str>),
-    Bytes(Cow<'b, [u8]>),
-}
-
-impl<'b> RowCell<'b> {
-    fn json(raw: impl Into<Cow<'b, str>>) -> Self {
-        let raw = raw.into();
-        if value::is_null(&raw) { Self::Null } else { Self::Json(raw) }
-    }
-
-    /// Text from beside the value: bytes where the column takes bytes, else a JSON string.
-    fn beside(bytes: &'b [u8], column: &Column) -> Result<Self, Refusal> {
-        if column.takes == Takes::Bytes {
-            return Ok(Self::Bytes(Cow::Borrowed(bytes)));
-        }
-        let text = utf8(bytes)?;
-        Ok(Self::Json(Cow::Owned(serde_json::Value::from(text).to_string())))
-    }
-}
-
-/// The cells of one record after the other.
+/// The cells of one row after the other, for one section.
 pub(super) struct RowReader<'b> {
     reader: Reader<'b>,
-    key: Key<'b>,
+    /// Of the last row.
+    schema: Option<Typed>,
+    /// What lists of places found beside the rows of the value at hand, by column and place in the list.
+    shared: Vec<((usize, usize), Option<RowCell<'b>>)>,
+    /// What nobody asks for of the value around these rows.
+    outer: LeftFields<'b>,
     /// By column; none where the record does not carry it.
     pub(super) cells: Vec<Option<RowCell<'b>>>,
+    /// The source left out a value that only the row in the table has.
+    pub(super) is_partial: bool,
+    pub(super) version: Option<Version>,
 }
 
 impl<'b> RowReader<'b> {
     pub(super) fn new<T: Table>(mapping: &Mapping<T>) -> Self {
+        let cells = vec![None; mapping.table.columns().len()];
         Self {
             reader: Reader::new(mapping),
-            key: Key::None,
-            cells: vec![None; mapping.table.columns().len()],
+            schema: None,
+            shared: Vec::new(),
+            outer: Vec::new(),
+            cells,
+            is_partial: false,
+            version: None,
         }
     }
 
@@ -102,61 +75,167 @@ impl<'b> RowReader<'b> {
         self.cells.get(column).is_some_and(Option::is_some)
     }
 
-    /// Reads a record's cells; without a payload those that come from beside the value.
-    pub(super) fn read<T: Table>(
-        &mut self,
-        mapping: &Mapping<T>,
-        record: &Record<'b>,
-        payload: Option<&'b [u8]>,
-    ) -> Result<(), Box<BadRecord>> {
+    /// Reads the cells of a step, and checks what can be checked before they are encoded.
+    pub(super) fn read<T: Table>(&mut self, step: &Step<'_, 'b, T>) -> Outcome {
+        let (mapping, record) = (step.mapping, step.input.record);
         let refused = |(reason, message): Refusal| Box::new(mapping.bad(record, reason, message, None));
-        match payload {
-            Some(payload) => self.reader.read(payload, mapping).map_err(refused)?,
-            None => self.reader.clear(),
+        if step.action == Action::Truncate {
+            self.cells.fill(None);
+            return Ok(());
         }
-        self.key = match record.key() {
-            Some(key) if mapping.reads_key => Key::read(key).map_err(refused)?,
-            _ => Key::None,
-        };
-        let sources = mapping.sources.iter().map(Option::as_ref);
-        for (index, (column, source)) in mapping.table.columns().iter().zip(sources).enumerate() {
-            // Most columns are this one, at the price of a look.
-            if let Some(Source::Field(slot)) = source {
-                if let Some(cell) = self.cells.get_mut(index) {
-                    *cell = self.reader.values.get(*slot).copied().flatten().map(RowCell::json);
+        let writes = step.action == Action::Write;
+        // What stands beside the rows is looked for once, however many they are.
+        let is_first = step.element.is_none_or(|nth| nth == 0);
+        self.fields(step, step.row.filter(|_| writes || mapping.merge.version.is_some())).map_err(refused)?;
+        if let (true, Err(refusal)) = (mapping.reads_key, step.input.key) {
+            return Err(refused(refusal.clone()));
+        }
+        if is_first {
+            self.shared.clear();
+        }
+        self.is_partial = false;
+        let is_verbatim = writes && mapping.is_verbatim && self.schema.is_none();
+        for (index, source) in mapping.sources.iter().enumerate() {
+            self.cells[index] = match source {
+                // Most columns are this one, at the price of a look.
+                Some(Source::Field(slot)) if is_verbatim => self.reader.values[*slot].map(RowCell::json),
+                Some(source) if !is_first && !source.is_of_row() => continue,
+                // A record that deletes is read for its key only: what is wrong with anything else of it is nobody's concern.
+                Some(source)
+                    if writes
+                        || mapping.key.contains(&index)
+                        || mapping.merge.version == Some(index)
+                        || *source == Source::Gone =>
+                {
+                    self.find(step, index, source).map_err(|(reason, message)| {
+                        let message = format!(
+                            "column {}.{}: {message}",
+                            mapping.table.display(),
+                            mapping.table.columns()[index].name
+                        );
+                        Box::new(mapping.bad(record, reason, message, Some(index)))
+                    })?
                 }
-                continue;
-            }
-            // A record that deletes is read for its key only: what is wrong with anything else of it is nobody's concern.
-            let wanted = payload.is_some() || mapping.key.contains(&index);
-            let source = source.filter(|_| wanted);
-            let found = source.map(|source| self.find(source, column, record, payload)).transpose();
-            let found = found.map_err(|(reason, message)| {
-                let message = format!("column {}.{}: {message}", mapping.table.display(), column.name);
-                Box::new(mapping.bad(record, reason, message, Some(index)))
-            })?;
-            if let Some(cell) = self.cells.get_mut(index) {
-                *cell = found.flatten();
+                _ => None,
+            };
+        }
+        if writes {
+            self.complete(step, is_first).map_err(refused)?;
+        }
+        if is_first && mapping.reads_key {
+            self.check_key_fields(step)?;
+        }
+        self.check_carried(step)?;
+        mapping.merge.version.map_or(Ok(()), |column| self.read_version(step, column))
+    }
+
+    /// Takes a row apart into its fields.
+    fn fields<T: Table>(&mut self, step: &Step<'_, 'b, T>, row: Option<&Node<'b>>) -> Result<(), Refusal> {
+        let mapping = step.mapping;
+        // The elements of `["red", "green"]` have no fields, and are taken whole.
+        let Some(row) = row
+            .filter(|row| step.element.is_none() || row.raw.starts_with('{') || !mapping.has(&Source::Row))
+        else {
+            self.reader.clear();
+            return Ok(());
+        };
+        if row.schema.as_ref().map(Rc::as_ptr) != self.schema.as_ref().map(|(schema, _)| Rc::as_ptr(schema)) {
+            let of_slots =
+                |schema: &Schema| mapping.slots.iter().map(|name| schema.kind.field(name).cloned()).collect();
+            self.schema = row.schema.as_ref().map(|schema| (Rc::clone(schema), of_slots(schema)));
+        }
+        self.reader.read(row.raw, mapping)
+    }
+
+    /// The cells that have no place of their own in the record, and the fields that have no column.
+    fn complete<T: Table>(&mut self, step: &Step<'_, 'b, T>, is_first: bool) -> Result<(), Refusal> {
+        let mapping = step.mapping;
+        for column in &mapping.merge.sums {
+            if matches!(self.cells[*column], None | Some(RowCell::Null)) {
+                self.cells[*column] = Some(RowCell::json("0"));
             }
         }
-        if let Unknown::Column(index) = mapping.unknown
-            && let Some(cell) = self.cells.get_mut(index)
-            && !self.reader.unknown.is_empty()
-        {
+        for column in mapping.optional.iter().filter(|_| !self.is_partial || !mapping.mode.folds()) {
+            self.cells[*column].get_or_insert(RowCell::Null);
+        }
+        if mapping.section.is_debezium && mapping.mode.folds() {
+            let rest = || {
+                self.reader
+                    .unknown
+                    .iter()
+                    .any(|(_, left)| matches!(left, Left::Whole(raw) if is_unavailable(raw)))
+            };
+            let is_whole = mapping.has(&Source::Row);
+            if (is_whole && self.is_partial)
+                || ((is_whole || matches!(mapping.unknown, Unknown::Column(_))) && rest())
+            {
+                let message = "the source left out a large value, and the document that holds it would lose it; give that field a column of its own, or the source's table REPLICA IDENTITY FULL";
+                return Err((Reason::Rejected, message.to_owned()));
+            }
+        }
+        if mapping.unknown == Unknown::Ignore {
+            return Ok(());
+        }
+        if !self.reader.unknown.is_empty() {
+            self.reader.unknown.retain(|(name, _)| !step.is_taken(name));
+        }
+        if let (true, Some(value), Some(_)) = (mapping.deep, step.input.value, &mapping.section.rows) {
+            if is_first {
+                self.outer = step
+                    .input
+                    .outer()
+                    .map_or(Ok(Vec::new()), |used| used.left_of(value.members()?.clone()))?;
+            }
+            if !self.outer.is_empty() {
+                self.reader.unknown.extend(
+                    self.outer.iter().map(|(name, left)| (format!("value.{name}").into(), left.clone())),
+                );
+            }
+        }
+        if let (Unknown::Column(index), false) = (mapping.unknown, self.reader.unknown.is_empty()) {
             let mut extra = String::new();
             gather(&self.reader.unknown, &mut extra);
-            *cell = Some(RowCell::Json(Cow::Owned(extra)));
+            // With the row's type, so that a decimal among them is kept as a number.
+            let node = Node { raw: &extra, schema: step.row.and_then(|row| row.schema.clone()) };
+            self.cells[index] = Some(match node.schema {
+                Some(_) => {
+                    mapping.converters[index].cell(&node, super::convert::Writer::Anybody).into_owned()
+                }
+                None => RowCell::Json(Cow::Owned(extra)),
+            });
         }
-        self.check_key_fields(mapping, record)
+        Ok(())
+    }
+
+    /// A row needs its version. A delete without one holds whatever the row has.
+    fn read_version<T: Table>(&mut self, step: &Step<'_, 'b, T>, index: usize) -> Outcome {
+        let (mapping, record) = (step.mapping, step.input.record);
+        let column = &mapping.table.columns()[index];
+        let cell = self.cells[index].as_ref().filter(|cell| **cell != RowCell::Null);
+        let version = cell.map(|cell| Version::of(cell, &mapping.converters[index])).transpose();
+        self.version = version.map_err(|fault| Box::new(mapping.unfit(record, column, &fault)))?;
+        if step.action == Action::Write {
+            let lacks = || {
+                Box::new(mapping.closed(
+                    record,
+                    column,
+                    Reason::MissingField,
+                    "tells which record is newer, and this one has no value for it",
+                ))
+            };
+            return if self.version.is_some() { Ok(()) } else { Err(lacks()) };
+        }
+        let is_of_before = mapping.sources[index].as_ref().is_some_and(Source::is_of_row);
+        if self.version.as_ref().is_none_or(|version| is_of_before && version.is_filler()) {
+            (self.version, self.cells[index]) = (None, None);
+        }
+        Ok(())
     }
 
     /// A field of the key that nobody asks for would be left out of the key in silence.
-    fn check_key_fields<T: Table>(
-        &self,
-        mapping: &Mapping<T>,
-        record: &Record<'_>,
-    ) -> Result<(), Box<BadRecord>> {
-        let Key::Object(fields) = &self.key else { return Ok(()) };
+    fn check_key_fields<T: Table>(&self, step: &Step<'_, 'b, T>) -> Outcome {
+        let (mapping, record) = (step.mapping, step.input.record);
+        let Some(fields) = step.input.key.as_ref().ok().and_then(|key| key.members()) else { return Ok(()) };
         if mapping.unknown == Unknown::Ignore {
             return Ok(());
         }
@@ -168,6 +247,8 @@ impl<'b> RowReader<'b> {
             Box::new(mapping.bad(record, reason, format!("the key: {message}"), None))
         })?;
         left.retain(|(name, _)| mapping.deep || !mapping.key_used.asks(name));
+        // Added by the router that joins the topics of several tables.
+        left.retain(|(name, _)| !mapping.section.is_debezium || name != "__dbz__physicalTableIdentifier");
         if left.is_empty() {
             return Ok(());
         }
@@ -177,75 +258,38 @@ impl<'b> RowReader<'b> {
     /// Fields of the value that have no column, where the file does not say that they may.
     fn unknown<T: Table>(&self, mapping: &Mapping<T>, record: &Record<'_>) -> Option<BadRecord> {
         let left = &self.reader.unknown;
-        let is_fault = mapping.unknown == Unknown::Error && !left.is_empty();
-        is_fault.then(|| mapping.unknown_field(record, left, words::without_column(left, &*mapping.table)))
-    }
-
-    fn find(
-        &self,
-        source: &Source,
-        column: &Column,
-        record: &Record<'b>,
-        payload: Option<&'b [u8]>,
-    ) -> Result<Option<RowCell<'b>>, Refusal> {
-        let field = |slot: &usize| self.reader.values.get(*slot).copied().flatten();
-        Ok(match source {
-            Source::Field(slot) => field(slot).map(RowCell::json),
-            Source::Below(slot, path) => field(slot).and_then(|raw| below(raw, path)).map(RowCell::json),
-            Source::Value => match payload {
-                Some(payload) if column.takes == Takes::Bytes => Some(RowCell::Bytes(Cow::Borrowed(payload))),
-                Some(payload) => Some(RowCell::json(utf8(payload)?.trim())),
-                None => None,
-            },
-            Source::KeyColumn { alone } => match &self.key {
-                Key::Scalar(raw) if *alone => Some(RowCell::json(raw.clone())),
-                Key::Scalar(_) => {
-                    let message = "the key is no JSON object, and there are several key columns".to_owned();
-                    return Err((Reason::NoKey, message));
-                }
-                key => key.field(&column.name).map(RowCell::json),
-            },
-            Source::Key(path) => match (path.split_first(), record.key()) {
-                (_, None) => None,
-                (None, Some(bytes)) if column.takes == Takes::Json => match &self.key {
-                    // Text that is no JSON is a string of it; a database that keeps documents as text would not notice.
-                    Key::Scalar(raw) => Some(RowCell::json(raw.clone())),
-                    _ => Some(RowCell::json(utf8(bytes)?.trim())),
-                },
-                (None, Some(bytes)) => Some(RowCell::beside(bytes, column)?),
-                (Some((name, rest)), _) => {
-                    self.key.field(name).and_then(|raw| below(raw, rest)).map(RowCell::json)
-                }
-            },
-            Source::Header(name) => match record.headers().find(name) {
-                None => None,
-                Some(None) => Some(RowCell::Null),
-                Some(Some(bytes)) => Some(RowCell::beside(bytes, column)?),
-            },
-            Source::Topic => Some(RowCell::json(serde_json::Value::from(record.topic()).to_string())),
-            Source::Partition => Some(RowCell::json(record.partition().to_string())),
-            Source::Offset => Some(RowCell::json(record.offset().to_string())),
-            Source::Timestamp => record.timestamp().map(|at| RowCell::json(at.to_string())),
-            Source::Constant(raw) => Some(RowCell::json(raw.clone())),
-        })
+        let is_fault = match mapping.unknown {
+            Unknown::Error => !left.is_empty(),
+            // To ignore all that a change event says would make an empty row of it.
+            Unknown::Ignore => {
+                words::is_change(left)
+                    && self.reader.values.iter().all(Option::is_none)
+                    && !mapping.has(&Source::Value(Vec::new()))
+                    && !mapping.has(&Source::Row)
+            }
+            Unknown::Column(_) => false,
+        };
+        is_fault.then(|| mapping.unknown_field(record, left, words::without_column(left, mapping)))
     }
 
     /// Nulls, keys and missing fields, before anything is encoded.
-    pub(super) fn check_carried<T: Table>(
-        &self,
-        mapping: &Mapping<T>,
-        record: &Record<'_>,
-    ) -> Result<(), Box<BadRecord>> {
-        if let Some(unknown) = self.unknown(mapping, record) {
+    fn check_carried<T: Table>(&mut self, step: &Step<'_, 'b, T>) -> Outcome {
+        let (mapping, record, writes) = (step.mapping, step.input.record, step.action == Action::Write);
+        if writes
+            && !self.reader.unknown.is_empty()
+            && let Some(unknown) = self.unknown(mapping, record)
+        {
             return Err(Box::new(unknown));
         }
         for index in &mapping.key {
-            match self.cells.get(*index).and_then(Option::as_ref) {
-                Some(RowCell::Json(_) | RowCell::Bytes(_)) => {}
-                cell => return Err(Box::new(no_key(mapping, record, *index, cell.is_some()))),
+            if let cell @ (None | Some(RowCell::Null)) = &self.cells[*index] {
+                return Err(Box::new(no_key(mapping, record, *index, cell.is_some())));
             }
         }
-        self.check_twins(mapping, record)?;
+        if !writes {
+            return Ok(());
+        }
+        self.check_twins(step)?;
         match self.lacking(mapping, record).next() {
             Some(bad) => Err(Box::new(bad)),
             None => Ok(()),
@@ -265,12 +309,50 @@ impl<'b> RowReader<'b> {
                     let why = "is NOT NULL, the field is null";
                     Some(mapping.closed(record, column, Reason::NullInNotNull, why))
                 }
-                None if column.required && mapping.mode != Mode::Update => {
+                None if column.required
+                    && mapping.mode != Mode::Update
+                    && !(self.is_partial && mapping.mode.folds()) =>
+                {
                     Some(mapping.lacking(record, column))
                 }
                 _ => None,
             },
         )
+    }
+
+    /// The cell of a column in its encoded form; none for null, and where there is no cell.
+    pub(super) fn encoded<T: Table>(
+        &self,
+        step: &Step<'_, '_, T>,
+        index: usize,
+    ) -> Result<Option<Vec<u8>>, Box<BadRecord>> {
+        let Some(cell) = self.cells[index].as_ref().filter(|cell| **cell != RowCell::Null) else {
+            return Ok(None);
+        };
+        let mut bytes = Vec::new();
+        encode_cell(
+            step.mapping,
+            step.input.record,
+            index,
+            &step.mapping.table.columns()[index],
+            cell,
+            &mut bytes,
+        )?;
+        Ok(Some(bytes))
+    }
+
+    /// The row's key, in the form in which keys are compared.
+    pub(super) fn key<T: Table>(&self, step: &Step<'_, '_, T>) -> Result<Vec<u8>, Box<BadRecord>> {
+        let mut key = Vec::new();
+        for column in &step.mapping.key {
+            append_key(
+                &*step.mapping.table,
+                *column,
+                &self.encoded(step, *column)?.unwrap_or_default(),
+                &mut key,
+            );
+        }
+        Ok(key)
     }
 
     /// One fault of a record's fields with all others of them, so that whoever mends it need not come back for each. Only of the record that was read last.
@@ -281,7 +363,7 @@ impl<'b> RowReader<'b> {
         mut found: Box<BadRecord>,
     ) -> Box<BadRecord> {
         const TOLD: usize = 10;
-        if record.value().is_none() || !is_of_fields(found.reason) {
+        if !is_of_fields(found.reason) {
             return found;
         }
         let columns = mapping.table.columns().iter().enumerate();
@@ -306,15 +388,12 @@ impl<'b> RowReader<'b> {
     }
 
     /// A field of the value that bears the name of a key column must say what the key says.
-    fn check_twins<T: Table>(&self, mapping: &Mapping<T>, record: &Record<'_>) -> Result<(), Box<BadRecord>> {
+    fn check_twins<T: Table>(&mut self, step: &Step<'_, 'b, T>) -> Outcome {
+        let (mapping, record) = (step.mapping, step.input.record);
         for (index, slot) in &mapping.twins {
-            let Some(twin) = self.reader.values.get(*slot).copied().flatten() else { continue };
-            let cell = self.cells.get(*index).and_then(Option::as_ref);
-            if matches!(cell, Some(RowCell::Json(raw)) if raw == twin) {
-                continue;
-            }
-            let Some((column, cell)) = mapping.table.columns().get(*index).zip(cell) else { continue };
-            let twin = RowCell::json(twin);
+            let Ok(Some(twin)) = self.find(step, *index, &Source::Field(*slot)) else { continue };
+            let Some(cell) = self.cells[*index].as_ref().filter(|cell| **cell != twin) else { continue };
+            let column = &mapping.table.columns()[*index];
             let (mut key, mut value) = (Vec::new(), Vec::new());
             for (cell, out) in [(cell, &mut key), (&twin, &mut value)] {
                 let mut bytes = Vec::new();

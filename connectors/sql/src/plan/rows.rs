@@ -147,8 +147,8 @@ impl Groups {
         &self.groups
     }
 
-    pub(super) fn group_mut(&mut self, index: usize) -> Option<&mut Group> {
-        self.groups.get_mut(index)
+    pub(super) fn group_mut(&mut self, index: usize) -> &mut Group {
+        &mut self.groups[index]
     }
 
     /// Index of the group of a row that carries these columns, of a table with so many.
@@ -193,11 +193,24 @@ impl Groups {
 
     /// Whether two rows have other cells in some of these columns.
     pub(super) fn differ(&self, one: RowAt, other: RowAt, columns: &[usize]) -> bool {
-        let cell = |at: RowAt, column: &usize| {
-            let group = self.groups.get(at.group)?;
-            group.cells(at.row).nth(group.columns.binary_search(column).ok()?).flatten()
-        };
-        columns.iter().any(|column| cell(one, column) != cell(other, column))
+        columns.iter().any(|column| self.cell(one, *column) != self.cell(other, *column))
+    }
+
+    /// A row's cell by its column.
+    pub(super) fn cell(&self, at: RowAt, column: usize) -> Option<&[u8]> {
+        let group = self.groups.get(at.group)?;
+        group.cells(at.row).nth(group.columns.binary_search(&column).ok()?).flatten()
+    }
+
+    /// A new row like this one, with other cells in some of its columns.
+    pub(super) fn with<'c>(&mut self, at: RowAt, other: impl Fn(usize) -> Option<&'c [u8]>) -> RowAt {
+        let group = &mut self.groups[at.group];
+        let old = group.cells(at.row).rest.to_vec();
+        group.begin_row();
+        for (nth, cell) in (Cells { rest: &old }).enumerate() {
+            group.cell(other(group.columns[nth]).or(cell));
+        }
+        RowAt { row: group.len() - 1, ..at }
     }
 
     /// A new row with the columns of both: where both carry one, the later row's, but for these of the earlier one.
@@ -231,7 +244,7 @@ mod tests {
 
     fn put(groups: &mut Groups, cells: &[(usize, Option<&[u8]>)]) -> RowAt {
         let group = groups.of(70, cells.iter().map(|(column, _)| *column));
-        let into = groups.group_mut(group).unwrap();
+        let into = groups.group_mut(group);
         into.begin_row();
         cells.iter().for_each(|(_, cell)| into.cell(*cell));
         RowAt { group, row: into.len() - 1 }

@@ -209,7 +209,7 @@ fn mappings(mode: Mode, reaches: bool) -> Mappings<Memory> {
 /// What the file says of topic `t`, compiled.
 fn mapping(keys: &str, reaches: bool) -> Mapping<Memory> {
     let keys: Keys = serde_json::from_str(&format!(r#"{{"tables":{{"t":{keys}}}}}"#)).unwrap();
-    keys.mapping("t", Arc::new(Memory::new(reaches))).unwrap()
+    Mapping::of(keys.sections("t").remove(0).1, Arc::new(Memory::new(reaches))).unwrap()
 }
 
 /// The whole batch, without its bad records as they come up: the rows, and the bad ones.
@@ -436,19 +436,22 @@ mod reports {
     }
 
     #[test]
+    fn a_mode_by_key_needs_a_key_or_a_primary_key() {
+        let config = serde_json::from_str(r#"{"mode":"upsert","delete":"none"}"#).unwrap();
+        let error = Mapping::compile(&config, Arc::new(Memory::new(false))).unwrap_err();
+        assert!(error.contains("table t has no primary key"), "{error}");
+    }
+
+    #[test]
     fn envelopes_of_other_programs_are_named() {
         for (value, words) in [
             (
-                r#"{"schema":{},"payload":{"id":1}}"#,
-                "Kafka Connect's JSON with its schema, and the row is in payload",
-            ),
-            (
                 r#"{"before":null,"after":{"id":1},"source":{},"op":"c"}"#,
-                "a change event of Debezium, and the row is in after",
+                "a change event of Debezium; write format = \"debezium\"",
             ),
             (
-                r#"{"schema":{},"payload":{"before":null,"after":{},"op":"c"}}"#,
-                "and the row is in payload.after",
+                r#"{"schema":null,"payload":{"before":null,"after":{},"op":"c"}}"#,
+                "write format = \"debezium\"",
             ),
             ("\0\0\0\0\u{7}\u{2}abc", "it begins with the id of a schema (7), as Avro"),
         ] {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use oncesink_engine::names;
 
-use super::reader::{Refusal, fields, unique};
+use crate::format::json::{Refusal, fields, unique};
 use crate::value;
 
 /// What is asked for of a value.
@@ -32,6 +32,16 @@ impl Used {
             (Self::All, _) => {}
             (whole, None) => *whole = Self::All,
             (Self::Below(fields), Some((name, rest))) => fields.entry(name.clone()).or_default().ask(rest),
+        }
+    }
+
+    /// Asks for all that another one does.
+    pub(super) fn join(&mut self, other: &Self) {
+        match (self, other) {
+            (Self::Below(own), Self::Below(others)) => {
+                others.iter().for_each(|(name, used)| own.entry(name.clone()).or_default().join(used))
+            }
+            (whole, _) => *whole = Self::All,
         }
     }
 

@@ -35,7 +35,7 @@ impl Unit {
 }
 
 /// Microseconds of a number of this unit.
-pub(super) fn micros(raw: &str, unit: Unit) -> Result<i64, Fault> {
+pub(crate) fn micros(raw: &str, unit: Unit) -> Result<i64, Fault> {
     let text = number(raw)?;
     let power = unit.power().ok_or(Fault::new(Reason::WrongType, "a number of days"))?;
     floor(&decimal(&text)?, power)

@@ -51,6 +51,14 @@ fn printed(value: f32, number: &Decimal<'_>) -> bool {
         .is_some_and(|text| Decimal::parse(text.as_str()).as_ref() == Some(number))
 }
 
+/// The number that [`real`] takes for this float.
+pub(crate) fn shortest(value: f32) -> Option<String> {
+    let longer = (0..DIGITS_MAX).map(|digits| format!("{value:.digits$e}"));
+    std::iter::once(ryu::Buffer::new().format(value).to_owned())
+        .chain(longer)
+        .find(|text| real(text) == Ok(value))
+}
+
 /// Digits that tell any 32-bit float from its neighbours.
 const DIGITS_MAX: usize = 9;
 

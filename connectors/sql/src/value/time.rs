@@ -222,7 +222,7 @@ fn parse(raw: &str) -> Result<Wall, Fault> {
 /// Cuts what a column of fewer digits would round.
 fn cut(micros: i64, digits: u8) -> i64 {
     let unit = 10_i64.pow(u32::from(6_u8.saturating_sub(digits)));
-    micros - micros.rem_euclid(unit)
+    micros.saturating_sub(micros.rem_euclid(unit))
 }
 
 fn not_a_time() -> Fault {

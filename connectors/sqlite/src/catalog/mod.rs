@@ -9,7 +9,8 @@ mod read;
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::{Class, Target};
-use oncesink_sql::plan::{self, Cell, quote};
+use oncesink_sql::plan::{self, Cell, Detail, quote};
+use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{Fault, Form};
 
 #[cfg(feature = "testing")]
@@ -20,7 +21,7 @@ pub(crate) use read::{fingerprint, read, schema_version};
 use crate::value;
 
 /// A table that rows can go to.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Table {
     /// Exactly as the catalog spells it.
     pub(crate) name: String,
@@ -38,6 +39,10 @@ pub struct Table {
     pub(crate) unique: Vec<Unique>,
     /// Deleting a row may reach other rows of the table, by foreign keys that lead back to it.
     pub(crate) cascades: bool,
+    /// The columns of its primary key.
+    pub(crate) primary: Vec<String>,
+    /// Where it is no table, but stands for a statement of the file.
+    pub(crate) statement: Option<Statement>,
 }
 
 /// A unique index that holds for every row, on plain columns.
@@ -91,6 +96,24 @@ impl plan::Table for Table {
             Some(kind) => value::encode(kind, cell, form, out),
             None => Err(Fault::new(Reason::WrongType, "a value")),
         }
+    }
+
+    fn detail(&self, column: usize) -> Detail {
+        let mut detail = Detail::default();
+        if let Some(Kind::Time(digits) | Kind::Timestamp(digits) | Kind::TimestampTz(digits)) =
+            self.kind(column)
+        {
+            detail.digits = digits;
+        }
+        detail
+    }
+
+    fn primary_key(&self) -> Vec<String> {
+        self.primary.clone()
+    }
+
+    fn refuses_sums(&self, column: usize) -> Option<&'static str> {
+        (self.kind(column) == Some(Kind::Numeric(None))).then_some("SQLite adds in floats, which stay exact only with a scale to round to; declare it DECIMAL(15,2), or INTEGER")
     }
 
     fn check_key(&self, columns: &[usize]) -> Result<(), String> {

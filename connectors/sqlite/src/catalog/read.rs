@@ -71,13 +71,10 @@ pub(crate) async fn read(tx: &mut Tx, name: &TableName, section: &str) -> Result
     refuse_unfit(&name.table, &relation)?;
     let mut table = Table {
         name: name.table.clone(),
-        columns: Vec::new(),
-        kinds: Vec::new(),
-        defaults: Vec::new(),
         fingerprint: fingerprint(tx, &name.table).await?,
         schema_version: schema_version(tx).await?,
-        unique: Vec::new(),
         cascades: sqlx::query_scalar(CASCADES).bind(&name.table).fetch_one(tx.sql()).await?,
+        ..Table::default()
     };
     let (without_rowid, strict): (bool, bool) = (relation.try_get("wr")?, relation.try_get("strict")?);
     let alias = read_unique(tx, &mut table).await?;
@@ -88,6 +85,7 @@ pub(crate) async fn read(tx: &mut Tx, name: &TableName, section: &str) -> Result
             key.push(row.try_get::<String, _>("name")?);
         }
     }
+    table.primary.clone_from(&key);
     let rowid = (!key.is_empty() && alias).then_some(Unique { columns: key, loose: None });
     for row in &rows {
         add_column(&mut table, row, rowid.is_some(), without_rowid || strict, strict)?;

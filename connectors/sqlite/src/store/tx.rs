@@ -24,7 +24,7 @@ type Manager = <sqlx::Sqlite as Database>::TransactionManager;
 /// An open transaction. Owns its connection: dropping it closes the connection, which is a rollback.
 pub struct Tx {
     session: Session,
-    pub(super) names: Arc<Names>,
+    pub(crate) names: Arc<Names>,
     savepoint: String,
     _turn: Turn,
 }

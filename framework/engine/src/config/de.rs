@@ -12,6 +12,7 @@ use serde::de::{
 
 use super::error::{ConfigError, Place, hint};
 use super::later;
+use super::located;
 use super::section;
 use super::tree::{Node, Value};
 
@@ -178,9 +179,18 @@ impl<'de> de::Deserializer<'de> for Node {
 
     fn deserialize_newtype_struct<V: Visitor<'de>>(
         self,
-        _name: &'static str,
+        name: &'static str,
         visitor: V,
     ) -> Result<V::Value, Failed> {
+        if name == located::NAME {
+            // Like a time, a place is a text in which nothing is replaced.
+            let place = Self {
+                at: self.at.clone(),
+                path: self.path.clone(),
+                value: Value::Time(self.at.to_string()),
+            };
+            return visitor.visit_seq(Items(vec![place, self].into_iter()));
+        }
         visitor.visit_newtype_struct(self)
     }
 
@@ -216,7 +226,9 @@ impl<'de> SeqAccess<'de> for Items {
     type Error = Failed;
 
     fn next_element_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<Option<T::Value>, Failed> {
-        self.0.next().map(|node| seed.deserialize(node)).transpose()
+        let Some(node) = self.0.next() else { return Ok(None) };
+        let (at, path) = (node.at.clone(), node.path.clone());
+        seed.deserialize(node).map(Some).map_err(|failed| failed.at(&at, &path))
     }
 
     fn size_hint(&self) -> Option<usize> {

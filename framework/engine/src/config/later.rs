@@ -3,25 +3,25 @@
 /// The last part of the section (`*` for any) and the key.
 const KEYS: &[(&str, &str)] = &[
     ("http", "admin"),
-    ("tables", "children"),
-    ("tables", "format"),
+    ("tables", "create"),
+    ("tables", "flatten"),
     ("sink", "dead_letters"),
     ("sink", "transforms"),
 ];
 
 /// The key and its value.
 const VALUES: &[(&str, &str)] =
-    &[("kind", "kafka"), ("mode", "newer-wins"), ("format", "debezium"), ("format", "avro")];
+    &[("kind", "kafka"), ("format", "csv"), ("format", "text"), ("format", "avro")];
 
 /// Whether a key of this section is planned.
 pub(crate) fn key(section: &str, key: &str) -> bool {
     KEYS.contains(&(kind_of(section), key))
 }
 
-/// Whether a value of this key is planned. `soft:<column>` is a kind of delete.
+/// Whether a value of this key is planned.
 pub(crate) fn value(path: &str, value: &str) -> bool {
     let key = path.rsplit('.').next().unwrap_or(path);
-    VALUES.contains(&(key, value)) || (key == "delete" && value.starts_with("soft:"))
+    VALUES.contains(&(key, value))
 }
 
 /// `sinks.x` is a sink, `sinks.x.table` and `sinks.x.tables.<topic>` are tables; topics hold dots of their own.

@@ -28,6 +28,7 @@ pub(crate) enum Gap {
 pub(crate) struct TopicMeter {
     read: Counter,
     written: Counter,
+    rows: Counter,
     collapsed: Counter,
     deleted: Counter,
     skipped: Counter,
@@ -51,6 +52,7 @@ impl TopicMeter {
         Self {
             read: count(names::RECORDS_READ),
             written: count(names::RECORDS_WRITTEN),
+            rows: count(names::ROWS),
             collapsed: count(names::RECORDS_COLLAPSED),
             deleted: count(names::RECORDS_DELETED),
             skipped: count(names::RECORDS_SKIPPED),
@@ -76,6 +78,7 @@ impl TopicMeter {
         let TopicBooks { read, counts, dead_lettered, .. } = books;
         self.read.increment(*read as u64);
         self.written.increment(counts.records as u64);
+        self.rows.increment(books.rows as u64);
         self.collapsed.increment(counts.collapsed as u64);
         self.deleted.increment(counts.deleted as u64);
         self.skipped.increment(counts.skipped as u64);

@@ -13,6 +13,8 @@ pub mod names {
     /// See [`super::LIST`].
     pub const RECORDS_COLLAPSED: &str = "oncesink_records_collapsed_total";
     /// See [`super::LIST`].
+    pub const ROWS: &str = "oncesink_rows_total";
+    /// See [`super::LIST`].
     pub const RECORDS_DELETED: &str = "oncesink_records_deleted_total";
     /// See [`super::LIST`].
     pub const RECORDS_SKIPPED: &str = "oncesink_records_skipped_total";
@@ -108,6 +110,11 @@ pub const LIST: &[Metric] = &[
         "Records of committed transactions; read = written + collapsed + deleted + skipped + dead-lettered.",
     ),
     counter(names::RECORDS_WRITTEN, &["group", "topic"], "Records that became rows."),
+    counter(
+        names::ROWS,
+        &["group", "topic"],
+        "Rows that the records held, before those of one key were folded.",
+    ),
     counter(
         names::RECORDS_COLLAPSED,
         &["group", "topic"],

@@ -105,14 +105,14 @@ pub const fn rules(mode: Mode) -> Rules {
             folds: false,
         },
         Mode::Upsert => Rules {
-            key: Goes::Must,
+            key: Goes::May,
             delete: Goes::Must,
             tombstone: Goes::May,
             accept_unique_indexes: Goes::May,
             folds: true,
         },
         Mode::Update => Rules {
-            key: Goes::Must,
+            key: Goes::May,
             delete: Goes::Must,
             tombstone: Goes::May,
             accept_unique_indexes: Goes::Not,

@@ -72,7 +72,7 @@ fn a_third_partys_mistakes() {
         (
             "largest_cents = 1\nmode = \"newer-wins\"",
             &[],
-            "oncesink.toml:9: sinks.o.target.mode: \"newer-wins\" is not known yet: it is planned for a later version",
+            "oncesink.toml:9: sinks.o.target.mode: unknown value \"newer-wins\"; known here: append, insert",
         ),
         (
             "largest_cents = 1\nmode = \"apend\"",

@@ -1,0 +1,91 @@
+//! A statement of the file, run for many rows in few trips: one statement binds their values to variables of the session, one text executes it for each.
+//!
+//! Invariant: values of records are parameters on their way there and in each execution, never text of a statement.
+
+use std::fmt::Write;
+
+use futures_util::TryStreamExt;
+use oncesink_engine::{Batch, SinkError};
+use oncesink_sql::plan::capability::Class;
+use oncesink_sql::plan::{self, Chosen};
+use oncesink_sql::statement::{NAME, Statement};
+use sqlx::Executor;
+
+use crate::catalog::{Kind, Table};
+use crate::store::{Tx, ignored};
+use crate::value::{Bound, Wire, any};
+
+/// Rows of one trip.
+pub(crate) fn rows_max(statement: &Statement) -> usize {
+    // What IGNORE hides is told by the warnings of the last statement only.
+    if ignored::may_hide(&text(statement)) { 1 } else { 500 }
+}
+
+fn text(statement: &Statement) -> String {
+    statement.text(|_| "?".to_owned())
+}
+
+/// Lets the server check the statement.
+pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
+    tx.sql().describe(&text(&statement)).await?;
+    let mut table = Table { name: NAME.to_owned(), ..Table::default() };
+    for parameter in &statement.parameters {
+        let kind = match parameter.class {
+            Class::Date => Kind::Date,
+            Class::Instant => Kind::Datetime(6),
+            Class::Bytes => Kind::Bytes(u64::MAX),
+            _ => Kind::Any,
+        };
+        table.columns.push(parameter.column("(a parameter)", kind.takes()));
+        table.wires.push(Wire::of(&kind));
+        table.kinds.push(Some(kind));
+    }
+    Ok(Table { statement: Some(statement), ..table })
+}
+
+/// Runs it for rows that fit into one packet.
+pub(crate) async fn run(
+    tx: &mut Tx,
+    batch: &Batch,
+    table: &Table,
+    statement: &Statement,
+    chosen: Chosen<'_>,
+) -> Result<(), SinkError> {
+    let failed =
+        |error| SinkError::from(oncesink_engine::Failure::from(error).context("the statement of sql"));
+    let text = text(statement);
+    let mut set = "SET @oncesink = CAST(? AS CHAR)".to_owned();
+    let mut values = vec![Bound { wire: Wire::Text, cell: Some(text.as_bytes()) }];
+    // The word, for the guard that looks for it.
+    let mut execute = format!(
+        "PREPARE oncesink {}FROM @oncesink",
+        if ignored::may_hide(&text) { "/* IGNORE */ " } else { "" }
+    );
+    for row in 0..chosen.len() {
+        for (column, cell) in chosen.cells(row).enumerate() {
+            let (sort, bytes) = match table.kind(column) {
+                Some(Kind::Any) => any::typed(cell.unwrap_or_default()),
+                Some(Kind::Bytes(_)) => ("BINARY".to_owned(), cell.unwrap_or_default()),
+                _ => ("CHAR".to_owned(), cell.unwrap_or_default()),
+            };
+            let _ = write!(set, ", @oncesink_{row}_{column} = CAST(? AS {sort})");
+            values.push(Bound { wire: table.wires[column], cell: cell.and(Some(bytes)) });
+        }
+        execute.push_str("; EXECUTE oncesink");
+        for (nth, column) in statement.occurrences().enumerate() {
+            let _ = write!(execute, "{} @oncesink_{row}_{column}", if nth == 0 { " USING" } else { "," });
+        }
+    }
+    let set = values
+        .into_iter()
+        .fold(sqlx::query(&set).persistent(chosen.len() == 1), |set, value| set.bind(value));
+    set.execute(tx.sql()).await.map_err(failed)?;
+    let answers: Vec<_> = tx.sql().execute_many(execute.as_str()).try_collect().await.map_err(failed)?;
+    // An UPDATE has one answer, which counts the rows that it found; the first is that of PREPARE.
+    let unmatched = answers
+        .iter()
+        .skip(1)
+        .zip(chosen.sources)
+        .filter(|(answer, _)| statement.needs_row && answer.rows_affected() == 0);
+    plan::none_unmatched(batch, unmatched.flat_map(|(_, sources)| sources))
+}

@@ -1,0 +1,43 @@
+//! A value for a parameter without a type: a letter for what JSON says that it is, then its text.
+
+use oncesink_sql::value::{self, Fault, Form, TextRule};
+
+use super::number;
+use crate::catalog::Bounds;
+
+const NUMBER: u8 = b'n';
+const TEXT: u8 = b't';
+
+pub(super) fn encode(raw: &str, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
+    match raw.as_bytes().first().filter(|_| form.reading.is_none()) {
+        Some(b't') => out.extend([NUMBER, b'1']),
+        Some(b'f') => out.extend([NUMBER, b'0']),
+        Some(b'-' | b'0'..=b'9') => {
+            out.push(NUMBER);
+            number::decimal(raw, Bounds { precision: 65, scale: 30 }, false, out)?;
+        }
+        Some(b'{' | b'[') => {
+            return Err(Fault {
+                what: format!("{} (without as = \"json-text\")", value::shape(raw)).into(),
+                ..value::wrong_type(raw)
+            });
+        }
+        _ => {
+            out.push(TEXT);
+            TextRule { limit: None, null_character: true }.append(raw, form.reading, out)?;
+        }
+    }
+    Ok(())
+}
+
+/// The type that a cell is cast to, and its text. As a text or a float, an amount would be added up in doubles.
+pub(crate) fn typed(cell: &[u8]) -> (String, &[u8]) {
+    const WHOLE_MAX: usize = 18;
+    let Some((&NUMBER, digits)) = cell.split_first() else {
+        return ("CHAR".to_owned(), cell.get(1..).unwrap_or_default());
+    };
+    match digits.iter().rev().position(|digit| *digit == b'.') {
+        None if digits.len() <= WHOLE_MAX => ("SIGNED".to_owned(), digits),
+        scale => (format!("DECIMAL(65,{})", scale.unwrap_or(0)), digits),
+    }
+}

@@ -1,0 +1,95 @@
+//! A statement of the file, run for many rows in two trips: one binds their values into a setting of the transaction, the other loops over them on the server.
+//!
+//! Invariant: values of records are parameters on their way there and variables in the loop, never text of a statement. Nothing stays in the session, and no
+//! grant is needed beside the statement's own.
+
+use oncesink_engine::{Batch, SinkError};
+use oncesink_sql::plan::{self, RecordAt, Takes};
+use oncesink_sql::statement::{NAME, Statement};
+use sqlx::postgres::types::Oid;
+use sqlx::{Connection, Either, Executor, Row, Statement as _, TypeInfo};
+
+use crate::catalog::{Table, Types};
+use crate::statement::Bound;
+use crate::store::Tx;
+use crate::value;
+use crate::write::{failed, query};
+
+/// The text that runs a statement for all rows that were handed over, and answers for which of them it had to find a row and found none.
+#[derive(Debug)]
+pub(crate) struct Loop(String);
+
+/// Lets the server check the statement and tell the types of its parameters.
+pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
+    let text = statement.text(|index| format!("${}", index + 1));
+    let prepared = tx.sql().prepare(&text).await?;
+    // Or the driver would answer by heart when a table was altered.
+    tx.sql().clear_cached_statements().await?;
+    let described = prepared.parameters().and_then(Either::left).unwrap_or_default();
+    let oids: Vec<Oid> = described.iter().map(|sort| sort.oid().unwrap_or_default()).collect();
+    let types = Types::read(tx, &oids).await?;
+    let mut table = Table { name: NAME.to_owned(), ..Table::default() };
+    for ((parameter, described), oid) in statement.parameters.iter().zip(described).zip(oids) {
+        let sort = types.of(oid.0, -1);
+        table.columns.push(parameter.column(
+            &described.name().to_lowercase(),
+            sort.as_ref().map_or(Takes::Unsupported, value::takes),
+        ));
+        table.types.push(sort);
+    }
+    let has_answer = !prepared.columns().is_empty() && statement.verb != "CALL";
+    table.statement = Some(Loop::of(&statement, &table, has_answer));
+    Ok(table)
+}
+
+impl Loop {
+    fn of(statement: &Statement, table: &Table, has_answer: bool) -> Self {
+        let declare = |(index, sort): (usize, &crate::catalog::Type)| {
+            format!("oncesink_{index} {0} := oncesink_row[{1}]::{0}; ", sort.sql, index + 1)
+        };
+        let variables: String = table.types.iter().flatten().enumerate().map(declare).collect();
+        let text = statement.text(|index| format!("oncesink_{index}"));
+        let run = if has_answer { format!("FOR oncesink_answer IN {text}\nLOOP END LOOP") } else { text };
+        let is_missing = if statement.needs_row { "NOT FOUND" } else { "false" };
+        Self(format!(
+            "DO $oncesink$ #variable_conflict use_column
+             DECLARE oncesink_row text[]; oncesink_answer record; oncesink_nth int := 0; oncesink_missing int[] := '{{}}';
+             BEGIN
+                 FOREACH oncesink_row SLICE 1 IN ARRAY current_setting('oncesink.rows')::text[] LOOP
+                     DECLARE {variables}BEGIN {run}
+                     ; END;
+                     IF {is_missing} THEN oncesink_missing := oncesink_missing || oncesink_nth; END IF;
+                     oncesink_nth := oncesink_nth + 1;
+                 END LOOP;
+                 PERFORM set_config('oncesink.missing', oncesink_missing::text, true);
+             END $oncesink$;
+             SELECT UNNEST(current_setting('oncesink.missing')::int[])"
+        ))
+    }
+}
+
+/// Hands over the rows of this source, of so many columns.
+pub(crate) fn load(columns: usize, from: &str) -> String {
+    let names: Vec<String> = (0..columns.max(1)).map(|nth| format!("c{nth}")).collect();
+    format!(
+        "SELECT set_config('oncesink.rows', array_agg(ARRAY[{}::text])::text, true) IS NULL FROM {from} AS k ({})",
+        names.join("::text, "),
+        names.join(", ")
+    )
+}
+
+/// Runs the statement for the rows of one [`load`].
+pub(crate) async fn run(
+    tx: &mut Tx,
+    batch: &Batch,
+    table: &Table,
+    load: &Bound,
+    sources: &[Vec<RecordAt>],
+) -> Result<(), SinkError> {
+    let failed = |error| failed("the statement of", table, error);
+    let Some(Loop(text)) = &table.statement else { return Ok(()) };
+    query(load, tx.is_pooled()).execute(tx.sql()).await.map_err(failed)?;
+    let missing = tx.sql().fetch_all(text.as_str()).await.map_err(failed)?;
+    let missing = missing.iter().map(|row| row.try_get(0)).collect::<Result<Vec<i32>, _>>()?;
+    plan::none_unmatched(batch, missing.into_iter().filter_map(|nth| sources.get(nth as usize)).flatten())
+}

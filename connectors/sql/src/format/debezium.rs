@@ -1,0 +1,129 @@
+//! Change events of Debezium, whole or flattened by the source.
+//!
+//! Invariant: a record is passed over only when it has the very shape of one that Debezium writes about something else than a row.
+
+use oncesink_engine::Reason;
+
+use super::document::{Document, Node};
+use super::json::{self, Members, Refusal};
+use super::key::Key;
+
+/// What a record of a Debezium topic says.
+#[derive(Debug)]
+pub(crate) enum Event<'b> {
+    /// A row as it is now.
+    Row(Node<'b>),
+    /// The same from a source that flattens its events and tells deletes by tombstones alone, if at all.
+    Bare(Node<'b>),
+    /// A row is gone; what the source still knew of it.
+    Delete(Option<Node<'b>>),
+    /// All rows are gone.
+    Truncate,
+    /// A message, a boundary of a transaction, a heartbeat, a change of a schema.
+    Other,
+}
+
+impl<'b> Event<'b> {
+    pub(crate) fn read(value: &Document<'b>, key: Option<&Key<'b>>) -> Result<Self, Refusal> {
+        let members = value.members()?;
+        let field = |name| json::member(members, name);
+        let is_object = |name| field(name).is_some_and(|raw| raw.starts_with('{'));
+        let has_rows = field("before").is_some() && field("after").is_some();
+        // A flattened row may have a column called op.
+        let is_whole = match field("op") {
+            Some(_) => has_rows || ["source", "after", "before"].into_iter().any(is_object),
+            None => has_rows && is_object("source"),
+        };
+        if is_whole {
+            let row = |name| Ok(value.field(name)?.filter(|row| row.raw != "null"));
+            return Self::of(field("op").unwrap_or_default(), row);
+        }
+        let row = || value.node.clone();
+        match (field("__deleted"), field("__op")) {
+            (Some("true" | "\"true\""), _) => Ok(Self::Delete(Some(row()))),
+            (Some("false" | "\"false\""), None) => Ok(Self::Row(row())),
+            (Some("false" | "\"false\""), Some(op)) => Self::of(op, |_| Ok(Some(row()))),
+            (None | Some("null"), Some(op)) => Self::of(op, |_| Ok(Some(row()))).map(|event| match event {
+                Self::Row(row) => Self::Bare(row),
+                event => event,
+            }),
+            (None, None) if is_other(members, key) => Ok(Self::Other),
+            (None | Some("null"), None) => Ok(Self::Bare(row())),
+            (Some(_), _) => {
+                Err((Reason::WrongType, "field \"__deleted\" is neither true nor false".to_owned()))
+            }
+        }
+    }
+
+    fn of(
+        op: &str,
+        row: impl Fn(&'static str) -> Result<Option<Node<'b>>, Refusal>,
+    ) -> Result<Self, Refusal> {
+        let malformed = |what: &str| Err((Reason::InvalidJson, format!("a change event {what}")));
+        match op {
+            "\"c\"" | "\"r\"" | "\"u\"" => match row("after")? {
+                Some(after) if after.raw.starts_with('{') => Ok(Self::Row(after)),
+                Some(after) if after.raw.starts_with('"') => malformed(
+                    "whose after is a string, as MongoDB's are: let the source flatten them (ExtractNewDocumentState)",
+                ),
+                _ => malformed("without a row in after"),
+            },
+            "\"d\"" => Ok(Self::Delete(row("before")?)),
+            "\"t\"" => Ok(Self::Truncate),
+            "\"m\"" => Ok(Self::Other),
+            _ => malformed("whose op is none of c, r, u, d, t and m"),
+        }
+    }
+}
+
+fn is_other(members: &Members<'_>, key: Option<&Key<'_>>) -> bool {
+    let has = |names: &[&str]| names.iter().all(|name| json::member(members, name).is_some());
+    let of_server =
+        || key.and_then(Key::members).is_some_and(|key| json::member(key, "serverName").is_some());
+    has(&["status", "id", "event_count", "data_collections"])
+        || has(&["ddl", "databaseName", "tableChanges"])
+        || (members.len() == 1 && has(&["ts_ms"]) && of_server())
+}
+
+/// Whether an event is of MySQL or MariaDB; none where it does not say.
+pub(crate) fn is_of_mysql(value: &Document<'_>) -> Option<bool> {
+    let connector = value.at(&["source".to_owned(), "connector".to_owned()]).ok()??;
+    Some(matches!(connector.raw, "\"mysql\"" | "\"mariadb\""))
+}
+
+/// Whether this stands for a large value that an update did not change, in any of the forms that the column's type gives it.
+pub(crate) fn is_unavailable(raw: &str) -> bool {
+    const WORD: &str = "__debezium_unavailable_value";
+    const STRINGS: [&str; 5] = [
+        WORD,
+        // Its bytes in base64 and in hexadecimal digits.
+        "X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ==",
+        "5f5f646562657a69756d5f756e617661696c61626c655f76616c7565",
+        // The version 3 UUID of them.
+        "b68a35a7-17ad-35b3-af2a-ae46edb4545a",
+        // An hstore as the text of a document.
+        r#"{\"__debezium_unavailable_value\":\"__debezium_unavailable_value\"}"#,
+    ];
+    const LONGEST: usize = 1024;
+    if !(WORD.len()..LONGEST).contains(&raw.len()) {
+        return false;
+    }
+    let is_string = |raw: &str| {
+        raw.strip_prefix('"')
+            .and_then(|raw| raw.strip_suffix('"'))
+            .is_some_and(|text| STRINGS.contains(&text))
+    };
+    match raw.as_bytes().first() {
+        Some(b'[') => match json::elements(raw).unwrap_or_default().as_slice() {
+            [one] => is_string(one),
+            codes => codes
+                .iter()
+                .map(|code| code.parse::<f64>().ok())
+                .eq(WORD.bytes().map(|code| Some(f64::from(code)))),
+        },
+        Some(b'{') => {
+            matches!(json::fields(raw).unwrap_or_default().as_slice(), [(name, value)] if name == WORD && is_string(value))
+        }
+        _ => is_string(raw),
+    }
+}

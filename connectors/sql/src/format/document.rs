@@ -1,0 +1,179 @@
+//! A record's value or key as JSON, out of Kafka Connect's envelope where it stands in one.
+//!
+//! Invariant: a schema is read once for the records that share it. It is most of their bytes, which are only compared.
+
+use std::cell::OnceCell;
+use std::rc::Rc;
+
+use oncesink_engine::Reason;
+
+use super::json::{self, Members, Refusal};
+use super::schema::Schema;
+
+/// Schemas that are remembered: a topic may carry the events of several tables in turn.
+const KNOWN_MAX: usize = 64;
+
+/// A JSON value, with its type where a schema tells it.
+#[derive(Clone, Debug)]
+pub(crate) struct Node<'b> {
+    pub(crate) raw: &'b str,
+    pub(crate) schema: Option<Rc<Schema>>,
+}
+
+impl Node<'_> {
+    /// The value at a path below this one.
+    pub(crate) fn below(&self, path: &[String]) -> Option<Self> {
+        let schema = self
+            .schema
+            .as_ref()
+            .and_then(|top| path.iter().try_fold(top, |schema, name| schema.kind.field(name)));
+        Some(Self { raw: json::below(self.raw, path)?, schema: schema.cloned() })
+    }
+
+    /// The elements of an array.
+    pub(crate) fn elements(&self) -> Result<Vec<Self>, Refusal> {
+        let schema = self.schema.as_ref().and_then(|schema| schema.element());
+        Ok(json::elements(self.raw)?.into_iter().map(|raw| Self { raw, schema: schema.cloned() }).collect())
+    }
+}
+
+/// A whole value. Its syntax is checked by whoever looks into it first, so that a plain row is read only once.
+#[derive(Debug)]
+pub(crate) struct Document<'b> {
+    pub(crate) node: Node<'b>,
+    members: OnceCell<Members<'b>>,
+}
+
+impl<'b> Document<'b> {
+    #[inline]
+    pub(crate) fn new(node: Node<'b>) -> Self {
+        Self { node, members: OnceCell::new() }
+    }
+
+    /// The fields of an object.
+    pub(crate) fn members(&self) -> Result<&Members<'b>, Refusal> {
+        if let Some(members) = self.members.get() {
+            return Ok(members);
+        }
+        let members = json::members(self.node.raw)?;
+        Ok(self.members.get_or_init(|| members))
+    }
+
+    /// One of them.
+    pub(crate) fn field(&self, name: &str) -> Result<Option<Node<'b>>, Refusal> {
+        let schema = self.node.schema.as_ref().and_then(|schema| schema.kind.field(name));
+        Ok(json::member(self.members()?, name).map(|raw| Node { raw, schema: schema.cloned() }))
+    }
+
+    /// The value at a path.
+    pub(crate) fn at(&self, path: &[String]) -> Result<Option<Node<'b>>, Refusal> {
+        let Some((name, rest)) = path.split_first() else { return Ok(Some(self.node.clone())) };
+        Ok(self.field(name)?.and_then(|field| field.below(rest)))
+    }
+}
+
+/// Opens the values, or the keys, of one record after the other.
+pub(crate) struct Envelopes<'b> {
+    opens: bool,
+    known: Vec<Known<'b>>,
+}
+
+/// The bytes around a payload, and the schema in them.
+struct Known<'b> {
+    before: &'b [u8],
+    behind: &'b [u8],
+    schema: Option<Rc<Schema>>,
+}
+
+impl<'b> Envelopes<'b> {
+    /// Unless it `opens`, an envelope is an object like any other.
+    pub(crate) fn new(opens: bool) -> Self {
+        Self { opens, known: Vec::new() }
+    }
+
+    /// The payload of an envelope, or else the value as it stands.
+    #[inline]
+    pub(crate) fn value(&mut self, bytes: &'b [u8]) -> Result<Document<'b>, Refusal> {
+        if let [0, a, b, c, d, ..] = bytes {
+            return Err(of_registry(bytes, u32::from_be_bytes([*a, *b, *c, *d])));
+        }
+        match self.payload(bytes)? {
+            Some(payload) => Ok(payload),
+            None => Ok(Document::new(Node { raw: json::utf8(bytes)?.trim_ascii(), schema: None })),
+        }
+    }
+
+    /// The payload of an envelope; none for anything else.
+    #[inline]
+    pub(crate) fn payload(&mut self, bytes: &'b [u8]) -> Result<Option<Document<'b>>, Refusal> {
+        let first = bytes.trim_ascii_start().strip_prefix(b"{").unwrap_or_default().trim_ascii_start();
+        if self.opens && (first.starts_with(b"\"schema\"") || first.starts_with(b"\"payload\"")) {
+            return self.open(bytes);
+        }
+        Ok(None)
+    }
+
+    fn open(&mut self, bytes: &'b [u8]) -> Result<Option<Document<'b>>, Refusal> {
+        if let Some(payload) = self.known.iter().rev().find_map(|known| known.payload(bytes)) {
+            return Ok(Some(payload));
+        }
+        let members = json::fields(json::utf8(bytes)?).unwrap_or_default();
+        let (2, Some(schema), Some(raw)) =
+            (members.len(), json::member(&members, "schema"), json::member(&members, "payload"))
+        else {
+            return Ok(None);
+        };
+        let schema = match Schema::read(schema)? {
+            None if schema != "null" => return Ok(None),
+            schema => schema,
+        };
+        let (before, rest) = bytes.split_at(raw.as_ptr().addr() - bytes.as_ptr().addr());
+        if self.known.len() == KNOWN_MAX {
+            self.known.remove(0);
+        }
+        self.known.push(Known { before, behind: &rest[raw.len()..], schema: schema.clone() });
+        Ok(Some(Document::new(Node { raw, schema })))
+    }
+}
+
+impl<'b> Known<'b> {
+    fn payload(&self, bytes: &'b [u8]) -> Option<Document<'b>> {
+        let raw = json::utf8(bytes.strip_prefix(self.before)?.strip_suffix(self.behind)?).ok()?.trim_ascii();
+        let payload = Document::new(Node { raw, schema: self.schema.clone() });
+        // More than one value there would be a third member, and no envelope.
+        let is_one = if raw.starts_with('{') { payload.members().is_ok() } else { json::is_value(raw) };
+        is_one.then_some(payload)
+    }
+}
+
+/// A value that begins as those of a schema registry do: a zero, and the four bytes of a schema's id.
+fn of_registry(bytes: &[u8], id: u32) -> Refusal {
+    let message = format!(
+        "no plain JSON: it begins with the id of a schema ({id}), as Avro, Protobuf and JSON Schema do with a schema registry. JSON is read here: \
+         let the producer write it without a registry, or convert the topic"
+    );
+    (json::utf8(bytes).map_or(Reason::InvalidUtf8, |_| Reason::InvalidJson), message)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_schema_is_read_once_and_another_one_is_not_taken_for_it() {
+        let record =
+            |kind: &str, payload: &str| format!(r#"{{"schema":{{"type":"{kind}"}},"payload":{payload}}}"#);
+        let records = [
+            record("int32", "1"),
+            record("bytes", "\"\""),
+            record("int32", "2"),
+            record("int32", "2,\"x\":3"),
+        ];
+        let mut envelopes = Envelopes::new(true);
+        let [one, other, again, longer] =
+            records.each_ref().map(|record| envelopes.value(record.as_bytes()).unwrap().node);
+        assert!(Rc::ptr_eq(one.schema.as_ref().unwrap(), again.schema.as_ref().unwrap()));
+        assert!(!Rc::ptr_eq(one.schema.as_ref().unwrap(), other.schema.as_ref().unwrap()));
+        assert_eq!((one.raw, again.raw, longer.raw), ("1", "2", &*records[3]));
+    }
+}

@@ -1,0 +1,9 @@
+//! What a record is, by its own bytes: JSON, Kafka Connect's envelope with its schema, a change event.
+//!
+//! Must not: know a table, or guess. What only the reader can know stands in the file.
+
+pub(crate) mod debezium;
+pub(crate) mod document;
+pub(crate) mod json;
+pub(crate) mod key;
+pub(crate) mod schema;

@@ -1,0 +1,116 @@
+//! The keys of tables as they stand in the file.
+//!
+//! Invariant: [`Config`] and the types in it have the fields and variants that they always had, since programs name every one of them. What the file says beside
+//! those stands here. Must not: look at a database.
+
+mod column;
+mod place;
+mod section;
+mod when;
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::Deserialize;
+use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
+use serde::de::{self, DeserializeOwned, Deserializer, MapAccess, SeqAccess, Visitor};
+
+pub(crate) use column::{ColumnKeys, Conversion};
+pub(super) use place::Place;
+pub use section::Section;
+pub(crate) use section::{Times, Truncate, Way};
+pub(crate) use when::When;
+
+use super::config::Config;
+
+/// What a sink that writes tables is opened with: a [`Config`] that a program made, or the [`Keys`] of a file.
+pub trait TableKeys: DeserializeOwned + Send + Sync + 'static {
+    /// The sections for a topic in their order, each with the name that messages call it by.
+    fn sections(&self, topic: &str) -> Vec<(String, Section)>;
+}
+
+impl TableKeys for Config {
+    fn sections(&self, topic: &str) -> Vec<(String, Section)> {
+        vec![(self.section(topic), self.of(topic).into())]
+    }
+}
+
+/// The keys of a file.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, rename = "Config")]
+pub struct Keys {
+    #[serde(default)]
+    table: Sections,
+    #[serde(default)]
+    tables: BTreeMap<String, Sections>,
+}
+
+impl TableKeys for Keys {
+    fn sections(&self, topic: &str) -> Vec<(String, Section)> {
+        let (path, Sections(sections)) = match self.tables.get(topic) {
+            Some(sections) => (format!("sinks.<name>.tables.{topic:?}"), sections),
+            None => ("sinks.<name>.table".to_owned(), &self.table),
+        };
+        let name = |nth: usize| {
+            if sections.len() == 1 { format!("[{path}]") } else { format!("[[{path}]] number {nth}") }
+        };
+        (1..).map(name).zip(sections.iter().cloned()).collect()
+    }
+}
+
+/// One section, or a list of them.
+#[derive(Clone, Debug)]
+struct Sections(Vec<Section>);
+
+impl Default for Sections {
+    fn default() -> Self {
+        Self(vec![Section::default()])
+    }
+}
+
+impl<'de> Deserialize<'de> for Sections {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(OneOrMore)
+    }
+}
+
+struct OneOrMore;
+
+impl<'de> Visitor<'de> for OneOrMore {
+    type Value = Sections;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a section with keys such as table and mode, or a list of sections")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Sections, A::Error> {
+        Ok(Sections(vec![Section::deserialize(MapAccessDeserializer::new(map))?]))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Sections, A::Error> {
+        let sections = Vec::<Section>::deserialize(SeqAccessDeserializer::new(list))?;
+        together(&sections).map_err(de::Error::custom)?;
+        Ok(Sections(sections))
+    }
+}
+
+/// What the sections of a topic may say beside each other.
+fn together(sections: &[Section]) -> Result<(), &'static str> {
+    let Some((_, before_last)) = sections.split_last() else {
+        return Err("an empty list of sections; mode = \"skip\" leaves a topic out");
+    };
+    if before_last.iter().any(|section| section.way == Way::Skip && section.when.is_empty()) {
+        return Err(
+            "mode = \"skip\" without when takes every record from the sections behind it; put it last",
+        );
+    }
+    let replaces_beside = |one: &Section| {
+        sections.iter().any(|other| other.way == Way::Replace && !other.when.excludes(&one.when))
+    };
+    if sections.iter().any(|section| section.newer.is_some() && replaces_beside(section)) {
+        return Err(
+            "newer beside mode = \"replace\": an older record would leave the one table alone and replace the rows of the other. Leave newer out, or write both by a procedure (sql)",
+        );
+    }
+    Ok(())
+}

@@ -1,0 +1,50 @@
+//! Every place that the file can name: those of a record ([`Path`]), and those of one of its rows.
+
+use std::fmt;
+
+use serde::Deserialize;
+
+use crate::plan::path::Path;
+
+/// Where a value comes from.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(try_from = "String")]
+pub(crate) enum Place {
+    Record(Path),
+    /// In the object that the row is made of; all of it without names.
+    Row(Vec<String>),
+    /// The row's place among those of its record, from 0.
+    Index,
+    /// The name of the value's type.
+    Schema,
+}
+
+impl TryFrom<String> for Place {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        let of_row = text.strip_prefix("row").map(|names| Path::parse(&format!("value{names}")));
+        match (text.as_str(), of_row) {
+            ("index", _) => Ok(Self::Index),
+            ("schema", _) => Ok(Self::Schema),
+            (_, Some(Ok(Path::Value(names)))) => Ok(Self::Row(names)),
+            _ => Path::parse(&text).map(Self::Record).map_err(|error| {
+                if error.starts_with("unknown path") { error + ", row.<field>, index, schema" } else { error }
+            }),
+        }
+    }
+}
+
+impl fmt::Display for Place {
+    /// As it stands in the file.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Record(path) => path.fmt(f),
+            Self::Row(names) => {
+                f.write_str(&Path::Value(names.clone()).to_string().replacen("value", "row", 1))
+            }
+            Self::Index => f.write_str("index"),
+            Self::Schema => f.write_str("schema"),
+        }
+    }
+}

@@ -1,0 +1,343 @@
+//! One section of the file: its keys, what they imply, and which of them go together.
+
+use std::collections::BTreeMap;
+
+use oncesink_engine::config::Located;
+use serde::Deserialize;
+
+use super::{ColumnKeys, Place, When};
+use crate::plan::config::{ColumnConfig, Delete, KeyFrom, Mode, TableConfig, UnknownFields, rules};
+use crate::plan::path::Path;
+
+/// Where some records of a topic go, and how: a [`TableConfig`], and what a file can say beside it.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(try_from = "Written")]
+pub struct Section {
+    /// With what other keys imply filled in, and without its columns.
+    pub(crate) config: TableConfig,
+    pub(crate) columns: BTreeMap<String, Located<ColumnKeys>>,
+    pub(crate) way: Way,
+    /// `unknown_fields` is written, and so holds at any depth.
+    pub(crate) judges: bool,
+    pub(crate) is_debezium: bool,
+    /// The place of the rows in the value.
+    pub(crate) rows: Option<Vec<String>>,
+    pub(crate) when: When,
+    /// The column that a delete sets.
+    pub(crate) soft: Option<Located<String>>,
+    pub(crate) truncate: Option<Truncate>,
+    pub(crate) times: Option<Times>,
+    pub(crate) newer: Option<Located<String>>,
+    pub(crate) sql: Option<Located<String>>,
+    /// An UPDATE of `sql` may find no row.
+    pub(crate) may_miss: bool,
+}
+
+/// The words of `mode`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Way {
+    #[default]
+    Insert,
+    Upsert,
+    Update,
+    InsertIgnore,
+    Replace,
+    Skip,
+}
+
+/// What a truncate event does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Truncate {
+    Apply,
+    Skip,
+}
+
+/// The unit of numbers in time columns that no schema explains.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Times {
+    EpochS,
+    EpochMs,
+    EpochUs,
+    EpochNs,
+    /// By the column's digits of a second, as Debezium chooses.
+    Adaptive,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum Format {
+    Debezium,
+}
+
+#[derive(PartialEq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum MissingRow {
+    Error,
+    Ignore,
+}
+
+/// `delete`, with the column of `soft:<column>`.
+#[derive(Deserialize)]
+#[serde(try_from = "String")]
+struct Deletes(Delete, Option<String>);
+
+impl TryFrom<String> for Deletes {
+    type Error = String;
+
+    fn try_from(word: String) -> Result<Self, String> {
+        match (word.as_str(), word.strip_prefix("soft:")) {
+            ("none", _) => Ok(Self(Delete::None, None)),
+            ("tombstone", _) => Ok(Self(Delete::Tombstone, None)),
+            (_, Some(column)) => Ok(Self(Delete::Tombstone, Some(column.to_owned()))),
+            _ => Err(format!("unknown delete {word:?}; known: \"none\", \"tombstone\", \"soft:<column>\"")),
+        }
+    }
+}
+
+/// One section, key by key.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, rename = "TableConfig")]
+struct Written {
+    table: Option<String>,
+    mode: Option<Way>,
+    #[serde(default)]
+    key: Vec<String>,
+    #[serde(default)]
+    accept_unique_indexes: Vec<String>,
+    key_from: Option<KeyFrom>,
+    delete: Option<Located<Deletes>>,
+    unknown_fields: Option<UnknownFields>,
+    zone: Option<String>,
+    by_name: Option<bool>,
+    #[serde(default)]
+    columns: BTreeMap<String, Located<ColumnKeys>>,
+    format: Option<Format>,
+    rows: Option<Place>,
+    #[serde(default)]
+    when: When,
+    truncate: Option<Truncate>,
+    times: Option<Times>,
+    newer: Option<Located<String>>,
+    sql: Option<Located<String>>,
+    missing_row: Option<MissingRow>,
+}
+
+impl Written {
+    fn adds(&self) -> bool {
+        self.columns.values().any(|column| column.value.add)
+    }
+
+    /// Whether its keys make sense for rows by key only, so that mode and delete need no word.
+    fn implies_upsert(&self) -> bool {
+        self.sql.is_none() && (self.format.is_some() || self.newer.is_some() || self.adds())
+    }
+
+    /// The first pair of keys that do not go together.
+    fn conflict(&self, way: Way) -> Option<&'static str> {
+        let (debezium, newer, sql, adds) =
+            (self.format.is_some(), self.newer.is_some(), self.sql.is_some(), self.adds());
+        let by_key = matches!(way, Way::Upsert | Way::Update);
+        let delete = self.delete.as_ref().map(|delete| &delete.value);
+        let (deletes, soft) = (
+            matches!(delete, Some(Deletes(Delete::Tombstone, _))),
+            matches!(delete, Some(Deletes(_, Some(_)))),
+        );
+        let truncates = self.truncate == Some(Truncate::Apply);
+        let of_table = self.table.is_some() || !self.key.is_empty() || newer || adds || deletes || truncates;
+        let conflicts = [
+            (
+                sql && (of_table || self.mode.is_some()),
+                "sql says all that is done: leave out table, mode, key, newer and add; delete can be \"none\", truncate \"skip\"",
+            ),
+            (!sql && self.missing_row.is_some(), "missing_row goes with sql; leave it out"),
+            (
+                way == Way::Skip && (of_table || self.rows.is_some() || !self.columns.is_empty()),
+                "mode = \"skip\" writes nothing: leave out every key but when",
+            ),
+            (
+                way == Way::Replace && self.key.is_empty(),
+                "mode = \"replace\" needs the columns that the rows of one record share; write for instance key = [\"order_id\"]",
+            ),
+            (
+                way == Way::Replace && self.rows.is_none(),
+                "mode = \"replace\" needs the place of the rows; write for instance rows = \"value.lines\"",
+            ),
+            (
+                way == Way::Replace && !self.accept_unique_indexes.is_empty(),
+                "mode = \"replace\" only deletes and inserts: leave accept_unique_indexes out",
+            ),
+            (
+                debezium && self.rows.is_some(),
+                "format = \"debezium\" knows where the row stands: leave rows out",
+            ),
+            (
+                debezium && way == Way::InsertIgnore,
+                "format = \"debezium\" goes with mode = \"upsert\" (a copy), \"update\" or \"insert\" (a history)",
+            ),
+            (
+                debezium && adds,
+                "a change event is a row's whole state, and its source may send it twice: add would count it each time. Copy the table and sum it in a view",
+            ),
+            (
+                !debezium && self.truncate.is_some(),
+                "truncate goes with format = \"debezium\"; write that, or leave it out",
+            ),
+            (
+                !debezium && self.times == Some(Times::Adaptive),
+                "times = \"adaptive\" goes with format = \"debezium\"; name a unit such as \"epoch-ms\"",
+            ),
+            (adds && !by_key, "add goes with mode = \"upsert\" or \"update\""),
+            (newer && !by_key, "newer goes with mode = \"upsert\" or \"update\""),
+            (soft && !by_key, "delete = \"soft:...\" goes with mode = \"upsert\" or \"update\""),
+            (
+                adds && newer,
+                "add and newer exclude each other: the amount of an older record would be lost. Write two sections, one for each",
+            ),
+            (
+                truncates && (soft || newer),
+                "truncate = \"apply\" takes all rows away, which newer and delete = \"soft:...\" are there to prevent; write truncate = \"skip\"",
+            ),
+        ];
+        conflicts.into_iter().find_map(|(is, message)| is.then_some(message))
+    }
+}
+
+impl TryFrom<Written> for Section {
+    type Error = String;
+
+    fn try_from(written: Written) -> Result<Self, String> {
+        let implied = written.implies_upsert();
+        let way = written.mode.unwrap_or(if implied { Way::Upsert } else { Way::Insert });
+        if let Some(conflict) = written.conflict(way) {
+            return Err(conflict.to_owned());
+        }
+        let mode = match way {
+            Way::Upsert => Mode::Upsert,
+            Way::Update => Mode::Update,
+            Way::InsertIgnore => Mode::InsertIgnore,
+            Way::Insert | Way::Replace | Way::Skip => Mode::Insert,
+        };
+        let is_debezium = written.format.is_some();
+        let (delete, soft) = match written.delete {
+            Some(Located { value: Deletes(delete, soft), at }) => {
+                (Some(delete), soft.map(|value| Located { value, at }))
+            }
+            None => {
+                (is_debezium.then_some(if mode.folds() { Delete::Tombstone } else { Delete::None }), None)
+            }
+        };
+        let rows = match written.rows {
+            None => None,
+            Some(Place::Record(Path::Value(names))) => Some(names),
+            Some(place) => {
+                return Err(format!(
+                    "rows = \"{place}\": rows stand in the value; write for instance \"value.lines\""
+                ));
+            }
+        };
+        let judges = written.unknown_fields.is_some();
+        let config = TableConfig {
+            table: written.table,
+            mode,
+            key: written.key,
+            accept_unique_indexes: written.accept_unique_indexes,
+            key_from: written.key_from,
+            delete,
+            unknown_fields: written.unknown_fields.unwrap_or_default(),
+            zone: written.zone,
+            by_name: written.by_name,
+            columns: BTreeMap::new(),
+        };
+        if way != Way::Replace {
+            rules(&config, implied)?;
+        }
+        let Written { columns, when, truncate, times, newer, sql, missing_row, .. } = written;
+        let may_miss = missing_row == Some(MissingRow::Ignore);
+        Ok(Self {
+            config,
+            columns,
+            way,
+            judges,
+            is_debezium,
+            rows,
+            when,
+            soft,
+            truncate,
+            times,
+            newer,
+            sql,
+            may_miss,
+        })
+    }
+}
+
+impl Section {
+    /// How its rows are written; those of `replace` are inserted.
+    pub fn mode(&self) -> Mode {
+        self.config.mode
+    }
+
+    /// The key columns, where it names them.
+    pub fn key(&self) -> &[String] {
+        &self.config.key
+    }
+
+    /// Whether it takes rows out of its table.
+    pub fn deletes(&self) -> bool {
+        let by_key =
+            self.config.mode.folds() && self.config.delete == Some(Delete::Tombstone) && self.soft.is_none();
+        by_key || self.way == Way::Replace || self.truncate == Some(Truncate::Apply)
+    }
+
+    /// Whether it says no more than a [`TableConfig`] can.
+    pub(crate) fn is_plain(&self) -> bool {
+        let more = [
+            self.is_debezium,
+            self.rows.is_some(),
+            !self.when.is_empty(),
+            self.soft.is_some(),
+            self.times.is_some(),
+            self.newer.is_some(),
+            self.sql.is_some(),
+            self.way == Way::Skip,
+        ];
+        !more.contains(&true)
+            && self.columns.values().all(|column| ColumnConfig::try_from(column.value.clone()).is_ok())
+    }
+}
+
+impl From<&TableConfig> for Section {
+    fn from(config: &TableConfig) -> Self {
+        let columns = config
+            .columns
+            .iter()
+            .map(|(name, column)| (name.clone(), Located { value: column.into(), at: None }));
+        let way = match config.mode {
+            Mode::Insert => Way::Insert,
+            Mode::Upsert => Way::Upsert,
+            Mode::Update => Way::Update,
+            Mode::InsertIgnore => Way::InsertIgnore,
+        };
+        let config = TableConfig { columns: BTreeMap::new(), ..config.clone() };
+        Self { config, columns: columns.collect(), way, ..Self::default() }
+    }
+}
+
+impl TryFrom<Section> for TableConfig {
+    type Error = &'static str;
+
+    fn try_from(section: Section) -> Result<Self, Self::Error> {
+        let columns =
+            section.columns.iter().map(|(name, column)| Ok((name.clone(), column.value.clone().try_into()?)));
+        let columns = columns.collect::<Result<_, Self::Error>>()?;
+        if !section.is_plain() {
+            return Err(
+                "this connector takes none of format, rows, when, times, newer, sql, soft deletes and mode = \"skip\"; one that is opened with plan::Keys does",
+            );
+        }
+        Ok(Self { columns, ..section.config })
+    }
+}

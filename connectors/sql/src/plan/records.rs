@@ -1,0 +1,56 @@
+//! The records of a topic as steps with their cells: what encoding, previews and replays all go by.
+
+use oncesink_engine::{Reason, Record};
+
+use super::cell::RowCell;
+use super::column::Table;
+use super::row::RowReader;
+use super::topic::{Action, Outcome, Step, Topic, Walker};
+
+/// How many times its own size a record may come to. Each row repeats what stands beside the rows, so that a megabyte could ask for gigabytes.
+const GROWTH_MAX: usize = 100;
+
+/// Reads the records of a topic, one after the other.
+pub(super) struct Records<'t, 'b, T> {
+    walker: Walker<'t, 'b, T>,
+    /// By section, once it has taken a record.
+    rows: Vec<Option<RowReader<'b>>>,
+}
+
+impl<'t, 'b, T: Table> Records<'t, 'b, T> {
+    pub(super) fn new(topic: &'t Topic<T>) -> Self {
+        Self { walker: Walker::new(topic), rows: topic.sections.iter().map(|_| None).collect() }
+    }
+
+    /// Hands over each step of a record with its cells, up to the first fault.
+    #[inline]
+    pub(super) fn read(
+        &mut self,
+        record: &Record<'b>,
+        mut take: impl FnMut(&Step<'_, 'b, T>, &RowReader<'b>) -> Outcome,
+    ) -> Outcome {
+        let mut weight = 0;
+        self.walker.walk(record, &mut |step| {
+            if step.action == Action::Nothing {
+                return Ok(());
+            }
+            let row = self.rows[step.section].get_or_insert_with(|| RowReader::new(step.mapping));
+            let nth = step.element.or(step.input.nth);
+            if let Err(bad) = row.read(step).and_then(|()| take(step, row)) {
+                let mut bad = if step.action == Action::Write { row.with_others(step.mapping, record, bad) } else { bad };
+                bad.message.extend(nth.map(|nth| format!(" (in the row of index {nth})")));
+                return Err(bad);
+            }
+            if nth.is_some_and(|nth| nth > 0) {
+                // Key and headers are looked through for each of several values.
+                let beside = record.key().map_or(0, <[u8]>::len) + record.headers().iter().size_hint().0;
+                weight += beside + row.cells.iter().flatten().map(RowCell::bytes).sum::<usize>();
+                if weight > GROWTH_MAX * (beside + record.value().map_or(0, <[u8]>::len)) {
+                    let message = format!("its rows come to more than {GROWTH_MAX} times its size, since each repeats what stands beside them; write that into a table of its own");
+                    return Err(Box::new(step.mapping.bad(record, Reason::TooLong, message, None)));
+                }
+            }
+            Ok(())
+        })
+    }
+}

@@ -1,0 +1,160 @@
+//! One cell, from its source.
+
+use oncesink_engine::Reason;
+
+use super::RowReader;
+use crate::format::debezium::is_unavailable;
+use crate::format::document::Node;
+use crate::format::json::{self, Refusal};
+use crate::format::key::Key;
+use crate::plan::cell::RowCell;
+use crate::plan::column::{Table, Takes};
+use crate::plan::convert::Writer;
+use crate::plan::keys::Conversion;
+use crate::plan::source::Source;
+use crate::plan::topic::{Action, Step};
+use crate::value::{Decimal, Form, Reading, Unit, unscaled};
+
+type Found<'b> = Result<Option<RowCell<'b>>, Refusal>;
+
+impl<'b> RowReader<'b> {
+    /// None where the record does not carry it.
+    pub(super) fn find<T: Table>(
+        &mut self,
+        step: &Step<'_, 'b, T>,
+        index: usize,
+        source: &Source,
+    ) -> Found<'b> {
+        let (mapping, record, value) = (step.mapping, step.input.record, step.input.value);
+        let (column, converter) = (&mapping.table.columns()[index], &mapping.converters[index]);
+        let key = step.input.key.as_ref().unwrap_or(&Key::None);
+        let is_debezium = mapping.section.is_debezium;
+        let writer = if is_debezium { Writer::Debezium(value) } else { Writer::Anybody };
+        let cell = |node: Node<'b>| converter.cell(&node, writer);
+        let own = |raw: String| match converter.is_idle() {
+            true => RowCell::json(raw),
+            false => converter.cell(&Node { raw: &raw, schema: None }, Writer::Anybody).into_owned(),
+        };
+        // What has no types: bytes where the column takes bytes, else a string, or the count of a time that `times` explains.
+        let beside = |bytes: &'b [u8]| -> Result<RowCell<'b>, Refusal> {
+            Ok(match column.takes {
+                _ if converter.conversion == Some(Conversion::BigEndian) => {
+                    unscaled::big_endian(bytes).map_or_else(RowCell::unfit, own)
+                }
+                Takes::Bytes => RowCell::Bytes(bytes.into()),
+                Takes::Time if !converter.is_idle() && Decimal::parse(json::utf8(bytes)?).is_some() => {
+                    own(json::utf8(bytes)?.to_owned())
+                }
+                _ => own(json::string(json::utf8(bytes)?)),
+            })
+        };
+        // What the unit of a record's timestamp is, Kafka says.
+        let timestamp = || {
+            let reading = converter
+                .form
+                .reading
+                .or((column.takes == Takes::Time).then_some(Reading::Epoch(Unit::Milliseconds)));
+            Some(RowCell::read(
+                record.timestamp()?.to_string(),
+                Form { reading, zone: converter.form.zone.clone() },
+            ))
+        };
+        Ok(match source {
+            Source::Field(slot) => self.available(self.field(*slot), is_debezium).map(cell),
+            Source::Below(slot, path) => {
+                self.available(self.field(*slot), is_debezium).and_then(|field| field.below(path)).map(cell)
+            }
+            Source::Row => step.row.cloned().map(cell),
+            Source::Index => Some(RowCell::json(step.element.or(step.input.nth).unwrap_or(0).to_string())),
+            Source::Value(path) => match (value, path.first().map(String::as_str)) {
+                (None, _) => None,
+                (Some(value), None) if column.takes == Takes::Bytes => {
+                    let whole = record.value().filter(|_| step.input.nth.is_none());
+                    Some(RowCell::Bytes(whole.unwrap_or(value.node.raw.as_bytes()).into()))
+                }
+                // Only these are columns of the source; the rest is what the event says of itself.
+                (Some(value), Some(name))
+                    if matches!(name, "before" | "after")
+                        || (step.is_at_top() && !name.starts_with("__")) =>
+                {
+                    self.available(value.at(path)?, is_debezium).map(cell)
+                }
+                (Some(value), _) => value.at(path)?.map(|node| converter.cell(&node, Writer::Anybody)),
+            },
+            Source::Schema => value
+                .and_then(|value| value.node.schema.as_ref()?.name.as_deref())
+                .map(|name| RowCell::json(json::string(name))),
+            Source::KeyColumn { alone } => match key {
+                Key::Scalar(_) | Key::Text(_) if !alone => {
+                    let message = "the key is no JSON object, and there are several key columns".to_owned();
+                    return Err((Reason::NoKey, message));
+                }
+                Key::Scalar(node) => Some(cell(node.clone())),
+                Key::Text(text) => Some(own(json::string(text))),
+                key => key.at(std::slice::from_ref(&column.name)).map(cell),
+            },
+            Source::Key(path) => match key.at(path) {
+                found if !path.is_empty() => found.map(cell),
+                Some(node)
+                    if column.takes == Takes::Json
+                        || (node.schema.is_some() && column.takes != Takes::Bytes) =>
+                {
+                    Some(cell(node))
+                }
+                _ => record.key().map(beside).transpose()?,
+            },
+            Source::KeyBytes => record.key().map(beside).transpose()?,
+            Source::Header(name) => record
+                .headers()
+                .find(name)
+                .map(|bytes| bytes.map_or(Ok(RowCell::Null), beside))
+                .transpose()?,
+            Source::Topic => Some(RowCell::json(json::string(record.topic()))),
+            Source::Partition => Some(RowCell::json(record.partition().to_string())),
+            Source::Offset => Some(RowCell::json(record.offset().to_string())),
+            Source::Timestamp => timestamp(),
+            Source::Constant(raw) => Some(own(raw.clone())),
+            Source::Gone => Some(match (column.takes, step.action) {
+                (Takes::Time, Action::Delete) => timestamp().ok_or((
+                    Reason::Rejected,
+                    "the record has no timestamp to mark its row with".to_owned(),
+                ))?,
+                (Takes::Time, _) => RowCell::Null,
+                (_, Action::Delete) => RowCell::json("true"),
+                _ => RowCell::json("false"),
+            }),
+            Source::First(sources) => self.first(step, index, sources)?,
+        })
+    }
+
+    fn first<T: Table>(&mut self, step: &Step<'_, 'b, T>, index: usize, sources: &[Source]) -> Found<'b> {
+        for (nth, source) in sources.iter().enumerate() {
+            let found = match self.shared.iter().find(|(place, _)| *place == (index, nth)) {
+                Some((_, found)) => found.clone(),
+                None => {
+                    let found = self.find(step, index, source)?;
+                    if step.element.is_some() && !source.is_of_row() {
+                        self.shared.push(((index, nth), found.clone()));
+                    }
+                    found
+                }
+            };
+            if found.is_some() {
+                return Ok(found);
+            }
+        }
+        Ok(None)
+    }
+
+    fn field(&self, slot: usize) -> Option<Node<'b>> {
+        let schema = self.schema.as_ref().and_then(|(_, slots)| slots[slot].clone());
+        Some(Node { raw: self.reader.values[slot]?, schema })
+    }
+
+    /// A value that the source left out is not carried.
+    fn available(&mut self, node: Option<Node<'b>>, is_debezium: bool) -> Option<Node<'b>> {
+        let is_left_out = is_debezium && is_unavailable(node.as_ref()?.raw);
+        self.is_partial |= is_left_out;
+        node.filter(|_| !is_left_out)
+    }
+}

@@ -1,0 +1,285 @@
+//! Where the values of each column come from, found once from the keys of a section and the names of the columns.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::capability::Class;
+use super::column::{Table, Takes};
+use super::config::{KeyFrom, Mode};
+use super::convert::Converter;
+use super::keys::{ColumnKeys, Conversion, Place, Section};
+use super::mapping::{Mapping, Tombstones, Unknown, column_of};
+use super::path::Path;
+use super::used::Used;
+use crate::value::{Reading, Unit};
+
+/// Where a column's values come from.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Source {
+    /// A field of the row.
+    Field(usize),
+    /// A place below one.
+    Below(usize, Vec<String>),
+    /// The whole row.
+    Row,
+    /// The row's place in its record.
+    Index,
+    /// A place in the value around the row; all of it without names.
+    Value(Vec<String>),
+    Schema,
+    /// The key's field of this column's name, or the whole key when it is a scalar and no other column asks for it so.
+    KeyColumn {
+        alone: bool,
+    },
+    /// A place in the key; all of it without names.
+    Key(Vec<String>),
+    /// The key, in which nothing is recognised.
+    KeyBytes,
+    Header(String),
+    Topic,
+    Partition,
+    Offset,
+    Timestamp,
+    Constant(String),
+    /// Whether the record deletes, or when it does.
+    Gone,
+    /// The first of these that a record carries.
+    First(Vec<Source>),
+}
+
+impl Source {
+    /// Itself, or those that it chooses from.
+    pub(super) fn each(&self) -> &[Self] {
+        match self {
+            Self::First(sources) => sources,
+            one => std::slice::from_ref(one),
+        }
+    }
+
+    /// Whether it differs between the rows of one value.
+    pub(super) fn is_of_row(&self) -> bool {
+        self.each()
+            .iter()
+            .any(|source| matches!(source, Self::Field(_) | Self::Below(..) | Self::Row | Self::Index))
+    }
+
+    /// Whether a record without a value can have it.
+    pub(super) fn beside_the_value(&self) -> bool {
+        self.each()
+            .iter()
+            .any(|source| !source.is_of_row() && !matches!(source, Self::Value(_) | Self::Schema))
+    }
+}
+
+impl<T: Table> Mapping<T> {
+    pub(super) fn find_sources(&mut self, section: &Section) -> Result<(), String> {
+        let table = Arc::clone(&self.table);
+        let mut written: BTreeMap<usize, &ColumnKeys> = BTreeMap::new();
+        for (name, keys) in &section.columns {
+            let index = column_of(&*table, "columns", name).map_err(|error| keys.mistake(&error))?;
+            self.read_as(index, &keys.value)
+                .map_err(|error| keys.mistake(&format!("columns.{name}: {error}")))?;
+            written.insert(index, &keys.value);
+        }
+        let gone = section
+            .soft
+            .as_ref()
+            .map(|name| self.soft_column(&name.value).map_err(|error| name.mistake(&error)))
+            .transpose()?;
+        let from_key = section.config.key_from.unwrap_or(KeyFrom::Key) == KeyFrom::Key;
+        let by_name = section.config.by_name != Some(false);
+        let alone =
+            self.key.iter().filter(|index| !written.get(index).is_some_and(|keys| keys.has_place())).count()
+                == 1;
+        let mut used: BTreeMap<usize, Used> = BTreeMap::new();
+        for (index, column) in table.columns().iter().enumerate() {
+            let (named, is_key) = (written.get(&index), self.key.contains(&index));
+            let source = match named {
+                Some(ColumnKeys { constant: Some(raw), .. }) => Source::Constant(raw.clone()),
+                Some(keys) if keys.has_place() => self.named(index, keys),
+                _ if gone == Some(index) => Source::Gone,
+                _ if self.unknown == Unknown::Column(index) => continue,
+                _ if is_key && from_key => {
+                    if by_name {
+                        let slot = self.slot_of(&column.name);
+                        self.twins.push((index, slot));
+                    }
+                    Source::KeyColumn { alone }
+                }
+                // The key that rows share stands beside them: there may be none.
+                _ if is_key && self.replaces() => {
+                    let slot = self.slot_of(&column.name);
+                    self.twins.push((index, slot));
+                    Source::Value(vec![column.name.clone()])
+                }
+                // A field of its own name is known, whatever becomes of it. `key_from` is a word on the key columns, also where others are not found by name.
+                _ if by_name || named.is_some() || is_key => Source::Field(self.slot_of(&column.name)),
+                _ => continue,
+            };
+            for source in source.each() {
+                match source {
+                    Source::Field(slot) => used.entry(*slot).or_default().ask(&[]),
+                    Source::Below(slot, path) => used.entry(*slot).or_default().ask(path),
+                    Source::Value(path) if !path.is_empty() => self.outer.ask(path),
+                    Source::Key(path) => self.key_used.ask(path),
+                    Source::KeyColumn { .. } => self.key_used.ask(std::slice::from_ref(&column.name)),
+                    _ => {}
+                }
+            }
+            self.sources[index] = (column.takes != Takes::Generated).then_some(source);
+        }
+        self.twins.iter().for_each(|(_, slot)| used.entry(*slot).or_default().ask(&[]));
+        self.parts_used = used.into_iter().filter(|(_, used)| *used != Used::All).collect();
+        self.reads_key = self.key_used != Used::default();
+        self.is_verbatim = !section.is_debezium && self.converters.iter().all(Converter::is_idle);
+        section.rows.iter().filter(|path| !path.is_empty()).for_each(|path| self.outer.ask(path));
+        for place in section.when.places() {
+            match place {
+                Place::Record(Path::Key(path)) if !path.is_empty() => self.key_used.ask(path),
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    fn read_as(&mut self, index: usize, keys: &ColumnKeys) -> Result<(), String> {
+        let (column, converter) = (&self.table.columns()[index], &mut self.converters[index]);
+        let unsuited = |word: &str| {
+            Err(format!(
+                "as = {word:?} does not suit column {}.{} {}",
+                self.table.display(),
+                column.name,
+                column.type_name
+            ))
+        };
+        let takes_numbers = converter.is_number() || matches!(column.takes, Takes::Text | Takes::Json);
+        let has_hours = matches!(converter.class, Class::Instant | Class::WallTime | Class::TimeOfDay);
+        let is_bytes = |place: &Place| {
+            matches!(place, Place::Record(Path::Header(_))) || *place == Place::Record(Path::Key(Vec::new()))
+        };
+        match (keys.reading, keys.conversion) {
+            _ if keys.has_place() && column.takes == Takes::Generated => {
+                return Err("the column is computed by the database".to_owned());
+            }
+            (Some(reading), _) if !column.takes.allows(reading) => return unsuited(reading.name()),
+            (Some(reading @ Reading::Epoch(Unit::Days)), _) if has_hours => return unsuited(reading.name()),
+            (_, Some(Conversion::Time)) if column.takes != Takes::Time => return unsuited("time"),
+            (_, Some(Conversion::Number)) if !takes_numbers => return unsuited("number"),
+            (_, Some(Conversion::Decimal(scale))) if !takes_numbers => {
+                return unsuited(&format!("decimal:{scale}"));
+            }
+            (_, Some(Conversion::BigEndian)) if keys.from.is_empty() || !keys.from.iter().all(is_bytes) => {
+                return Err("as = \"big-endian\" reads the bytes of a key or a header; write from = \"key\" or \"header.<name>\"".to_owned());
+            }
+            _ => {}
+        }
+        (converter.form.reading, converter.conversion) = (keys.reading, keys.conversion);
+        self.optional.extend(keys.optional.then_some(index));
+        Ok(())
+    }
+
+    fn soft_column(&self, name: &str) -> Result<usize, String> {
+        let index = column_of(&*self.table, "delete", name)?;
+        let (column, converter) = (&self.table.columns()[index], &self.converters[index]);
+        let is_time = matches!(converter.class, Class::Instant | Class::WallTime) && !column.not_null;
+        let is_free = !self.key.contains(&index)
+            && !self.section.columns.contains_key(name)
+            && column.takes != Takes::Generated;
+        if is_free && converter.detail.element.is_none() && (is_time || converter.class == Class::Boolean) {
+            return Ok(index);
+        }
+        Err(format!(
+            "delete = \"soft:{name}\": column {}.{name} is {}; name a boolean, or a timestamp that may be NULL, which nothing else fills",
+            self.table.display(),
+            column.type_name
+        ))
+    }
+
+    /// The source of a column for which the file names places.
+    fn named(&mut self, index: usize, keys: &ColumnKeys) -> Source {
+        let may_lack = |place: &Place| match place {
+            Place::Record(Path::Value(names) | Path::Key(names)) | Place::Row(names) => !names.is_empty(),
+            place => matches!(place, Place::Record(Path::Header(_))),
+        };
+        if keys.from.iter().all(may_lack) && !keys.optional {
+            self.places.push((index, keys.from.clone()));
+        }
+        let mut source = |place: &Place| match self.source(place) {
+            Source::Key(_) if keys.conversion == Some(Conversion::BigEndian) => Source::KeyBytes,
+            source => source,
+        };
+        match keys.from.as_slice() {
+            [place] => source(place),
+            places => Source::First(places.iter().map(source).collect()),
+        }
+    }
+
+    /// The names of a place within the row, where it is there: without `rows` and `format` the value is the row.
+    pub(super) fn in_row<'p>(&self, place: &'p Place) -> Option<&'p [String]> {
+        match place {
+            Place::Row(names) => Some(names),
+            Place::Record(Path::Value(names)) if self.section.is_debezium => match names.as_slice() {
+                // In a history the row of a delete is not that of `after`.
+                [after, names @ ..] if after == "after" && self.mode.folds() => Some(names),
+                _ => None,
+            },
+            Place::Record(Path::Value(names)) => names
+                .strip_prefix(self.section.rows.as_deref().unwrap_or_default())
+                .filter(|names| !names.is_empty()),
+            _ => None,
+        }
+    }
+
+    fn source(&mut self, place: &Place) -> Source {
+        match (self.in_row(place), place) {
+            (Some([field]), _) => Source::Field(self.slot_of(field)),
+            (Some([field, rest @ ..]), _) => Source::Below(self.slot_of(field), rest.to_vec()),
+            (Some([]), _) | (_, Place::Row(_)) => Source::Row,
+            (_, Place::Index) => Source::Index,
+            (_, Place::Schema) => Source::Schema,
+            (_, Place::Record(Path::Value(names))) => Source::Value(names.clone()),
+            (_, Place::Record(Path::Key(names))) => Source::Key(names.clone()),
+            (_, Place::Record(Path::Header(name))) => Source::Header(name.clone()),
+            (_, Place::Record(Path::Topic)) => Source::Topic,
+            (_, Place::Record(Path::Partition)) => Source::Partition,
+            (_, Place::Record(Path::Offset)) => Source::Offset,
+            (_, Place::Record(Path::Timestamp)) => Source::Timestamp,
+        }
+    }
+
+    /// Whether some column has this source.
+    pub(super) fn has(&self, wanted: &Source) -> bool {
+        self.sources.iter().flatten().any(|source| source.each().contains(wanted))
+    }
+
+    pub(super) fn check_sources(&self) -> Result<(), String> {
+        for index in &self.key {
+            let name = &self.table.columns()[*index].name;
+            let Some(source) = &self.sources[*index] else {
+                return Err(format!("key column {name}: nothing is mapped to it"));
+            };
+            if self.tombstones == Tombstones::Delete && !source.beside_the_value() {
+                let at_source = if self.section.is_debezium {
+                    ". The source puts other columns into the key by message.key.columns"
+                } else {
+                    ""
+                };
+                return Err(format!(
+                    "delete = \"tombstone\": key column {name} comes from the value, which a record without a value does not have; write key_from = \"key\", or columns.{name} = \"key...\"{at_source}"
+                ));
+            }
+            if self.replaces() && source.is_of_row() {
+                return Err(format!(
+                    "mode = \"replace\": key column {name} comes from a row; key names only what all rows of a record share, such as the order's id for its lines"
+                ));
+            }
+        }
+        if self.mode == Mode::Insert
+            && self.section.config.by_name == Some(false)
+            && self.section.columns.is_empty()
+        {
+            return Err("by_name = false and no columns: nothing would be written".to_owned());
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,378 @@
+//! A record taken apart by the sections of its topic: which of them take it, and what each is to do with which part of it.
+//!
+//! Invariant: a record gives no step only where the file or its format says that it is nothing to write. Must not: look into a row.
+
+use oncesink_engine::{BadRecord, Reason, Record, names};
+
+use super::column::Table;
+use super::config::Mode;
+use super::keys::{Place, Truncate, When};
+use super::mapping::{Mapping, Tombstones, Unknown};
+use super::path::Path;
+use super::source::Source;
+use super::used::Used;
+use crate::format::debezium::Event;
+use crate::format::document::{Document, Envelopes, Node};
+use crate::format::json::{self, Refusal};
+use crate::format::key::Key;
+
+/// What a section is, once its table is known.
+#[derive(Debug)]
+pub(crate) enum Taker<T> {
+    Write(Box<Mapping<T>>),
+    /// Keeps the records that fit from the sections behind it.
+    Skip(When),
+}
+
+impl<T> Taker<T> {
+    pub(super) fn mapping(&self) -> Option<&Mapping<T>> {
+        match self {
+            Self::Write(mapping) => Some(mapping),
+            Self::Skip(_) => None,
+        }
+    }
+
+    fn when(&self) -> &When {
+        match self {
+            Self::Write(mapping) => &mapping.section.when,
+            Self::Skip(when) => when,
+        }
+    }
+}
+
+/// The sections of a topic.
+#[derive(Debug)]
+pub(super) struct Topic<T> {
+    pub(super) sections: Vec<Taker<T>>,
+    /// By section: the index of its target, if it writes.
+    pub(super) targets: Vec<usize>,
+}
+
+/// What a section is to do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Action {
+    Write,
+    Delete,
+    /// The rows of the record's key make way for those that follow.
+    Clear,
+    Truncate,
+    /// The value has no rows at their place.
+    Nothing,
+}
+
+/// A record, or one of several objects in its value, with the sections that take it.
+pub(super) struct Input<'i, 'b, T> {
+    topic: &'i Topic<T>,
+    takers: &'i [usize],
+    pub(super) record: &'i Record<'b>,
+    pub(super) value: Option<&'i Document<'b>>,
+    pub(super) key: &'i Result<Key<'b>, Refusal>,
+    /// Its place among several objects.
+    pub(super) nth: Option<usize>,
+}
+
+/// One thing that a section does for an input.
+pub(super) struct Step<'s, 'b, T> {
+    pub(super) input: &'s Input<'s, 'b, T>,
+    pub(super) section: usize,
+    pub(super) mapping: &'s Mapping<T>,
+    pub(super) action: Action,
+    pub(super) row: Option<&'s Node<'b>>,
+    /// The row's place in the array of `rows`.
+    pub(super) element: Option<usize>,
+}
+
+pub(super) type Outcome = Result<(), Box<BadRecord>>;
+
+impl<T: Table> Topic<T> {
+    pub(super) fn mappings(&self) -> impl Iterator<Item = &Mapping<T>> {
+        self.sections.iter().filter_map(Taker::mapping)
+    }
+
+    fn conditions(&self) -> impl Iterator<Item = &Place> {
+        self.sections.iter().flat_map(|section| section.when().places())
+    }
+
+    /// Whether envelopes are opened, around values and around keys. A plain section that takes an envelope as it stands means just that.
+    fn opens(&self) -> (bool, bool) {
+        const MEMBERS: [&str; 2] = ["schema", "payload"];
+        let [Taker::Write(mapping)] = self.sections.as_slice() else { return (true, true) };
+        if !mapping.section.is_plain() {
+            return (true, true);
+        }
+        let known = MEMBERS.into_iter().filter(|name| mapping.slot(name).is_some()).count();
+        let takes_value = match mapping.unknown {
+            Unknown::Error => known == MEMBERS.len(),
+            Unknown::Ignore => known > 0 || mapping.has(&Source::Value(Vec::new())),
+            Unknown::Column(_) => true,
+        };
+        (!takes_value, !MEMBERS.into_iter().any(|name| mapping.key_used.asks(name)))
+    }
+
+    fn refused(&self, record: &Record<'_>, (reason, message): Refusal) -> Box<BadRecord> {
+        Box::new(match self.sections.as_slice() {
+            [Taker::Write(mapping)] => mapping.bad(record, reason, message, None),
+            _ => record.bad_record(reason, message),
+        })
+    }
+
+    /// Whether a record is skipped before anybody asks for its value.
+    fn skips_unread(&self, record: &Record<'_>, key: &Result<Key<'_>, Refusal>) -> bool {
+        let first = self.sections.iter().find(|section| section.when().fits(record, None, key) != Ok(false));
+        matches!(first, Some(Taker::Skip(when)) if !when.reads_value() && when.fits(record, None, key).is_ok())
+    }
+
+    fn unknown_record(&self, record: &Record<'_>) -> Box<BadRecord> {
+        let places: std::collections::BTreeSet<String> = self.conditions().map(ToString::to_string).collect();
+        let message = format!(
+            "{}: it fits the when of no section (they ask for {}). Add a section for it, or a last one with mode = \"skip\" for all others",
+            BadRecord::UNKNOWN_RECORD,
+            names::list(places.iter().map(String::as_str))
+        );
+        Box::new(record.bad_record(Reason::UnknownField, message))
+    }
+}
+
+/// Takes the records of a topic apart, one after the other.
+pub(super) struct Walker<'t, 'b, T> {
+    topic: &'t Topic<T>,
+    values: Envelopes<'b>,
+    /// None where nobody asks for keys.
+    keys: Option<Envelopes<'b>>,
+    /// Whether an array is so many values, and not the `rows` of one.
+    splits: bool,
+    takers: Vec<usize>,
+}
+
+impl<'t, 'b, T: Table> Walker<'t, 'b, T> {
+    pub(super) fn new(topic: &'t Topic<T>) -> Self {
+        let (opens_value, opens_key) = topic.opens();
+        let reads_key = topic.mappings().any(|mapping| mapping.reads_key || mapping.section.is_debezium)
+            || topic.conditions().any(|place| matches!(place, Place::Record(Path::Key(_))));
+        let splits =
+            !topic.mappings().any(|mapping| mapping.section.rows.as_ref().is_some_and(Vec::is_empty));
+        Self {
+            topic,
+            values: Envelopes::new(opens_value),
+            keys: reads_key.then(|| Envelopes::new(opens_key)),
+            splits,
+            takers: Vec::new(),
+        }
+    }
+
+    /// Hands over the steps of a record in their order, up to the first fault.
+    #[inline]
+    pub(super) fn walk(
+        &mut self,
+        record: &Record<'b>,
+        take: &mut impl FnMut(&Step<'_, 'b, T>) -> Outcome,
+    ) -> Outcome {
+        let key = match (&mut self.keys, record.key()) {
+            (Some(envelopes), Some(bytes)) => Key::read(bytes, envelopes),
+            _ => Ok(Key::None),
+        };
+        let topic = self.topic;
+        let unread = |refusal| {
+            if topic.skips_unread(record, &key) { Ok(()) } else { Err(topic.refused(record, refusal)) }
+        };
+        let value = match record.value().map(|bytes| self.values.value(bytes)) {
+            Some(Err(refusal)) => return unread(refusal),
+            Some(Ok(value)) if value.node.raw != "null" => value,
+            _ => return self.one(record, None, &key, None, take),
+        };
+        let several = if self.splits && value.node.raw.starts_with('[') {
+            match value.node.elements() {
+                Ok(elements) => elements,
+                Err(refusal) => return unread(refusal),
+            }
+        } else {
+            // What stands behind the first object is noticed before any step is done, and costs other records nothing.
+            let Err(bad) = self.one(record, Some(&value), &key, None, take) else { return Ok(()) };
+            let several =
+                (self.splits && bad.reason == Reason::InvalidJson).then(|| json::several(value.node.raw));
+            several.flatten().ok_or(bad)?.into_iter().map(|raw| Node { raw, schema: None }).collect()
+        };
+        several
+            .into_iter()
+            .enumerate()
+            .try_for_each(|(nth, node)| self.one(record, Some(&Document::new(node)), &key, Some(nth), take))
+    }
+
+    fn one(
+        &mut self,
+        record: &Record<'b>,
+        value: Option<&Document<'b>>,
+        key: &Result<Key<'b>, Refusal>,
+        nth: Option<usize>,
+        take: &mut impl FnMut(&Step<'_, 'b, T>) -> Outcome,
+    ) -> Outcome {
+        let topic = self.topic;
+        self.takers.clear();
+        for (index, section) in topic.sections.iter().enumerate() {
+            let when = section.when();
+            // A section that chooses by the value takes a record without one only if it has a word on those.
+            let is_mute = || {
+                value.is_none()
+                    && when.reads_value()
+                    && section.mapping().is_none_or(|mapping| mapping.tombstones == Tombstones::Bad)
+            };
+            if when.is_empty()
+                || (!is_mute()
+                    && when.fits(record, value, key).map_err(|refusal| topic.refused(record, refusal))?)
+            {
+                self.takers.push(index);
+                if section.mapping().is_none() {
+                    break;
+                }
+            }
+        }
+        if self.takers.is_empty() {
+            let is_other = topic.mappings().any(|mapping| mapping.section.is_debezium)
+                && value
+                    .is_some_and(|value| matches!(Event::read(value, key.as_ref().ok()), Ok(Event::Other)));
+            return if is_other { Ok(()) } else { Err(topic.unknown_record(record)) };
+        }
+        if value.is_none() {
+            // Children go before their parents.
+            self.takers.reverse();
+        }
+        let input = Input { topic, takers: &self.takers, record, value, key, nth };
+        input.mappings().try_for_each(|(section, mapping)| input.steps(section, mapping, take))
+    }
+}
+
+impl<'i, 'b, T: Table> Input<'i, 'b, T> {
+    fn mappings(&self) -> impl Iterator<Item = (usize, &'i Mapping<T>)> + use<'i, T> {
+        let topic = self.topic;
+        self.takers.iter().filter_map(|index| Some((*index, topic.sections[*index].mapping()?)))
+    }
+
+    fn steps(
+        &self,
+        section: usize,
+        mapping: &Mapping<T>,
+        take: &mut impl FnMut(&Step<'_, 'b, T>) -> Outcome,
+    ) -> Outcome {
+        let mut step = |action, row: Option<&Node<'b>>, element| {
+            take(&Step { input: self, section, mapping, action, row, element })
+        };
+        let refused = |(reason, message): Refusal| Box::new(mapping.bad(self.record, reason, message, None));
+        let bad = |reason, message: &str| Err(refused((reason, message.to_owned())));
+        let deletes = mapping.tombstones == Tombstones::Delete;
+        let Some(value) = self.value else {
+            return match mapping.tombstones {
+                Tombstones::Bad => {
+                    bad(Reason::Tombstone, "a record without a value (delete = \"none\" would skip it)")
+                }
+                Tombstones::Delete if !mapping.ignores_tombstones() => step(Action::Delete, None, None),
+                _ => Ok(()),
+            };
+        };
+        if mapping.section.is_debezium {
+            return match Event::read(value, self.key.as_ref().ok()).map_err(refused)? {
+                Event::Bare(_) if deletes && mapping.ignores_tombstones() => bad(
+                    Reason::Rejected,
+                    "a flattened event without __deleted: its source tells deletes by tombstones, which have no value for when and newer. Set \
+                     delete.tombstone.handling.mode=rewrite there, or write delete = \"none\"",
+                ),
+                Event::Row(row) | Event::Bare(row) => step(Action::Write, Some(&row), None),
+                Event::Delete(before) if deletes => step(Action::Delete, before.as_ref(), None),
+                Event::Delete(Some(before)) if mapping.mode == Mode::Insert => {
+                    step(Action::Write, Some(&before), None)
+                }
+                Event::Delete(None) if mapping.mode == Mode::Insert => {
+                    bad(Reason::MissingField, "a delete event without a row in before")
+                }
+                Event::Truncate => match mapping.section.truncate {
+                    Some(Truncate::Apply) => step(Action::Truncate, None, None),
+                    Some(Truncate::Skip) => Ok(()),
+                    None => bad(
+                        Reason::Rejected,
+                        "the source's table was truncated: truncate = \"apply\" empties this one too, \"skip\" keeps its rows",
+                    ),
+                },
+                Event::Delete(_) | Event::Other => Ok(()),
+            };
+        }
+        let Some(path) = &mapping.section.rows else { return step(Action::Write, Some(&value.node), None) };
+        let Some(rows) = value.at(path).map_err(refused)? else { return step(Action::Nothing, None, None) };
+        if mapping.replaces() {
+            step(Action::Clear, None, None)?;
+        }
+        match rows.raw.as_bytes() {
+            b"null" | b"[]" => step(Action::Nothing, None, None),
+            [b'{', ..] => step(Action::Write, Some(&rows), None),
+            [b'[', ..] => rows
+                .elements()
+                .map_err(refused)?
+                .iter()
+                .enumerate()
+                .try_for_each(|(nth, row)| step(Action::Write, Some(row), Some(nth))),
+            _ => bad(
+                Reason::WrongType,
+                &format!(
+                    "rows = \"{}\": neither an object nor an array stands there",
+                    Path::Value(path.clone())
+                ),
+            ),
+        }
+    }
+
+    pub(super) fn is_taken_by(&self, mapping: &Mapping<T>) -> bool {
+        self.mappings().any(|(_, taker)| std::ptr::eq(taker, mapping))
+    }
+
+    /// Whether a field of the value is asked for beside the rows, or by a `when`.
+    fn asks(&self, field: &str) -> bool {
+        let begins = |place: &Place| matches!(place, Place::Record(Path::Value(names)) if names.first().is_some_and(|name| name == field));
+        self.mappings().any(|(_, mapping)| mapping.outer.asks(field)) || self.topic.conditions().any(begins)
+    }
+
+    /// What is asked for of the value around the rows; none where the value is some section's row, or kept whole, and so accounted for.
+    pub(super) fn outer(&self) -> Option<Used> {
+        let mut used = Used::default();
+        for (_, mapping) in self.mappings() {
+            mapping
+                .section
+                .rows
+                .as_ref()
+                .filter(|path| !path.is_empty() && !mapping.has(&Source::Value(Vec::new())))?;
+            used.join(&mapping.outer);
+        }
+        for place in self.topic.conditions() {
+            if let Place::Record(Path::Value(names)) = place {
+                used.ask(names);
+            }
+        }
+        Some(used)
+    }
+}
+
+impl<T: Table> Step<'_, '_, T> {
+    /// Whether it is all that its record does.
+    pub(super) fn is_sole(&self) -> bool {
+        self.input.nth.is_none()
+            && self.element.is_none()
+            && !self.mapping.replaces()
+            && self.input.mappings().nth(1).is_none()
+    }
+
+    /// Whether the row is the value itself.
+    pub(super) fn is_at_top(&self) -> bool {
+        self.row.zip(self.input.value).is_some_and(|(row, value)| std::ptr::eq(row.raw, value.node.raw))
+    }
+
+    /// Whether a field of the row that this section has no column for is somebody else's.
+    pub(super) fn is_taken(&self, field: &str) -> bool {
+        let own = &self.mapping.section;
+        let takes = |(section, other): (usize, &Mapping<T>)| {
+            section != self.section
+                && (&other.section.rows, other.section.is_debezium) == (&own.rows, own.is_debezium)
+                && (other.slot(field).is_some()
+                    || (matches!(other.unknown, Unknown::Column(_))
+                        && self.mapping.unknown == Unknown::Error))
+        };
+        self.input.mappings().any(takes)
+            || (self.is_at_top() && ((own.is_debezium && field.starts_with("__")) || self.input.asks(field)))
+    }
+}

@@ -1,0 +1,258 @@
+//! `sql = "UPDATE accounts SET balance = balance + :amount WHERE id = :account"`: a statement of the file, cut at its named parameters.
+//!
+//! Invariant: its text comes from the file alone. To the plan it is a table whose columns are its parameters, and each row is one run of it.
+
+use oncesink_engine::names;
+
+use crate::plan::capability::{Class, Target};
+use crate::plan::keys::Conversion;
+use crate::plan::{Column, Section, Takes};
+use crate::value::{Reading, Unit};
+
+/// What a statement is called where a table would be named. Its text is no part of a sink's identity: it may be edited.
+pub const NAME: &str = "sql";
+
+/// None of these ends a transaction by itself.
+const VERBS: [&str; 8] = ["INSERT", "UPDATE", "DELETE", "MERGE", "REPLACE", "CALL", "SELECT", "WITH"];
+
+/// One statement.
+#[derive(Clone, Debug)]
+pub struct Statement {
+    /// Text, and the index of the parameter behind it.
+    pieces: Vec<(String, Option<usize>)>,
+    /// Each once, in the order in which they first occur.
+    pub parameters: Vec<Parameter>,
+    /// Its first word, in capitals.
+    pub verb: String,
+    /// Whether a record is bad for which it finds no row.
+    pub needs_row: bool,
+}
+
+/// A named parameter.
+#[derive(Clone, Debug)]
+pub struct Parameter {
+    /// Without the colon.
+    pub name: String,
+    /// What `as` says that it is, for databases that do not tell.
+    pub class: Class,
+}
+
+impl Parameter {
+    /// The column that stands for it in the plan.
+    pub fn column(&self, type_name: &str, takes: Takes) -> Column {
+        let (name, type_name) = (self.name.clone(), type_name.to_owned());
+        Column {
+            name,
+            type_name,
+            takes,
+            not_null: false,
+            required: true,
+            insert_only: false,
+            insertable: true,
+            updatable: false,
+        }
+    }
+}
+
+impl Statement {
+    /// Reads the statement of a section. The error is for people.
+    pub(crate) fn of(text: &str, section: &Section, target: Target) -> Result<Self, String> {
+        let mut statement = Self::parse(text, target)?;
+        statement.needs_row = statement.verb == "UPDATE" && !section.may_miss;
+        let known = || statement.parameters.iter().map(|parameter| parameter.name.as_str());
+        if let Some(name) = section.columns.keys().find(|name| !known().any(|known| known == *name)) {
+            return Err(format!(
+                "there is no parameter :{name} for columns.{name} (it has {})",
+                names::list(known())
+            ));
+        }
+        let by_name = section
+            .config
+            .by_name
+            .unwrap_or_else(|| !section.columns.values().any(|keys| keys.value.has_place()));
+        for Parameter { name, class } in &mut statement.parameters {
+            *class = match section.columns.get(name).map(|keys| (keys.value.reading, keys.value.conversion)) {
+                None if !by_name => {
+                    return Err(format!(
+                        "parameter :{name} has no place; write columns.{name} = \"value.{name}\", or by_name = true to give the others the fields of their names"
+                    ));
+                }
+                Some((Some(Reading::Epoch(Unit::Days)), _)) => Class::Date,
+                Some((Some(Reading::Epoch(_)), _) | (_, Some(Conversion::Time))) => Class::Instant,
+                Some((Some(Reading::Base64 | Reading::Hex | Reading::Utf8), _)) => Class::Bytes,
+                _ => Class::Untyped,
+            };
+        }
+        Ok(statement)
+    }
+
+    fn parse(text: &str, target: Target) -> Result<Self, String> {
+        let mut statement =
+            Self { pieces: Vec::new(), parameters: Vec::new(), verb: String::new(), needs_row: false };
+        let (mut rest, mut piece, mut has_ended) = (text, String::new(), false);
+        while !rest.is_empty() {
+            let (kind, length) = token(rest, target).ok_or("a quote or a comment is not closed")?;
+            let (token, behind) = rest.split_at(length);
+            rest = behind;
+            match kind {
+                Token::Blank => piece.push_str(token),
+                Token::End => has_ended = true,
+                _ if has_ended => {
+                    return Err(
+                        "there is more than one statement; write a section for each, or call a procedure"
+                            .to_owned(),
+                    );
+                }
+                Token::Unnamed => {
+                    return Err(format!(
+                        "parameter {token} has no place: parameters have names here, such as :amount"
+                    ));
+                }
+                // Right behind a name or a number a colon is that of a slice, a[1:n].
+                Token::Parameter if target != Target::Postgres || !piece.ends_with(is_of_name) => {
+                    let index = statement.parameter(&token[1..]);
+                    statement.pieces.push((std::mem::take(&mut piece), Some(index)));
+                }
+                Token::Parameter | Token::Other => {
+                    if statement.verb.is_empty() {
+                        statement.verb = token.to_uppercase();
+                    }
+                    piece.push_str(token);
+                }
+            }
+        }
+        statement.pieces.push((piece, None));
+        if !VERBS.contains(&statement.verb.as_str()) {
+            return Err(format!("a statement begins with one of {}", VERBS.join(", ")));
+        }
+        Ok(statement)
+    }
+
+    fn parameter(&mut self, name: &str) -> usize {
+        self.parameters.iter().position(|known| known.name == name).unwrap_or_else(|| {
+            self.parameters.push(Parameter { name: name.to_owned(), class: Class::Untyped });
+            self.parameters.len() - 1
+        })
+    }
+
+    /// The text, with what the database has for the parameter of each index. It may end in a comment.
+    pub fn text(&self, parameter: impl Fn(usize) -> String) -> String {
+        self.pieces
+            .iter()
+            .flat_map(|(text, index)| [text.clone(), index.map(&parameter).unwrap_or_default()])
+            .collect()
+    }
+
+    /// The indices of the parameters as they stand in the text.
+    pub fn occurrences(&self) -> impl Iterator<Item = usize> {
+        self.pieces.iter().filter_map(|(_, index)| *index)
+    }
+}
+
+enum Token {
+    /// A blank or a comment.
+    Blank,
+    Parameter,
+    /// A parameter in the database's own notation.
+    Unnamed,
+    End,
+    Other,
+}
+
+fn is_of_name(c: char) -> bool {
+    c.is_alphanumeric() || c == '_' || c == '$'
+}
+
+/// The first token and its length; none where it has no end.
+fn token(text: &str, target: Target) -> Option<(Token, usize)> {
+    use Target::{Mysql, Postgres, Sqlite};
+    let mut characters = text.chars();
+    let (first, second) = (characters.next()?, characters.next().unwrap_or(' '));
+    let name = |from: usize| text[from..].find(|c| !is_of_name(c)).map_or(text.len(), |end| from + end);
+    let until = |from: usize, end: &str| Some(from + text[from..].find(end)? + end.len());
+    Some(match (first, second, target) {
+        ('-', '-', Mysql) if characters.next().is_some_and(|third| !third.is_whitespace()) => {
+            (Token::Other, 1)
+        }
+        ('-', '-', _) | ('#', _, Mysql) => (Token::Blank, until(1, "\n").unwrap_or(text.len())),
+        ('/', '*', _) => (Token::Blank, until(2, "*/")?),
+        ('\'' | '"' | '`', _, _) => (Token::Other, quoted(text, target == Mysql && first != '`')?),
+        ('E' | 'e', '\'', Postgres) => (Token::Other, 1 + quoted(&text[1..], true)?),
+        ('[', _, Sqlite) => (Token::Other, until(1, "]")?),
+        ('$', '0'..='9', Postgres)
+        | ('?', _, Mysql | Sqlite)
+        | ('$' | '@', _, Sqlite)
+        | (':', '0'..='9', Sqlite) => (Token::Unnamed, name(1)),
+        ('$', _, Postgres) => {
+            let tag = until(1, "$")?;
+            (Token::Other, until(tag, &text[..tag])?)
+        }
+        (':', ':', _) => (Token::Other, 2),
+        (':', _, _) if second.is_alphabetic() || second == '_' => (Token::Parameter, name(1)),
+        (';', _, _) => (Token::End, 1),
+        _ if is_of_name(first) => (Token::Other, name(0)),
+        _ if first.is_whitespace() => (Token::Blank, first.len_utf8()),
+        _ => (Token::Other, first.len_utf8()),
+    })
+}
+
+/// The length of what stands in the quotes that a text begins with.
+fn quoted(text: &str, has_escapes: bool) -> Option<usize> {
+    let bytes = text.as_bytes();
+    let mut at = 1;
+    loop {
+        at += match *bytes.get(at)? {
+            b'\\' if has_escapes => 2,
+            quote if quote == bytes[0] && bytes.get(at + 1) == Some(&quote) => 2,
+            quote if quote == bytes[0] => return Some(at + 1),
+            _ => 1,
+        };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn numbered(text: &str, target: Target) -> Result<String, String> {
+        Ok(Statement::parse(text, target)?.text(|index| format!("<{index}>")))
+    }
+
+    #[test]
+    fn parameters_are_found_outside_of_quotes_comments_and_casts() {
+        for (target, text, expected) in [
+            (
+                Target::Postgres,
+                "select :a::int, :b, :a, x[1:n], j ? 'k'; -- :c",
+                "select <0>::int, <1>, <0>, x[1:n], j ? 'k' -- :c",
+            ),
+            (
+                Target::Postgres,
+                r"CALL p('\', :a, E'\':b', $x$ :c; $x$)",
+                r"CALL p('\', <0>, E'\':b', $x$ :c; $x$)",
+            ),
+            (
+                Target::Mysql,
+                r"/* :x */ UPDATE `:t` SET a = '\':b''', b = 1--:c # :d",
+                r"/* :x */ UPDATE `:t` SET a = '\':b''', b = 1--<0> # :d",
+            ),
+            (Target::Sqlite, "DELETE FROM [ :t] WHERE ä=:größe", "DELETE FROM [ :t] WHERE ä=<0>"),
+        ] {
+            assert_eq!(numbered(text, target).as_deref(), Ok(expected));
+        }
+    }
+
+    #[test]
+    fn what_is_not_one_statement_with_named_parameters_is_refused() {
+        for (target, text, expected) in [
+            (Target::Postgres, "UPDATE t SET a = :a; COMMIT", "more than one"),
+            (Target::Mysql, "TRUNCATE t", "begins with"),
+            (Target::Sqlite, " ", "begins with"),
+            (Target::Postgres, "SELECT $1", "$1 has no place"),
+            (Target::Sqlite, "SELECT @a", "@a has no place"),
+            (Target::Mysql, "SELECT 'a", "not closed"),
+        ] {
+            assert!(numbered(text, target).is_err_and(|error| error.contains(expected)), "{text}");
+        }
+    }
+}

@@ -1,0 +1,45 @@
+//! Amounts added up exactly.
+//!
+//! Invariant: no digit is lost. What does not fit 128 bits has no sum here, and is left to the database.
+
+use std::fmt;
+
+use super::Decimal;
+
+/// `units / 10^scale`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Sum {
+    units: i128,
+    scale: u32,
+}
+
+impl Sum {
+    /// Of one amount.
+    pub(crate) fn of(text: &str) -> Option<Self> {
+        const DIGITS_MAX: i64 = 38;
+        let amount = Decimal::parse(text)?;
+        let (high, scale) = (amount.integer_digits().unwrap_or(0).max(0), amount.written_scale());
+        if high.saturating_add(scale) > DIGITS_MAX {
+            return None;
+        }
+        let units =
+            (-scale..high).rev().fold(0_i128, |units, power| units * 10 + i128::from(amount.digit(power)));
+        Some(Self { units: if amount.negative { -units } else { units }, scale: u32::try_from(scale).ok()? })
+    }
+
+    pub(crate) fn plus(self, other: Self) -> Option<Self> {
+        let scale = self.scale.max(other.scale);
+        let units = |sum: Self| sum.units.checked_mul(10_i128.checked_pow(scale - sum.scale)?);
+        Some(Self { units: units(self)?.checked_add(units(other)?)?, scale })
+    }
+}
+
+impl fmt::Display for Sum {
+    /// As a JSON number.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.scale {
+            0 => self.units.fmt(f),
+            scale => write!(f, "{}e-{scale}", self.units),
+        }
+    }
+}

@@ -1,0 +1,58 @@
+//! A statement of the file, prepared once and run for each row.
+
+use oncesink_engine::{Batch, Failure, SinkError};
+use oncesink_sql::plan::capability::Class;
+use oncesink_sql::plan::{self, Changes};
+use oncesink_sql::statement::{NAME, Statement};
+use sqlx::Executor;
+
+use crate::catalog::{Kind, Table};
+use crate::store::Tx;
+use crate::value::Bound;
+
+fn text(statement: &Statement) -> String {
+    statement.text(|index| format!("?{}", index + 1))
+}
+
+/// Lets SQLite check the statement. Its parameters have no types.
+pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
+    // Nothing is bound yet, so SQLite's own words quote no record.
+    tx.sql().prepare(&text(&statement)).await.map_err(|error| match error.as_database_error() {
+        Some(refusal) => Failure::fatal(refusal.message()),
+        None => error.into(),
+    })?;
+    let mut table = Table { name: NAME.to_owned(), ..Table::default() };
+    for parameter in &statement.parameters {
+        let kind = match parameter.class {
+            Class::Date => Kind::Date,
+            Class::Instant => Kind::TimestampTz(6),
+            Class::Bytes => Kind::Blob(None),
+            _ => Kind::Any,
+        };
+        table.columns.push(parameter.column("(a parameter)", kind.takes()));
+        table.kinds.push(Some(kind));
+    }
+    Ok(Table { statement: Some(statement), ..table })
+}
+
+pub(crate) async fn run(
+    tx: &mut Tx,
+    batch: &Batch,
+    statement: &Statement,
+    changes: &Changes,
+) -> Result<(), SinkError> {
+    let (text, mut unmatched) = (text(statement), Vec::new());
+    for chosen in changes.groups() {
+        for (row, sources) in chosen.sources.iter().enumerate() {
+            let query = chosen.cells(row).fold(sqlx::query(&text), |query, cell| query.bind(Bound(cell)));
+            let done = query
+                .execute(tx.sql())
+                .await
+                .map_err(|error| Failure::from(error).context("the statement of sql"))?;
+            if statement.needs_row && done.rows_affected() == 0 {
+                unmatched.extend(sources);
+            }
+        }
+    }
+    plan::none_unmatched(batch, unmatched.into_iter())
+}

@@ -1,0 +1,117 @@
+//! `add` and `newer`: what a record does depends on the row that is there, and not on where a batch ends.
+
+use super::case::{Case, Database, gone, kv};
+
+cases!(
+    each_amount_is_added_once_and_exactly,
+    a_sum_that_outgrows_its_column_is_bad,
+    a_debit_of_a_row_that_must_be_there_passes_its_check,
+    an_older_record_changes_nothing,
+    versions_of_every_kind_compare_as_in_the_table,
+    an_older_delete_deletes_nothing,
+    a_soft_delete_leaves_its_version_behind,
+    an_older_record_leaves_every_type_as_it_is only mysql "only there each column is set under a condition of its own",
+);
+
+fn each_amount_is_added_once_and_exactly() -> Case {
+    let amount = |key, amount: &str| kv(key, &format!(r#"{{"amount":{amount}}}"#));
+    Case::new(
+        "CREATE TABLE t (id integer PRIMARY KEY, total decimal(12,2), n integer DEFAULT 50); INSERT INTO t VALUES (1, 0.11, NULL), (3, 7, 7)",
+        r#""delete":"tombstone","columns":{"total":{"from":"value.amount","add":true},"n":{"constant":1,"add":true}}"#,
+    )
+    .records([amount("1", "0.1"), amount("1", "\"0.20\""), amount("2", "-1e1"), amount("2", "null"), amount("2", "0.001"), amount("2", "0.01")])
+    .records([amount("3", "1"), gone("3"), amount("3", "2.25"), kv("3", "{}")])
+    .rows("SELECT id, total, n FROM t WHERE total IN (0.41, -9.99, 2.25) ORDER BY id", ["1|0.41|2", "2|-9.99|3", "3|2.25|2"])
+    .bad([("t", 0, 4, "inexact", Some("total"))])
+    .books([3, 5, 1, 0])
+    .fillers([amount("{n}", "1")], "DELETE FROM t WHERE id >= 1000")
+}
+
+/// The first two amounts together are more than the column holds, their sum with the row's is not.
+fn a_sum_that_outgrows_its_column_is_bad() -> Case {
+    Case::new(
+        "CREATE TABLE t (id integer PRIMARY KEY, n smallint); INSERT INTO t VALUES (1, -30000)",
+        r#""columns":{"n":{"add":true}}"#,
+    )
+    .records(vec![kv("1", r#"{"n":30000}"#); 3])
+    .rows("SELECT n FROM t", ["30000"])
+    .bad([("t", 0, 2, "out_of_range", None)])
+    .differs(Database::Mysql, "the server names the column", |case| {
+        case.bad([("t", 0, 2, "out_of_range", Some("n"))])
+    })
+    .differs(Database::Sqlite, "an overflow has no code of its own", |case| {
+        case.bad([("t", 0, 2, "server_data", None)])
+    })
+}
+
+fn a_debit_of_a_row_that_must_be_there_passes_its_check() -> Case {
+    Case::new("CREATE TABLE t (id integer PRIMARY KEY, n decimal(12,2) CHECK (n >= 0)); INSERT INTO t VALUES (1, 10)", r#""mode":"update","columns":{"n":{"add":true}}"#)
+        .records([kv("1", r#"{"n":-3}"#), kv("2", r#"{"n":1}"#), kv("1", r#"{"n":-0.25}"#)])
+        .rows("SELECT id, n FROM t", ["1|6.75"])
+        .bad([("t", 0, 1, "missing_row", None)])
+}
+
+fn an_older_record_changes_nothing() -> Case {
+    Case::new("CREATE TABLE t (id integer PRIMARY KEY, a integer, v integer, b integer); INSERT INTO t VALUES (1, 0, 6, 0), (3, 0, NULL, 0), (4, 0, 9, 0)", r#""newer":"value.v""#)
+        .records([kv("1", r#"{"v":5,"a":5}"#), kv("1", r#"{"v":7,"b":7}"#)])
+        .records([kv("2", r#"{"v":10,"a":1}"#), kv("2", r#"{"v":10,"a":2}"#), kv("2", r#"{"v":9,"a":3}"#), kv("2", r#"{"a":4}"#)])
+        .records([kv("3", r#"{"v":-1,"a":1}"#), kv("4", r#"{"v":8,"a":1}"#)])
+        .rows("SELECT * FROM t ORDER BY id", ["1|0|7|7", "2|2|10|null", "3|1|-1|0", "4|0|9|0"])
+        .bad([("t", 0, 5, "missing_field", Some("v"))])
+        .fillers([kv("{n}", r#"{"v":1,"a":1}"#)], "DELETE FROM t WHERE id >= 1000")
+}
+
+fn versions_of_every_kind_compare_as_in_the_table() -> Case {
+    let kinds = [
+        ("d", "decimal(9,2)", "-1.25", "-1.2"),
+        ("s", "varchar(9)", "\"B\"", "\"a\""),
+        ("i", "timestamptz", "\"2026-11-30T12:30:00+01:00\"", "\"2026-11-30T12:00:00Z\""),
+    ];
+    let ddl = kinds.map(|(table, kind, ..)| {
+        format!("CREATE TABLE {table} (id integer PRIMARY KEY, v {kind}, a integer);")
+    });
+    let records = kinds.iter().flat_map(|(table, _, old, new)| {
+        [(old, 1), (new, 2), (old, 3)].map(|(v, a)| kv("1", &format!(r#"{{"v":{v},"a":{a}}}"#)).at(table, 0))
+    });
+    Case::new(&ddl.concat(), r#""newer":"v""#)
+        .records(records)
+        .rows("SELECT d.a, s.a, i.a FROM d, s, i", ["2|2|2"])
+}
+
+fn an_older_delete_deletes_nothing() -> Case {
+    Case::new(
+        "CREATE TABLE t (v bigint, id integer PRIMARY KEY); INSERT INTO t VALUES (5, 1), (5, 2), (5, 3)",
+        r#""newer":"header.v","delete":"tombstone","columns":{"v":"header.v"}"#,
+    )
+    .records([gone("1").header("v", Some("4")), gone("2").header("v", Some("5")), gone("3")])
+    .records([kv("4", "{}").header("v", Some("7")), gone("4").header("v", Some("6"))])
+    .rows("SELECT id, v FROM t ORDER BY id", ["1|5", "4|7"])
+}
+
+fn a_soft_delete_leaves_its_version_behind() -> Case {
+    let put = |key, at| kv(key, &format!(r#"{{"a":{at}}}"#)).timestamp(at);
+    Case::new(
+        "CREATE TABLE t (id integer PRIMARY KEY, a integer, v bigint, gone timestamptz)",
+        r#""newer":"timestamp","delete":"soft:gone","columns":{"v":"timestamp"}"#,
+    )
+    .records([
+        gone("1").timestamp(5000),
+        put("1", 4000),
+        put("2", 1000),
+        gone("2").timestamp(3000),
+        put("2", 2000),
+        gone("3").timestamp(1000),
+        put("3", 2000),
+    ])
+    .rows("SELECT id, a, v FROM t WHERE gone IS NOT NULL ORDER BY id", ["1|null|5000", "2|1000|3000"])
+    .rows("SELECT id, a FROM t WHERE gone IS NULL", ["3|2000"])
+}
+
+fn an_older_record_leaves_every_type_as_it_is() -> Case {
+    let record = |v| {
+        kv("1", &format!(r#"{{"v":{v},"b":{v},"e":"{v}","f":0.{v},"j":[{v}],"u":1844674407370955161{v}}}"#))
+    };
+    Case::new("CREATE TABLE t (id int PRIMARY KEY, b bit(9), e enum('3','1','2'), v int, f float, j json, u bigint unsigned)", r#""newer":"v""#)
+        .records([1, 3, 2].map(record))
+        .rows("SELECT b + 0, e, f, j, u FROM t", ["3|3|0.3|[3]|18446744073709551613"])
+}

@@ -1,0 +1,123 @@
+//! Sections, sums and statements as the command meets them: refused at the start by file and line, shown, guarded, and not written twice.
+
+use oncesink_test_support::kafka::Record;
+
+use crate::harness::{Home, Mysql, PATIENCE, Rig, on_all};
+
+on_all!(what_only_the_database_shows_is_refused_at_the_start_with_its_line);
+
+async fn rig<P: Home>(stem: &str, lines: &str, values: &[&str]) -> Rig<P> {
+    let mut rig = Rig::<P>::of(stem, 1).await;
+    rig.sink_lines = lines.to_owned();
+    rig.schema.execute("CREATE TABLE a (id bigint PRIMARY KEY, n bigint, s varchar(9))").await;
+    rig.kafka.produce(&rig.topic, values.iter().map(|value| Record::to(0).key("1").value(*value))).await;
+    rig
+}
+
+/// The exit code and all that is printed.
+async fn said<P: Home>(rig: &Rig<P>, line: &str) -> (i32, String) {
+    let process = rig.command(&line.split(' ').collect::<Vec<_>>()).start();
+    (process.wait_exit(PATIENCE).await, process.text())
+}
+
+async fn what_only_the_database_shows_is_refused_at_the_start_with_its_line<P: Home>() {
+    let mut rig = rig::<P>("refused", "", &[]).await;
+    for (before, wrong, words) in [
+        ("table = 'a'", "columns.s = { add = true }", "add needs a column of numbers"),
+        ("table = 'a'", "newer = 'header.v'", "write columns.<column> = "),
+        ("by_name = true", "sql = 'UPDATE a SET nowhere = :n'", "nowhere"),
+        ("columns.id = 'key'", "sql = 'UPDATE a SET n = :n WHERE id = :id'", "parameter :n has no place"),
+    ] {
+        rig.sink_lines = format!("table.{before}\ntable.{wrong}");
+        let line = rig.config().lines().position(|line| line.ends_with(wrong)).unwrap() + 1;
+        let (code, text) = said(&rig, "run").await;
+        assert!(
+            code != 0 && text.contains(&format!("oncesink.toml:{line}: ")) && text.contains(words),
+            "{code}: {text}"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_row_of_a_record_is_shown_and_rows_that_no_record_has_are_a_fix() {
+    let mut rig: Rig = rig(
+        "shown",
+        "table = [{ table = 'a', rows = 'value.lines' }]",
+        &[r#"{"lines":[{"id":1},{"id":2}]}"#],
+    )
+    .await;
+    let (_, text) = said(&rig, "preview").await;
+    assert!(text.contains(".a: id = 1") && text.contains(".a: id = 2"), "{text}");
+    rig.sink_lines = rig.sink_lines.replace("lines", "line");
+    let (code, text) = said(&rig, "check").await;
+    assert!(
+        code != 0
+            && text.contains("rows: value.line is in none of 1 record")
+            && text.contains("did you mean lines?"),
+        "{text}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn another_group_does_not_add_the_same_amounts_again_unasked() {
+    for keys in [
+        "table = 'a', columns.n = { add = true }",
+        "sql = 'INSERT INTO a VALUES (1, :n) ON CONFLICT (id) DO UPDATE SET n = a.n + :n'",
+    ] {
+        let mut rig: Rig = rig("again", &format!("table = {{ {keys} }}"), &[r#"{"n":5}"#]).await;
+        rig.run_until_end().await;
+        let renamed = rig
+            .command(&["run", "--until-end"])
+            .env("ONCESINK_SINKS__LEDGER__GROUP", &format!("other-{}", rig.topic))
+            .start();
+        assert!(
+            renamed.wait_exit(PATIENCE).await != 0 && renamed.text().contains("into_rows"),
+            "{}",
+            renamed.text()
+        );
+        rig.sink_lines.push_str("\ninto_rows = 'accept'");
+        let (code, text) = said(&rig, &format!("reset {}/0 --to earliest --reason again", rig.topic)).await;
+        assert!(code != 0 && text.contains("--write-again"), "{text}");
+        assert_eq!(rig.schema.number("SELECT n FROM a").await, 5);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_procedure_that_commits_commits_nothing_on_mysql() {
+    let rig = rig::<Mysql>("commits", "table.sql = 'CALL book(:n)'", &[r#"{"n":5}"#]).await;
+    rig.schema.execute("CREATE PROCEDURE book(n int) BEGIN INSERT INTO a (id) VALUES (n); COMMIT; END").await;
+    let (code, text) = said(&rig, "run --until-end").await;
+    assert_ne!(code, 0, "{text}");
+    assert_eq!((rig.schema.count("a").await, rig.stored(0).await), (0, 0), "{text}");
+}
+
+/// As many rows as records, and yet the n-th row is not the n-th record's.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_refused_row_is_laid_to_its_own_record() {
+    let value = |id| match id {
+        0 => r#"[{"id":-1},{"id":0}]"#.to_owned(),
+        5 => r#"{"id":0}"#.to_owned(),
+        9 => "[]".to_owned(),
+        id => format!(r#"{{"id":{id}}}"#),
+    };
+    let values: Vec<String> = (0..1000).map(value).collect();
+    let rig: Rig = rig(
+        "blamed",
+        "on_bad_record = 'dead-letter'\ntable.table = 'a'",
+        &values.iter().map(String::as_str).collect::<Vec<_>>(),
+    )
+    .await;
+    rig.run_until_end().await;
+    assert_eq!(rig.schema.texts("SELECT record_offset::text FROM oncesink_dead_letters").await, ["5"]);
+    assert_eq!(rig.schema.count("a").await, 999);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_amount_is_replayed_behind_other_amounts_of_its_key() {
+    let lines = "on_bad_record = 'dead-letter'\ntable = { table = 'a', columns.n = { add = true } }";
+    let mut rig: Rig = rig("amount", lines, &[r#"{"n":5,"note":""}"#, r#"{"n":7}"#]).await;
+    rig.run_until_end().await;
+    rig.sink_lines = lines.replace("'a',", "'a', unknown_fields = 'ignore',");
+    let (code, text) = said(&rig, "dead-letters replay").await;
+    assert_eq!((code, rig.schema.number("SELECT n FROM a").await), (0, 12), "{text}");
+}
