@@ -63,6 +63,8 @@ pub(crate) struct Side {
 pub(crate) async fn insert(kafka: &KafkaCluster, postgres: &PostgresServer, plan: &Plan) -> Vec<Figure> {
     eprintln!("insert: {} records in {PARTITIONS} partitions ...", plan.rows);
     let mut insert = Insert::new(kafka, postgres, plan.rows).await;
+    // By the earlier build, where there is one: it would refuse the tables of a later one.
+    process::run(&plan.sides.last().expect("a side").binary, &insert.config(1), &["migrate"]).await;
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("orders.copy");
     // Warms the servers up, and gives the rows that psql is to write.
@@ -148,9 +150,7 @@ impl<'s> Insert<'s> {
             first = last;
         }
         let schema = postgres.schema("bench_insert").await;
-        let insert = Self { kafka, postgres, schema, topic, rows, runs: 0 };
-        process::run(&process::built(), &insert.config(1), &["migrate"]).await;
-        insert
+        Self { kafka, postgres, schema, topic, rows, runs: 0 }
     }
 
     /// The defaults, but for the number of writers.

@@ -299,7 +299,7 @@ async fn mapping(context: &Context, sink: &SinkSection, topic: &str) -> Option<F
     };
     let (known, fields) = previewed.account.fields.unwrap_or((outlook.known, fields));
     let remarks: Vec<String> = previewed.account.remarks().into_iter().map(|(_, text)| text).collect();
-    let there = previewed.account.places.iter().filter(|met| !met.is_missing());
+    let there = previewed.account.places.iter().filter(|met| met.found > 0);
     let there: Vec<String> = there.map(ToString::to_string).collect();
     let said = match bad.first() {
         None => {
@@ -320,7 +320,9 @@ async fn mapping(context: &Context, sink: &SinkSection, topic: &str) -> Option<F
         }
     };
     // Old records that are bad may long be passed; where all are, the keys do not fit the records. What no record has is a name that is wrong, as a rule.
-    let is_wrong = bad.len() == sampled || previewed.account.places.iter().any(Met::is_missing);
+    let takes_none =
+        !previewed.account.unmet.is_empty() && previewed.becomes.iter().flatten().all(Vec::is_empty);
+    let is_wrong = takes_none || bad.len() == sampled || previewed.account.places.iter().any(Met::is_missing);
     let said = [remarks, vec![said]].concat().join("; ");
     Some(Finding::new("mapping", place, if is_wrong { Err(said) } else { Ok(said) }))
 }

@@ -35,6 +35,8 @@ pub struct Parameter {
     pub name: String,
     /// What `as` says that it is, for databases that do not tell.
     pub class: Class,
+    /// Only then it may be NULL, which would make NULL of a sum.
+    optional: bool,
 }
 
 impl Parameter {
@@ -45,7 +47,7 @@ impl Parameter {
             name,
             type_name,
             takes,
-            not_null: false,
+            not_null: !self.optional,
             required: true,
             insert_only: false,
             insertable: true,
@@ -70,7 +72,8 @@ impl Statement {
             .config
             .by_name
             .unwrap_or_else(|| !section.columns.values().any(|keys| keys.value.has_place()));
-        for Parameter { name, class } in &mut statement.parameters {
+        for Parameter { name, class, optional } in &mut statement.parameters {
+            *optional = section.columns.get(name).is_some_and(|keys| keys.value.optional);
             *class = match section.columns.get(name).map(|keys| (keys.value.reading, keys.value.conversion)) {
                 None if !by_name => {
                     return Err(format!(
@@ -130,7 +133,7 @@ impl Statement {
 
     fn parameter(&mut self, name: &str) -> usize {
         self.parameters.iter().position(|known| known.name == name).unwrap_or_else(|| {
-            self.parameters.push(Parameter { name: name.to_owned(), class: Class::Untyped });
+            self.parameters.push(Parameter { name: name.to_owned(), class: Class::Untyped, optional: false });
             self.parameters.len() - 1
         })
     }

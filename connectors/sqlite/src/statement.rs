@@ -109,7 +109,16 @@ fn assignment(table: &Table, merge: &Merge, column: usize, row: &str, new: &str)
 
 /// Whether a new version is not older than that of this row.
 fn not_older(table: &Table, column: usize, row: &str, new: &str) -> String {
-    format!("({row}.{} COLLATE BINARY > {new}) IS NOT 1", name(table, column))
+    let compared = |value: &str| match table.kind(column) {
+        // A row of somebody else's has a blank before the hour, as SQLite writes times.
+        Some(Kind::Timestamp(_) | Kind::TimestampTz(_)) => format!("rtrim(replace({value}, ' ', 'T'), 'Z')"),
+        _ => value.to_owned(),
+    };
+    format!(
+        "({} COLLATE BINARY > {}) IS NOT 1",
+        compared(&format!("{row}.{}", name(table, column))),
+        compared(new)
+    )
 }
 
 /// Deletes the rows with these keys; a key that has none is no error. (A row of columns IN (VALUES ..) would read the whole table.)

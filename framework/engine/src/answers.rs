@@ -16,7 +16,7 @@ pub struct Account {
     pub left_out: Vec<String>,
     /// How many of the rows' fields go somewhere, and how many they have; none where rows are the values as they stand.
     pub fields: Option<(usize, usize)>,
-    /// The places that `when` asks for, if no section that writes took any record.
+    /// The sections whose `when` fits none of the records.
     pub unmet: Vec<String>,
 }
 
@@ -53,8 +53,8 @@ impl Account {
             })
             .collect();
         if !self.unmet.is_empty() {
-            let places = names::list(self.unmet.iter().map(String::as_str));
-            remarks.push(("when".to_owned(), format!("when: no record that was looked at fits a section that writes; compare {places} with the records")));
+            let sections = names::list(self.unmet.iter().map(String::as_str));
+            remarks.push(("when".to_owned(), format!("when: no record that was looked at fits {sections}; unless such records are rare, compare place and value with them")));
         }
         if !self.left_out.is_empty() {
             let names = names::list(self.left_out.iter().map(String::as_str));

@@ -194,7 +194,7 @@ fn postgres_types() -> Vec<Column> {
         column("a_oid", "oid", "int unsigned", &["#", "4294967295"]),
         column("a_citext", "public.citext", "text", &["MiXed #"]),
         column("a_letter", "\"char\"", "char(1)", &["x"]),
-        column("a_name", "name", "varchar(63)", &["name #"]),
+        // No column of type name: behind the snapshot Debezium sends null for it.
         column("a_uuid", "uuid", "char(36)", &[UUID]),
         column("a_json", "json", "json", DOCUMENTS),
         column("a_timetz", "timetz", "varchar(32)", &["08:15:01.#+00"]),

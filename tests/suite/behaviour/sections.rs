@@ -6,6 +6,7 @@ cases!(
     lines_are_replaced_with_their_order_or_not_at_all,
     two_sections_of_one_table_keep_the_order_of_the_records,
     a_skip_in_front_is_a_filter,
+    rows_under_another_name_are_not_passed_over,
     a_section_that_takes_an_envelope_as_it_stands_keeps_it_closed,
     a_value_that_the_source_left_out_needs_its_row,
     what_is_no_whole_change_event_is_bad,
@@ -58,6 +59,14 @@ fn a_skip_in_front_is_a_filter() -> Case {
         .books([1, 0, 0, 2])
 }
 
+fn rows_under_another_name_are_not_passed_over() -> Case {
+    Case::new("CREATE TABLE t (a integer, h text)", r#""rows":"value.l","columns":{"h":"header.h"}"#)
+        .records([v(r#"{"L":[{"a":1}]}"#), v("{}"), v(r#"[{"schema":null,"payload":{"l":{"a":2}}}]"#)])
+        .records([v(r#"{"l":[{"a":3},{"a":4}]}"#).header("h", Some(&"x".repeat(9000)))])
+        .rows("SELECT a FROM t ORDER BY a", ["2", "3", "4"])
+        .bad([("t", 0, 0, "unknown_field", Some("L"))])
+}
+
 fn a_section_that_takes_an_envelope_as_it_stands_keeps_it_closed() -> Case {
     let record = v(r#"{"schema":{"type":"struct","fields":[]},"payload":{"a":1}}"#);
     Case::new("CREATE TABLE t (a integer)", "")
@@ -70,7 +79,7 @@ fn a_section_that_takes_an_envelope_as_it_stands_keeps_it_closed() -> Case {
 fn a_value_that_the_source_left_out_needs_its_row() -> Case {
     let event = |key, a, big: &str| kv(key, &format!(r#"{{"op":"u","after":{{"a":{a},"big":"{big}"}}}}"#));
     let partial = |key, a| event(key, a, "__debezium_unavailable_value");
-    Case::new("CREATE TABLE t (id integer PRIMARY KEY, a integer, big varchar(40) NOT NULL); INSERT INTO t VALUES (1, 0, 'old'), (3, 0, 'old')", r#""format":"debezium""#)
+    Case::new("CREATE TABLE t (id integer PRIMARY KEY, a integer, big varchar(40) NOT NULL); INSERT INTO t VALUES (1, 0, 'old'), (3, 0, 'old')", r#""format":"debezium","columns":{"big":["row.big","row.a"]}"#)
         .records([partial("1", 1), partial("2", 1), event("2", 2, "new"), partial("2", 3), gone("3"), partial("3", 1)])
         .rows("SELECT * FROM t ORDER BY id", ["1|1|old", "2|3|new"])
         .bad([("t", 0, 1, "missing_row", None), ("t", 0, 5, "missing_row", None)])

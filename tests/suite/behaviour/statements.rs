@@ -27,8 +27,13 @@ fn a_statement_runs_for_each_record_in_order() -> Case {
         ]
         .map(v),
     )
+    .records([v(r#"{"id":1,"digit":null}"#)])
     .rows("SELECT n FROM a WHERE id = 1", ["123"])
-    .bad([("t", 0, 2, "missing_row", None), ("t", 0, 4, "missing_field", Some("digit"))])
+    .bad([
+        ("t", 0, 2, "missing_row", None),
+        ("t", 0, 4, "missing_field", Some("digit")),
+        ("t", 0, 6, "missing_field", Some("digit")),
+    ])
     .books([4, 0, 0, 0])
     .fillers([v(r#"{"id":9,"digit":0}"#)], "DELETE FROM a WHERE id = 9")
 }
@@ -73,7 +78,7 @@ fn a_procedure_is_called_with_exact_amounts() -> Case {
 fn a_function_takes_arrays_and_documents() -> Case {
     Case::new(
         "CREATE TABLE a (tags text[], doc jsonb, f float8); CREATE FUNCTION keep(text[], jsonb, float8) RETURNS void LANGUAGE sql AS 'INSERT INTO a VALUES ($1, $2, $3)'",
-        r#""sql":"SELECT keep(:tags, :doc, :f)""#,
+        r#""sql":"SELECT keep(:tags, :doc, :f)","columns":{"doc":{"optional":true}}"#,
     )
     .records([r#"{"tags":["a,b",null],"doc":{"x":"\""},"f":0.30000000000000004}"#, r#"{"tags":[],"doc":null,"f":1}"#].map(v))
     .rows("SELECT * FROM a ORDER BY f", [r#"{"a,b",NULL}|{"x": "\""}|0.30000000000000004"#, "{}|null|1"])

@@ -75,7 +75,12 @@ fn versions_of_every_kind_compare_as_in_the_table() -> Case {
     });
     Case::new(&ddl.concat(), r#""newer":"v""#)
         .records(records)
-        .rows("SELECT d.a, s.a, i.a FROM d, s, i", ["2|2|2"])
+        .then_on(Database::Sqlite, "INSERT INTO i VALUES (2, '2026-11-30 23:00:00', 0)")
+        .records([kv("2", r#"{"v":"2026-11-30T12:00:00Z","a":0}"#).at("i", 0)])
+        .rows("SELECT d.a, s.a, i.a FROM d, s, i WHERE i.id = 1", ["2|2|2"])
+        .differs(Database::Sqlite, "a time in a row may be written with a blank", |case| {
+            case.rows("SELECT v FROM i WHERE id = 2", ["2026-11-30 23:00:00"])
+        })
 }
 
 fn an_older_delete_deletes_nothing() -> Case {

@@ -56,6 +56,9 @@ async fn every_row_of_a_record_is_shown_and_rows_that_no_record_has_are_a_fix() 
             && text.contains("did you mean lines?"),
         "{text}"
     );
+    rig.sink_lines = "table = [{ table = 'a', when = { 'value.tipe' = 'x' } }, { mode = 'skip' }]".to_owned();
+    let (code, text) = said(&rig, "check").await;
+    assert!(code != 0 && text.contains("when: no record that was looked at fits section 1"), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -120,4 +123,14 @@ async fn an_amount_is_replayed_behind_other_amounts_of_its_key() {
     rig.sink_lines = lines.replace("'a',", "'a', unknown_fields = 'ignore',");
     let (code, text) = said(&rig, "dead-letters replay").await;
     assert_eq!((code, rig.schema.number("SELECT n FROM a").await), (0, 12), "{text}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_a_procedure_warns_of_is_not_logged() {
+    let rig: Rig = rig("warns", "table.sql = 'CALL warn(:s)'", &[r#"{"s":"hunter2"}"#]).await;
+    rig.schema
+        .execute("CREATE PROCEDURE warn(s text) LANGUAGE plpgsql AS $$ BEGIN RAISE WARNING '%', s; END $$")
+        .await;
+    let (code, text) = said(&rig, "run --until-end").await;
+    assert!(code == 0 && !text.contains("hunter2"), "{text}");
 }

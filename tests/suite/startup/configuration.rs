@@ -56,7 +56,7 @@ async fn the_file() {
         ),
         wrong(
             "a later part's key",
-            &[("table = \"@t\"", "mode = \"newer-wins\"")],
+            &[("table = \"@t\"", "format = \"csv\"")],
             &["oncesink.toml:16: ", "mode", "planned"],
         ),
         wrong(

@@ -151,5 +151,6 @@ pub(crate) fn is_value(text: &str) -> bool {
 
 /// A text as a JSON string.
 pub(crate) fn string(text: &str) -> String {
-    serde_json::Value::from(text).to_string()
+    // Writing a text cannot fail.
+    serde_json::to_string(text).unwrap_or_default()
 }

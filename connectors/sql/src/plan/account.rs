@@ -3,7 +3,7 @@
 //! Names of fields are told, values are not.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use oncesink_engine::config::nearest;
 use oncesink_engine::{Account, Met, Reason, Record, names};
@@ -75,17 +75,17 @@ impl<T: Table> Mappings<T> {
                 }),
             );
         }
-        // With a section that skips the rest, a mistake in a `when` would leave out every record.
-        let asked: BTreeSet<String> = topic
-            .mappings()
-            .flat_map(|mapping| mapping.section.when.places())
-            .map(ToString::to_string)
-            .collect();
+        // With a section that skips the rest, a mistake in a `when` leaves records out without any being bad.
+        let unmet = (1..)
+            .zip(topic.sections.iter().zip(&seen))
+            .filter(|(_, (_, seen))| !records.is_empty() && seen.headers.is_empty());
+        let unmet = unmet.filter_map(|(nth, (section, _))| {
+            let mapping = section.mapping().filter(|mapping| !mapping.section.when.is_empty())?;
+            Some(format!("section {nth} ({})", mapping.table.display()))
+        });
         let mut account = Account::new(places, left);
         account.fields = Some((known.values().filter(|is_known| **is_known).count(), known.len()));
-        if !records.is_empty() && seen.iter().all(|seen| seen.headers.is_empty()) {
-            account.unmet = asked.into_iter().collect();
-        }
+        account.unmet = unmet.collect();
         Some(account)
     }
 }

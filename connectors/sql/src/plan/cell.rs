@@ -69,8 +69,27 @@ impl<'b> RowCell<'b> {
 }
 
 /// Appends a value that is not null.
-#[inline]
+#[inline(always)]
 pub(super) fn encode_cell<T: Table>(
+    mapping: &Mapping<T>,
+    record: &Record<'_>,
+    index: usize,
+    column: &Column,
+    cell: &RowCell<'_>,
+    out: &mut Vec<u8>,
+) -> Result<(), Box<BadRecord>> {
+    match cell {
+        // Nearly all are this one, and a call for each costs a fiftieth of the whole process.
+        RowCell::Json(raw) if column.takes != Takes::Unsupported => {
+            let encoded = mapping.table.encode(index, Cell::Json(raw), &mapping.converters[index].form, out);
+            encoded.map_err(|fault| Box::new(mapping.unfit(record, column, &fault)))
+        }
+        _ => encode_any(mapping, record, index, column, cell, out),
+    }
+}
+
+#[inline(never)]
+fn encode_any<T: Table>(
     mapping: &Mapping<T>,
     record: &Record<'_>,
     index: usize,

@@ -298,6 +298,8 @@ mod tests {
             (r#"{"mode":"insert","columns":{"a":{"add":true}}}"#, "add goes with"),
             (r#"{"newer":"v","columns":{"a":{"add":true}}}"#, "add and newer exclude each other"),
             (r#"{"when":{"value":{"type":"paid"}}}"#, "a place stands in quotes"),
+            (r#"{"format":"debezium","when":{"value.after.a":5}}"#, "would miss the events"),
+            (r#"{"format":"debezium","sql":"CALL p(:a)"}"#, "would run for a delete"),
             (r#"{"format":"debezium"}"#, "this connector takes none of"),
             (r#"{"mode":"upsert","key":["id"]}"#, "needs a word on records without a value"),
             (r#"{"key":["id"]}"#, "takes no key"),

@@ -77,6 +77,8 @@ struct More {
     version: Option<Version>,
     /// By column of the sums: the amounts so far and, once there are several, the cell of their sum.
     sums: Vec<(Option<Sum>, Vec<u8>)>,
+    /// Earlier rows of which `put` leaves something. They are merged once, at the end: else a large value would be copied for each small change behind it.
+    beneath: Vec<RowAt>,
     /// Under [`Rule::All`], instead of `put`.
     rows: Vec<RowAt>,
 }
@@ -97,8 +99,6 @@ enum Rule {
 pub(super) struct Fold {
     by_key: HashMap<Box<[u8]>, Net>,
     deletes: Group,
-    sums: Vec<usize>,
-    mode: Mode,
     rule: Rule,
 }
 
@@ -114,13 +114,7 @@ impl Fold {
         let mut columns: Vec<usize> = mapping.key.iter().copied().chain(mapping.merge.version).collect();
         // As in every group: in the table's order, whatever the file's.
         columns.sort_unstable();
-        Some(Self {
-            by_key: HashMap::new(),
-            deletes: Group::new(columns, 0),
-            sums: mapping.merge.sums.clone(),
-            mode: mapping.mode,
-            rule,
-        })
+        Some(Self { by_key: HashMap::new(), deletes: Group::new(columns, 0), rule })
     }
 
     pub(super) fn has(&self, key: &[u8]) -> bool {
@@ -138,7 +132,7 @@ impl Fold {
         entry: &Entry<'_, '_, T>,
         row: RowAt,
         need: Need,
-        groups: &mut Groups,
+        groups: &Groups,
         counts: &mut [Counts],
     ) -> Folded {
         let net = self.by_key.entry(entry.key.into()).or_default();
@@ -166,15 +160,10 @@ impl Fold {
                 }
                 collapse(counts, if is_older { entry.counted } else { counted });
                 if !is_older {
-                    let columns = mapping.table.columns().len();
-                    let row = if needed != Need::IfThere && groups.differ(earlier, row, &mapping.key) {
-                        // Another spelling of the same key: a row keeps the one that it was made with.
-                        groups.merge(columns, earlier, row, &mapping.key)
-                    } else if covers {
-                        row
-                    } else {
-                        groups.merge(columns, earlier, row, &[])
-                    };
+                    // With another spelling of the same key, too: a row keeps the one that it was made with.
+                    if !covers || (needed != Need::IfThere && groups.differ(earlier, row, &mapping.key)) {
+                        net.more().beneath.push(earlier);
+                    }
                     net.set(
                         (row, if needed == Need::IfThere { need } else { needed }, entry.counted),
                         version,
@@ -220,13 +209,13 @@ impl Fold {
     }
 
     /// What is left, sorted by key, so that transactions that write the same keys lock them in the same order.
-    pub(super) fn finish(self, groups: Groups) -> Changes {
+    pub(super) fn finish<T: Table>(self, mapping: &Mapping<T>, groups: Groups) -> Changes {
         let mut nets: Vec<(Box<[u8]>, Net)> = self.by_key.into_iter().collect();
         nets.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
         let mut changes = Changes::none(groups);
         changes.deletes.0 = self.deletes;
         for (_, net) in nets {
-            let more = net.more.map(|more| *more).unwrap_or_default();
+            let mut more = net.more.map(|more| *more).unwrap_or_default();
             if let Some((row, _)) = net.deleted {
                 changes.deletes.1.rows.push(row);
                 if !more.sources_before.is_empty() {
@@ -236,12 +225,19 @@ impl Fold {
             }
             more.rows.iter().for_each(|at| changes.rows[at.group].rows.push(at.row));
             let Some((mut at, need, _)) = net.put else { continue };
-            if more.sums.iter().any(|(_, cell)| !cell.is_empty()) {
-                at = changes
-                    .groups
-                    .with(at, |column| Some(&more.sums[self.sums.iter().position(|sum| *sum == column)?].1));
+            if !more.beneath.is_empty() {
+                more.beneath.push(at);
+                at = changes.groups.merge(mapping.table.columns().len(), &more.beneath, &mapping.key);
+                for picked in [&mut changes.rows, &mut changes.updates] {
+                    picked.resize_with(changes.groups.groups().len(), Default::default);
+                }
             }
-            let picked = if need == Need::Make || self.mode == Mode::Update {
+            if more.sums.iter().any(|(_, cell)| !cell.is_empty()) {
+                at = changes.groups.with(at, |column| {
+                    Some(&more.sums[mapping.merge.sums.iter().position(|sum| *sum == column)?].1)
+                });
+            }
+            let picked = if need == Need::Make || mapping.mode == Mode::Update {
                 &mut changes.rows
             } else {
                 &mut changes.updates

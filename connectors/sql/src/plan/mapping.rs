@@ -198,6 +198,7 @@ impl<T: Table> Mapping<T> {
     }
 
     /// A bad record because of one column's value.
+    #[cold]
     pub(super) fn unfit(&self, record: &Record<'_>, column: &Column, fault: &Fault) -> BadRecord {
         let message = format!(
             "field {}: {} does not fit column {}.{} {}",
@@ -232,7 +233,7 @@ impl<T: Table> Mapping<T> {
     pub(super) fn lacking(&self, record: &Record<'_>, column: &Column) -> BadRecord {
         if self.is_statement() {
             let message = format!(
-                "parameter :{0}: the record does not carry it (columns.{0} = {{ optional = true }} would make it NULL)",
+                "parameter :{0}: the record has no value for it (optional = true in columns.{0} lets it be NULL)",
                 column.name
             );
             return self.concerning(record.bad_record(Reason::MissingField, message), Some(column));

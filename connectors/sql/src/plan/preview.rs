@@ -7,6 +7,7 @@ use super::cell::RowCell;
 use super::column::Table;
 use super::convert::Converter;
 use super::encode::Mappings;
+use super::mapping::Tombstones;
 use super::records::Records;
 use super::topic::Action;
 use crate::value;
@@ -56,6 +57,11 @@ impl<T: Table> Mappings<T> {
                 whole = Some(Touches::Everything);
             } else if mapping.is_statement() {
                 whole.get_or_insert(Touches::Unknown);
+            } else if mapping.merge.version.is_some()
+                && mapping.tombstones != Tombstones::Delete
+                && topic.sections.len() == 1
+            {
+                // The table knows which is newer, and no delete makes it forget.
             } else if !mapping.key.is_empty() {
                 keys.push([mapping.table.sql().into_bytes(), row.key(step)?].concat());
                 let sets = |column: usize| {

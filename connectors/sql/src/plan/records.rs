@@ -29,7 +29,7 @@ impl<'t, 'b, T: Table> Records<'t, 'b, T> {
         record: &Record<'b>,
         mut take: impl FnMut(&Step<'_, 'b, T>, &RowReader<'b>) -> Outcome,
     ) -> Outcome {
-        let mut weight = 0;
+        let (mut weight, mut size) = (0, None);
         self.walker.walk(record, &mut |step| {
             if step.action == Action::Nothing {
                 return Ok(());
@@ -37,7 +37,11 @@ impl<'t, 'b, T: Table> Records<'t, 'b, T> {
             let row = self.rows[step.section].get_or_insert_with(|| RowReader::new(step.mapping));
             let nth = step.element.or(step.input.nth);
             if let Err(bad) = row.read(step).and_then(|()| take(step, row)) {
-                let mut bad = if step.action == Action::Write { row.with_others(step.mapping, record, bad) } else { bad };
+                let mut bad = if step.action == Action::Write {
+                    row.with_others(step.mapping, record, bad)
+                } else {
+                    bad
+                };
                 bad.message.extend(nth.map(|nth| format!(" (in the row of index {nth})")));
                 return Err(bad);
             }
@@ -45,12 +49,22 @@ impl<'t, 'b, T: Table> Records<'t, 'b, T> {
                 // Key and headers are looked through for each of several values.
                 let beside = record.key().map_or(0, <[u8]>::len) + record.headers().iter().size_hint().0;
                 weight += beside + row.cells.iter().flatten().map(RowCell::bytes).sum::<usize>();
-                if weight > GROWTH_MAX * (beside + record.value().map_or(0, <[u8]>::len)) {
-                    let message = format!("its rows come to more than {GROWTH_MAX} times its size, since each repeats what stands beside them; write that into a table of its own");
-                    return Err(Box::new(step.mapping.bad(record, Reason::TooLong, message, None)));
+                if weight > GROWTH_MAX * *size.get_or_insert_with(|| beside + bytes_of_values(record)) {
+                    return Err(Box::new(step.mapping.bad(record, Reason::TooLong, too_large(), None)));
                 }
             }
             Ok(())
         })
     }
+}
+
+/// Of the record's own, and of those of its headers.
+fn bytes_of_values(record: &Record<'_>) -> usize {
+    record.headers().iter().map(|(_, value)| value).chain([record.value()]).flatten().map(<[u8]>::len).sum()
+}
+
+fn too_large() -> String {
+    format!(
+        "its rows come to more than {GROWTH_MAX} times its size, since each repeats what stands beside them; write that into a table of its own"
+    )
 }

@@ -31,7 +31,12 @@ fn no_key<T: Table>(mapping: &Mapping<T>, record: &Record<'_>, column: usize, nu
     let (reason, message) = if null {
         (Reason::NullInKey, format!("key column {table}.{name}: null is no key"))
     } else if record.key().is_none() && mapping.reads_key {
-        (Reason::NoKey, format!("key column {table}.{name}: the record has no key"))
+        (
+            Reason::NoKey,
+            format!(
+                "key column {table}.{name}: the record has no key (key_from = \"value\" takes it from the value)"
+            ),
+        )
     } else {
         (Reason::NoKey, format!("key column {table}.{name}: the record does not carry it"))
     };
@@ -150,6 +155,10 @@ impl<'b> RowReader<'b> {
     /// The cells that have no place of their own in the record, and the fields that have no column.
     fn complete<T: Table>(&mut self, step: &Step<'_, 'b, T>, is_first: bool) -> Result<(), Refusal> {
         let mapping = step.mapping;
+        if self.is_partial && mapping.is_statement() {
+            let message = "the source left out a large value that the statement asks for; give the source's table REPLICA IDENTITY FULL";
+            return Err((Reason::Rejected, message.to_owned()));
+        }
         for column in &mapping.merge.sums {
             if matches!(self.cells[*column], None | Some(RowCell::Null)) {
                 self.cells[*column] = Some(RowCell::json("0"));
@@ -305,6 +314,9 @@ impl<'b> RowReader<'b> {
         let guarded = mapping.guarded.iter().copied();
         guarded.filter_map(|index| Some((index, mapping.table.columns().get(index)?))).filter_map(
             |(index, column)| match self.cells.get(index).and_then(Option::as_ref) {
+                Some(RowCell::Null) if column.not_null && mapping.is_statement() => {
+                    Some(mapping.lacking(record, column))
+                }
                 Some(RowCell::Null) if column.not_null => {
                     let why = "is NOT NULL, the field is null";
                     Some(mapping.closed(record, column, Reason::NullInNotNull, why))
@@ -391,6 +403,13 @@ impl<'b> RowReader<'b> {
     fn check_twins<T: Table>(&mut self, step: &Step<'_, 'b, T>) -> Outcome {
         let (mapping, record) = (step.mapping, step.input.record);
         for (index, slot) in &mapping.twins {
+            let Some(raw) = self.reader.values[*slot] else { continue };
+            if mapping.is_verbatim
+                && self.schema.is_none()
+                && matches!(&self.cells[*index], Some(RowCell::Json(key)) if key == raw)
+            {
+                continue;
+            }
             let Ok(Some(twin)) = self.find(step, *index, &Source::Field(*slot)) else { continue };
             let Some(cell) = self.cells[*index].as_ref().filter(|cell| **cell != twin) else { continue };
             let column = &mapping.table.columns()[*index];

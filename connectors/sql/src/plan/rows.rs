@@ -130,8 +130,8 @@ pub struct Groups {
     index: HashMap<Box<[u64]>, usize>,
     /// One bit a column, for the row at hand.
     present: Vec<u64>,
-    /// Columns of the row before and its group: the next row mostly has the same.
-    last: Option<(Vec<u64>, usize)>,
+    /// The group of the row before: the next row mostly has the same.
+    last: usize,
     /// Bytes to make room for in the first group, which mostly is the only one.
     room: usize,
 }
@@ -152,7 +152,10 @@ impl Groups {
     }
 
     /// Index of the group of a row that carries these columns, of a table with so many.
-    pub(super) fn of(&mut self, columns: usize, carried: impl Iterator<Item = usize>) -> usize {
+    pub(super) fn of(&mut self, columns: usize, carried: impl Iterator<Item = usize> + Clone) -> usize {
+        if self.groups.get(self.last).is_some_and(|last| carried.clone().eq(last.columns.iter().copied())) {
+            return self.last;
+        }
         self.present.clear();
         self.present.resize(columns.div_ceil(64), 0);
         for column in carried {
@@ -160,20 +163,8 @@ impl Groups {
                 *word |= 1 << (column % 64);
             }
         }
-        if let Some((last, group)) = &self.last
-            && *last == self.present
-        {
-            return *group;
-        }
-        let found = self.find();
-        match &mut self.last {
-            Some((last, group)) => {
-                last.clone_from(&self.present);
-                *group = found;
-            }
-            None => self.last = Some((self.present.clone(), found)),
-        }
-        found
+        self.last = self.find();
+        self.last
     }
 
     fn find(&mut self) -> usize {
@@ -213,28 +204,21 @@ impl Groups {
         RowAt { row: group.len() - 1, ..at }
     }
 
-    /// A new row with the columns of both: where both carry one, the later row's, but for these of the earlier one.
-    pub(super) fn merge(&mut self, columns: usize, earlier: RowAt, later: RowAt, keep: &[usize]) -> RowAt {
-        let mut cells = self.owned(earlier);
-        let kept: Vec<_> =
-            keep.iter().filter_map(|column| Some((*column, cells.get(column)?.clone()))).collect();
-        cells.extend(self.owned(later));
-        cells.extend(kept);
-        let group = self.of(columns, cells.keys().copied());
-        let mut row = 0;
-        if let Some(group) = self.groups.get_mut(group) {
-            row = group.len();
-            group.begin_row();
-            cells.values().for_each(|cell| group.cell(cell.as_deref()));
+    /// A new row with the columns of all these: of each the last one's cell, but the first one's of those to `keep`.
+    pub(super) fn merge(&mut self, columns: usize, rows: &[RowAt], keep: &[usize]) -> RowAt {
+        let mut cells = std::collections::BTreeMap::new();
+        for (nth, at) in rows.iter().enumerate() {
+            let group = &self.groups[at.group];
+            let carried = group.columns.iter().copied().zip(group.cells(at.row));
+            cells.extend(carried.filter(|(column, _)| nth == 0 || !keep.contains(column)));
         }
-        RowAt { group, row }
-    }
-
-    /// A row's cells by column.
-    fn owned(&self, at: RowAt) -> std::collections::BTreeMap<usize, Option<Vec<u8>>> {
-        let Some(group) = self.groups.get(at.group) else { return Default::default() };
-        let cells = group.cells(at.row).map(|cell| cell.map(<[u8]>::to_vec));
-        group.columns.iter().copied().zip(cells).collect()
+        let cells: Vec<_> =
+            cells.into_iter().map(|(column, cell)| (column, cell.map(<[u8]>::to_vec))).collect();
+        let at = self.of(columns, cells.iter().map(|(column, _)| *column));
+        let group = &mut self.groups[at];
+        group.begin_row();
+        cells.iter().for_each(|(_, cell)| group.cell(cell.as_deref()));
+        RowAt { group: at, row: group.len() - 1 }
     }
 }
 
@@ -269,7 +253,7 @@ mod tests {
         let mut groups = Groups::default();
         let earlier = put(&mut groups, &[(0, Some(b"k")), (1, Some(b"1")), (2, Some(b"2"))]);
         let later = put(&mut groups, &[(0, Some(b"k")), (2, None), (3, Some(b"3"))]);
-        let merged = groups.merge(70, earlier, later, &[]);
+        let merged = groups.merge(70, &[earlier, later], &[]);
         let group = &groups.groups()[merged.group];
         assert_eq!(group.columns, [0, 1, 2, 3]);
         assert_eq!(

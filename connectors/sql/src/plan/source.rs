@@ -262,7 +262,7 @@ impl<T: Table> Mapping<T> {
                 let at_source = if self.section.is_debezium {
                     ". The source puts other columns into the key by message.key.columns"
                 } else {
-                    ""
+                    ", or delete = \"none\" where records have no key"
                 };
                 return Err(format!(
                     "delete = \"tombstone\": key column {name} comes from the value, which a record without a value does not have; write key_from = \"key\", or columns.{name} = \"key...\"{at_source}"

@@ -52,7 +52,7 @@ impl<'m, T: Table> Work<'m, T> {
 
     fn finish(self) -> Changes {
         let changes = match self.fold {
-            Some(fold) => fold.finish(self.groups),
+            Some(fold) => fold.finish(self.mapping, self.groups),
             None => Changes::all(self.groups, self.order, self.sources),
         };
         Changes { truncate: self.truncate, merge: self.mapping.merge.clone(), ..changes }
@@ -222,7 +222,7 @@ impl<'m, T: Table> Stages<'m, T> {
                 step.is_sole().then_some(Counted { part: from.part, deletes: step.action == Action::Delete });
             let entry = Entry { key, from, counted, mapping, row };
             let folded = match at {
-                Some(at) => fold.put(&entry, at, need(step, row), &mut work.groups, &mut self.counts),
+                Some(at) => fold.put(&entry, at, need(step, row), &work.groups, &mut self.counts),
                 None => {
                     let cells = fold.delete_columns().iter().map(|column| row.encoded(step, *column));
                     let cells = cells.collect::<Result<Vec<_>, _>>()?;

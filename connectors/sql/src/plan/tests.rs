@@ -436,6 +436,19 @@ mod reports {
     }
 
     #[test]
+    fn a_large_value_is_not_copied_for_each_small_change_behind_it() {
+        let value = format!(r#"[{{"a":"{}"}}{}]"#, "x".repeat(10_000), r#",{"b":1}"#.repeat(500));
+        let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
+        slice.push(0, None, None, Some(b"1"), Some(value.as_bytes()), []);
+        let planned = mappings(Mode::Upsert, false)
+            .encode(&Batch::new(vec![Part::whole(Arc::new(slice.build()))]))
+            .unwrap();
+        let held: Vec<usize> =
+            planned.targets[0].1.groups().map(|chosen| chosen.group.bytes().len()).collect();
+        assert!(matches!(held[..], [10_000..11_000]), "{held:?}");
+    }
+
+    #[test]
     fn a_mode_by_key_needs_a_key_or_a_primary_key() {
         let config = serde_json::from_str(r#"{"mode":"upsert","delete":"none"}"#).unwrap();
         let error = Mapping::compile(&config, Arc::new(Memory::new(false))).unwrap_err();

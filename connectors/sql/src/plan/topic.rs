@@ -10,7 +10,7 @@ use super::keys::{Place, Truncate, When};
 use super::mapping::{Mapping, Tombstones, Unknown};
 use super::path::Path;
 use super::source::Source;
-use super::used::Used;
+use super::used::{Used, places};
 use crate::format::debezium::Event;
 use crate::format::document::{Document, Envelopes, Node};
 use crate::format::json::{self, Refusal};
@@ -192,10 +192,12 @@ impl<'t, 'b, T: Table> Walker<'t, 'b, T> {
                 (self.splits && bad.reason == Reason::InvalidJson).then(|| json::several(value.node.raw));
             several.flatten().ok_or(bad)?.into_iter().map(|raw| Node { raw, schema: None }).collect()
         };
-        several
-            .into_iter()
-            .enumerate()
-            .try_for_each(|(nth, node)| self.one(record, Some(&Document::new(node)), &key, Some(nth), take))
+        for (nth, node) in several.into_iter().enumerate() {
+            let payload =
+                self.values.payload(node.raw.as_bytes()).map_err(|refusal| topic.refused(record, refusal))?;
+            self.one(record, Some(&payload.unwrap_or(Document::new(node))), &key, Some(nth), take)?;
+        }
+        Ok(())
     }
 
     fn one(
@@ -295,7 +297,10 @@ impl<'i, 'b, T: Table> Input<'i, 'b, T> {
             };
         }
         let Some(path) = &mapping.section.rows else { return step(Action::Write, Some(&value.node), None) };
-        let Some(rows) = value.at(path).map_err(refused)? else { return step(Action::Nothing, None, None) };
+        let Some(rows) = value.at(path).map_err(refused)? else {
+            step(Action::Nothing, None, None)?;
+            return self.leaves_nothing(mapping, value, path);
+        };
         if mapping.replaces() {
             step(Action::Clear, None, None)?;
         }
@@ -316,6 +321,27 @@ impl<'i, 'b, T: Table> Input<'i, 'b, T> {
                 ),
             ),
         }
+    }
+
+    /// A value that has no section's rows, and fields that nobody takes, would be lost whole: its rows may stand under another name.
+    fn leaves_nothing(&self, mapping: &Mapping<T>, value: &Document<'b>, path: &[String]) -> Outcome {
+        let has_rows = || {
+            self.mappings()
+                .filter_map(|(_, other)| other.section.rows.as_ref())
+                .any(|path| matches!(value.at(path), Ok(Some(_))))
+        };
+        let used = self.outer().filter(|_| mapping.unknown != Unknown::Ignore && !has_rows());
+        let left = used.and_then(|used| used.left_of(value.members().ok()?.clone()).ok()).unwrap_or_default();
+        if left.is_empty() {
+            return Ok(());
+        }
+        let fields: Vec<String> = places(&left).iter().map(|place| names::field(place)).collect();
+        let message = format!(
+            "rows = \"{}\" is not there, and nothing takes {} (unknown_fields = \"ignore\" skips such records)",
+            Path::Value(path.to_vec()),
+            names::list(fields.iter().map(String::as_str))
+        );
+        Err(Box::new(mapping.unknown_field(self.record, &left, message)))
     }
 
     pub(super) fn is_taken_by(&self, mapping: &Mapping<T>) -> bool {

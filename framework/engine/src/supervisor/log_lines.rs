@@ -209,7 +209,7 @@ impl LogLines {
                 let to_skip = command_hints::command(to_skip);
                 tracing::error!(
                     "{place}{at} stopped: {}. {flow}. Nothing of {offset} or later is written. \
-                     Fix the table or the producer, then: {to_resume}\n      or leave it out: {to_skip}",
+                     Fix the table, the file or the producer, then: {to_resume}\n      or leave it out: {to_skip}",
                     halt.reason
                 );
             }

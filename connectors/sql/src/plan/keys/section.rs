@@ -147,7 +147,26 @@ impl Written {
         );
         let truncates = self.truncate == Some(Truncate::Apply);
         let of_table = self.table.is_some() || !self.key.is_empty() || newer || adds || deletes || truncates;
+        let begins = |place: &Place, words: &[&str]| match place {
+            Place::Record(Path::Value(names)) | Place::Row(names) => {
+                names.first().is_some_and(|name| words.contains(&name.as_str()))
+            }
+            Place::Record(Path::Header(name)) => words.contains(&name.as_str()),
+            _ => false,
+        };
+        let chooses_by_row = self.when.places().any(|place| begins(place, &["before", "after"]));
+        let mut places =
+            self.when.places().chain(self.columns.values().flat_map(|column| &column.value.from));
+        let reads_op = places.any(|place| begins(place, &["op", "__op", "__deleted"]));
         let conflicts = [
+            (
+                debezium && by_key && chooses_by_row && (deletes || delete.is_none()),
+                "when on a field of before or after would miss the events that lack it, deletes among them; choose by the key or by value.source, or write delete = \"none\"",
+            ),
+            (
+                debezium && sql && !reads_op,
+                "sql would run for a delete as for any other change; write when = { \"value.op\" = [\"c\", \"r\", \"u\"] } and a section for \"d\", or pass columns.op = \"value.op\"",
+            ),
             (
                 sql && (of_table || self.mode.is_some()),
                 "sql says all that is done: leave out table, mode, key, newer and add; delete can be \"none\", truncate \"skip\"",

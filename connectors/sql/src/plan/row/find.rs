@@ -128,8 +128,10 @@ impl<'b> RowReader<'b> {
     }
 
     fn first<T: Table>(&mut self, step: &Step<'_, 'b, T>, index: usize, sources: &[Source]) -> Found<'b> {
+        let was_partial = std::mem::take(&mut self.is_partial);
+        let mut found = None;
         for (nth, source) in sources.iter().enumerate() {
-            let found = match self.shared.iter().find(|(place, _)| *place == (index, nth)) {
+            found = match self.shared.iter().find(|(place, _)| *place == (index, nth)) {
                 Some((_, found)) => found.clone(),
                 None => {
                     let found = self.find(step, index, source)?;
@@ -139,11 +141,13 @@ impl<'b> RowReader<'b> {
                     found
                 }
             };
-            if found.is_some() {
-                return Ok(found);
+            // A value that the source left out is there all the same.
+            if found.is_some() || self.is_partial {
+                break;
             }
         }
-        Ok(None)
+        self.is_partial |= was_partial;
+        Ok(found)
     }
 
     fn field(&self, slot: usize) -> Option<Node<'b>> {
