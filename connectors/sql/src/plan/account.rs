@@ -21,6 +21,8 @@ use crate::value;
 
 /// Rows of one record that are looked at.
 const ROWS_MAX: usize = 10;
+/// Records that are looked at only to count their fields: a running sink asks again and again, with many.
+const RECORDS_FOR_FIELDS: usize = 20;
 
 /// What a section was given, by where paths begin.
 #[derive(Default)]
@@ -37,7 +39,9 @@ impl<T: Table> Mappings<T> {
         let topic = self.topic(topic).ok()?;
         let mut seen: Vec<Seen<'_>> = topic.sections.iter().map(|_| Seen::default()).collect();
         let (mut left, mut known, mut walker) = (Vec::new(), BTreeMap::new(), Walker::new(topic));
-        for record in records {
+        let names_places =
+            topic.mappings().any(|mapping| !mapping.places.is_empty() || !mapping.section.is_plain());
+        for record in records.iter().take(if names_places { usize::MAX } else { RECORDS_FOR_FIELDS }) {
             // What is wrong with a record is told by whoever writes it.
             let _ = walker.walk(record, &mut |step| {
                 if step.element.max(step.input.nth) >= Some(ROWS_MAX) {
