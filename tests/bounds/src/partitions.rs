@@ -16,6 +16,8 @@ const LIMIT_TRANSACTIONS: f64 = 5.0;
 const LIMIT_SECONDS: f64 = 30.0;
 /// So long the quiet time is looked at.
 const QUIET: Duration = Duration::from_secs(30);
+/// A session that rests tells the server its count up to ten seconds late.
+const COUNTED_WITHIN: Duration = Duration::from_secs(11);
 const RECORD_EVERY: Duration = Duration::from_secs(1);
 const PATIENCE: Duration = Duration::from_secs(300);
 
@@ -40,8 +42,8 @@ pub(crate) async fn measure(arena: &Arena) -> Vec<Bound> {
         eventually(PATIENCE, async || (sink.schema.count("orders").await == rows).then_some(())).await;
     };
     rows(written).await;
-    // The marks behind the records are stored as well, once.
-    let behind = "SELECT count(*) FROM kafka_offsets WHERE last_offset = 2";
+    // The marks behind the records are stored as well, once, and so are their leader epochs.
+    let behind = "SELECT count(*) FROM kafka_offsets WHERE last_offset = 2 AND leader_epoch IS NOT NULL";
     eventually(PATIENCE, async || (sink.schema.value::<i64>(behind).await == written).then_some(())).await;
 
     // By the server's own count, so that questions count as well.
@@ -49,6 +51,7 @@ pub(crate) async fn measure(arena: &Arena) -> Vec<Bound> {
         let sql = "SELECT (xact_commit + xact_rollback)::float8 FROM pg_stat_database WHERE datname = current_database()";
         sink.schema.value::<f64>(sql).await
     };
+    tokio::time::sleep(COUNTED_WITHIN).await;
     let (before, quiet) = (transactions().await, Instant::now());
     while quiet.elapsed() < QUIET {
         let partition = written as i32 * 7 % PARTITIONS;
