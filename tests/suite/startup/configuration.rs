@@ -57,7 +57,7 @@ async fn the_file() {
         wrong(
             "a later part's key",
             &[("table = \"@t\"", "format = \"csv\"")],
-            &["oncesink.toml:16: ", "mode", "planned"],
+            &["oncesink.toml:16: ", "format", "planned"],
         ),
         wrong(
             "a mode without its key",
