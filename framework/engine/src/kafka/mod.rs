@@ -23,6 +23,8 @@ pub(crate) mod refusal;
 mod starts;
 pub use ffi::{DrainQueue, Item, RawHeaders, RawRecord, WriterWake};
 mod mock;
+pub mod producer;
+pub mod topics;
 pub use mock::MockCluster;
 mod monitor;
 #[cfg(feature = "testing")]

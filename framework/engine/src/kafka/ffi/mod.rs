@@ -19,6 +19,7 @@ pub use record::{Item, RawHeaders, RawRecord};
 mod list;
 pub(super) use list::set_leader_epoch;
 mod conf;
+pub(super) mod transaction;
 pub(super) use conf::property_names;
 mod mock;
 pub(super) use mock::make_usable;

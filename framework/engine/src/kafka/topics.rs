@@ -1,0 +1,35 @@
+//! Makes topics of our own.
+
+use std::collections::BTreeMap;
+
+use rdkafka::ClientConfig;
+use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
+use rdkafka::client::DefaultClientContext;
+
+use super::producer::{TRANSACTION_TIMEOUT, Trouble};
+use super::{CLIENT_ID, ErrorCode, FORCED_PROPERTIES};
+
+/// Makes a topic of one partition with the cluster's replication; answers whether it was not there before.
+///
+/// # Errors
+/// The brokers do not answer, or do not allow it.
+pub async fn create(
+    properties: &BTreeMap<String, String>,
+    name: &str,
+    settings: &[(&str, &str)],
+) -> Result<bool, Trouble> {
+    let mut config = ClientConfig::new();
+    config.set("client.id", CLIENT_ID);
+    config
+        .extend(properties.clone().into_iter().filter(|(key, _)| !FORCED_PROPERTIES.contains(&key.as_str())));
+    let admin: AdminClient<DefaultClientContext> = config.create()?;
+    let topic = NewTopic { config: settings.to_vec(), ..NewTopic::new(name, 1, TopicReplication::Fixed(-1)) };
+    let patience = Some(TRANSACTION_TIMEOUT);
+    let options = AdminOptions::new().request_timeout(patience).operation_timeout(patience);
+    match admin.create_topics([&topic], &options).await?.pop() {
+        Some(Ok(_)) => Ok(true),
+        Some(Err((_, ErrorCode::TopicAlreadyExists))) => Ok(false),
+        Some(Err((_, code))) => Err(code.into()),
+        None => Err(ErrorCode::Fail.into()),
+    }
+}
