@@ -14,7 +14,7 @@ use super::{Names, SqlStore, SqlTransaction, Value};
 use crate::bookkeeping::{self, Migrations, Present};
 
 /// Another migration, or a writer that ends its transaction, is waited for this long.
-const PATIENCE: Duration = Duration::from_secs(15);
+pub(super) const PATIENCE: Duration = Duration::from_secs(15);
 
 /// In place of a version: an old table is being taken over, and its rows are not copied yet.
 const ADOPTING: i32 = 0;

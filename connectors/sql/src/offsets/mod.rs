@@ -17,6 +17,7 @@ mod topics;
 mod letters;
 mod operator;
 
+pub mod extra;
 mod migrate;
 
 mod methods;
