@@ -26,7 +26,7 @@ pub(crate) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
-    /// Run the sinks until SIGTERM or SIGINT
+    /// Run the sinks and relays until SIGTERM or SIGINT
     Run {
         /// Stop when what is in the topics now has been stored; in a topic that does not exist there is nothing
         #[arg(long)]
@@ -42,13 +42,13 @@ pub(crate) enum Verb {
     Check,
     /// See what it is worth: kills in the midst of transactions, beside the usual order of commits. Needs no Kafka, no database server and no file
     Demo(Demo),
-    /// Create or upgrade the tables that hold the offsets
+    /// Create or upgrade the tables that hold the offsets, and the tables and topics of ours that the file needs
     Migrate(Migrate),
     /// Show the first records of the topics and the row that each becomes, and write nothing
     Preview(Preview),
     /// Show where every partition stands
     Status,
-    /// Leave out the one record before which a partition stopped
+    /// Leave out the one record before which a partition stopped, or such an event of a relay
     Skip(Skip),
     /// End a stop: the partition tries again at its stored offset
     Resume(Resume),
@@ -206,7 +206,7 @@ pub(crate) struct Preview {
 
 #[derive(Debug, Args)]
 pub(crate) struct Where {
-    /// [SINK] TOPIC/PARTITION; SINK may be left out when there is only one
+    /// [SINK] TOPIC/PARTITION, or RELAY; SINK may be left out when there is only one
     #[arg(required = true, num_args = 1..=2, value_name = "PLACE")]
     pub(crate) place: Vec<String>,
 }
@@ -216,8 +216,8 @@ pub(crate) struct Skip {
     #[command(flatten)]
     pub(crate) at: Where,
 
-    /// The stored offset, which is the offset of the record to leave out; nothing happens when another stands there
-    #[arg(long, value_name = "OFFSET")]
+    /// The stored offset, which is the offset of the record to leave out, or the position of a relay's event; nothing happens when another stands there
+    #[arg(long, value_name = "OFFSET", allow_negative_numbers = true)]
     pub(crate) expect: i64,
 
     /// Why, for those who read the events later

@@ -23,6 +23,7 @@ pub use operated::Operated;
 mod http;
 mod place;
 mod registry;
+mod relays;
 mod signals;
 mod verbs;
 
@@ -48,7 +49,10 @@ pub struct Command {
 impl Command {
     /// With the connectors that come with oncesink.
     pub fn bundled() -> Self {
-        Self::default()
+        let mut registry = Registry::default();
+        registry.add_relay::<oncesink::postgres::Postgres>();
+        registry.add_relay::<oncesink::mysql::Mysql>();
+        Self { registry }
             .with::<oncesink::postgres::Postgres, oncesink_postgres::TableSink<Keys>>()
             .with::<oncesink::mysql::Mysql, oncesink_mysql::TableSink<Keys>>()
             .with::<oncesink::sqlite::Sqlite, oncesink_sqlite::TableSink<Keys>>()
@@ -100,7 +104,8 @@ impl Command {
             let mut resolved = Resolved::parse(&text, &name, &environment, &known)?;
             for sink in &config.sinks {
                 if let Some(remark) = self.registry.of(sink)?.left_open(sink, &environment) {
-                    resolved.remark(&["sinks", &sink.name, "target", "url"], &remark);
+                    let [top, database] = sink.keys_in_file();
+                    resolved.remark(&[top, &sink.name, database, "url"], &remark);
                 }
             }
             return verbs::config::run(&resolved, Output { json });

@@ -7,6 +7,7 @@ use async_trait::async_trait;
 use oncesink::config::{Config, ConfigError, Environment, KafkaSection, Kind, SinkSection};
 use oncesink::letters::{self, Letters, Permissions, Report, Selection};
 use oncesink::plan::{Account, Outlook, Preview};
+use oncesink::relay::{OutboxStore, Published};
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{Meaning, Moved, Preflight, Reset, StatusRow, VerbError};
 use oncesink::{
@@ -15,20 +16,40 @@ use oncesink::{
 
 use crate::exit::Failed;
 use crate::operated::Operated;
+use crate::relays::{self, MakeRelay};
 
 /// The kinds in the order in which they were added.
 #[derive(Default)]
-pub(crate) struct Registry(Vec<Box<dyn AnyKind>>);
+pub(crate) struct Registry {
+    sinks: Vec<Box<dyn AnyKind>>,
+    /// Each with the sink of its ledger.
+    relays: Vec<(Box<dyn AnyKind>, MakeRelay)>,
+}
 
 impl Registry {
     pub(crate) fn add<S: Operated, K: Sink<S>>(&mut self) {
-        self.0.retain(|kind| kind.kind().name != K::KIND);
-        self.0.push(Box::new(Typed::<S, K>(PhantomData)));
+        self.sinks.retain(|kind| kind.kind().name != K::KIND);
+        self.sinks.push(Box::new(Typed::<S, K>(PhantomData)));
+    }
+
+    pub(crate) fn add_relay<S: Operated + OutboxStore>(&mut self) {
+        self.relays.push((Box::new(Typed::<S, Published<S>>(PhantomData)), relays::make::<S>));
+    }
+
+    /// The kind of a relay.
+    pub(crate) fn relay(&self, relay: &SinkSection) -> Result<&(Box<dyn AnyKind>, MakeRelay), Failed> {
+        self.relays.iter().find(|(kind, _)| kind.kind().name == relay.target.kind).ok_or_else(|| {
+            let known: Vec<&str> = self.relays.iter().map(|(kind, _)| kind.kind().name).collect();
+            let (name, kind, known) = (&relay.name, &relay.target.kind, known.join(", "));
+            Failed::configuration(format!(
+                "relays.{name}.source.kind: there is no relay for {kind:?}; known here: {known}"
+            ))
+        })
     }
 
     /// For the reading of the file.
     pub(crate) fn kinds(&self) -> Vec<Kind> {
-        self.0.iter().map(|kind| kind.kind()).collect()
+        self.sinks.iter().map(|kind| kind.kind()).collect()
     }
 
     /// Reads each sink's own keys, so that their mistakes are found before anything is contacted.
@@ -44,15 +65,20 @@ impl Registry {
 
     /// The kind of a sink.
     pub(crate) fn of(&self, sink: &SinkSection) -> Result<&dyn AnyKind, Failed> {
-        self.0.iter().find(|kind| kind.kind().name == sink.target.kind).map(AsRef::as_ref).ok_or_else(|| {
-            let known: Vec<&str> = self.0.iter().map(|kind| kind.kind().name).collect();
-            Failed::configuration(format!(
-                "sinks.{}.target.kind: unknown kind {:?}; known here: {}",
-                sink.name,
-                sink.target.kind,
-                known.join(", ")
-            ))
-        })
+        if sink.relay().is_some() {
+            return Ok(&*self.relay(sink)?.0);
+        }
+        self.sinks.iter().find(|kind| kind.kind().name == sink.target.kind).map(AsRef::as_ref).ok_or_else(
+            || {
+                let known: Vec<&str> = self.sinks.iter().map(|kind| kind.kind().name).collect();
+                Failed::configuration(format!(
+                    "sinks.{}.target.kind: unknown kind {:?}; known here: {}",
+                    sink.name,
+                    sink.target.kind,
+                    known.join(", ")
+                ))
+            },
+        )
     }
 }
 

@@ -108,6 +108,16 @@ pub use oncesink_sql::offsets;
 #[doc(inline)]
 pub use oncesink_sql::{plan, value};
 
+/// Events of an outbox table reach Kafka exactly once: `Relay::<Postgres, Published<_>>::new(..)?.task(false)` [runs](run) beside sinks.
+pub mod relay {
+    #[doc(inline)]
+    pub use oncesink_engine::relay::*;
+    #[doc(hidden)]
+    pub use oncesink_sql::outbox::OutboxStore;
+    #[doc(inline)]
+    pub use oncesink_sql::outbox::{Published, migrate, migration_text};
+}
+
 /// The file that says what is read and where it goes.
 pub mod config {
     #[doc(inline)]

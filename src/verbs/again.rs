@@ -30,7 +30,7 @@ pub(super) fn records(moves: &[Move<'_>], topic_id: &str, looked: bool) -> i64 {
     again.sum()
 }
 
-fn is_other(row: &StatusRow, topic_id: &str) -> bool {
+pub(super) fn is_other(row: &StatusRow, topic_id: &str) -> bool {
     !topic_id.is_empty() && row.topic_id.as_deref().is_some_and(|stored| stored != topic_id)
 }
 

@@ -24,22 +24,29 @@ pub(crate) struct Finding {
     /// Brokers, database or table.
     place: String,
     ok: bool,
+    /// It works, and is not known to be safe.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    warning: bool,
     says: String,
 }
 
 impl Finding {
-    fn new(what: &'static str, place: impl Into<String>, verdict: Result<String, String>) -> Self {
+    pub(super) fn new(what: &'static str, place: impl Into<String>, verdict: Result<String, String>) -> Self {
         let ok = verdict.is_ok();
         let says = verdict.unwrap_or_else(|problem| problem);
-        Self { what, place: place.into(), ok, says }
+        Self { what, place: place.into(), ok, warning: false, says }
+    }
+
+    pub(super) fn warning(what: &'static str, place: impl Into<String>, says: String) -> Self {
+        Self { warning: true, ..Self::new(what, place, Ok(says)) }
     }
 }
 
 /// What was found, and the promise of each sink for which all is well.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Findings {
-    checks: Vec<Finding>,
-    promises: Vec<String>,
+    pub(super) checks: Vec<Finding>,
+    pub(super) promises: Vec<String>,
 }
 
 impl Findings {
@@ -52,7 +59,11 @@ impl Findings {
             .checks
             .iter()
             .map(|finding| {
-                let verdict = if finding.ok { "ok" } else { "FIX" };
+                let verdict = match (finding.ok, finding.warning) {
+                    (false, _) => "FIX",
+                    (true, true) => "WARN",
+                    (true, false) => "ok",
+                };
                 vec![finding.what.to_owned(), finding.place.clone(), verdict.to_owned(), finding.says.clone()]
             })
             .collect();
@@ -70,6 +81,12 @@ pub(crate) async fn run(context: &Context) -> Result<Exit, Failed> {
 pub(crate) async fn look(context: &Context) -> Result<Findings, Failed> {
     let mut findings = Findings::default();
     for sink in &context.config.sinks {
+        if let Some(relay) = sink.relay() {
+            let found = super::relay::check(context, sink, relay).await?;
+            findings.checks.extend(found.checks);
+            findings.promises.extend(found.promises);
+            continue;
+        }
         let before = findings.checks.len();
         let (monitor, topics) = match cluster::monitor(&context.config.kafka) {
             Ok(monitor) => {

@@ -33,7 +33,7 @@ pub(crate) async fn run(context: &Context, migrate: &Migrate) -> Result<Exit, Fa
         } else {
             store.migrate(adopt).await.map(|done| {
                 if done.is_empty() {
-                    lines.push(format!("{database}: nothing to do"));
+                    lines.push(nothing_to_do(&database));
                 }
                 lines.extend(done.iter().cloned());
                 json!({ "database": database, "done": done })
@@ -49,11 +49,30 @@ pub(crate) async fn run(context: &Context, migrate: &Migrate) -> Result<Exit, Fa
             made => results.push(answer(sink, made)?),
         }
     }
+    for (sink, relay) in context.config.sinks.iter().filter_map(|sink| Some((sink, sink.relay()?))) {
+        let database = sink.target.shown();
+        if migrate.print {
+            let text = super::relay::migration_text(context, sink, relay).await?;
+            lines.push(format!("-- {database}\n{text}"));
+            results.push(json!({ "database": database, "relay": sink.name, "sql": text }));
+        } else {
+            let done = super::relay::migrate(context, sink, relay)
+                .await
+                .map_err(|failed| super::after(&lines, failed))?;
+            lines.retain(|line| done.is_empty() || *line != nothing_to_do(&database));
+            lines.extend(done.iter().cloned());
+            results.push(json!({ "database": database, "relay": sink.name, "done": done }));
+        }
+    }
     if without == results.len() {
         return Err(Failed::refused(lines.join("\n")));
     }
     context.output.print(&results, &lines.join("\n"))?;
     Ok(Exit::Done)
+}
+
+fn nothing_to_do(database: &str) -> String {
+    format!("{database}: nothing to do")
 }
 
 /// One sink for each database and offsets table.

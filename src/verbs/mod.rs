@@ -10,6 +10,7 @@ pub(crate) mod dead_letters;
 pub(crate) mod migrate;
 pub(crate) mod obstacles;
 pub(crate) mod preview;
+pub(crate) mod relay;
 pub(crate) mod reset;
 pub(crate) mod resume;
 pub(crate) mod run;
@@ -27,6 +28,7 @@ use crate::exit::Failed;
 use crate::output::Output;
 use crate::place::Place;
 use crate::registry::{AnyStore, Registry};
+use crate::relays::AnyRelay;
 
 /// What every verb works with.
 pub(crate) struct Context {
@@ -36,6 +38,12 @@ pub(crate) struct Context {
 }
 
 impl Context {
+    /// The relay whose ledger this sink reads.
+    pub(crate) fn relay(&self, sink: &SinkSection) -> Result<Box<dyn AnyRelay>, Failed> {
+        let (_, make) = self.registry.relay(sink)?;
+        make(&self.config.kafka, sink, &who()).map_err(|failure| at(sink, failure))
+    }
+
     /// The store of a sink.
     pub(crate) fn store(&self, sink: &SinkSection) -> Result<Box<dyn AnyStore>, Failed> {
         self.registry.of(sink)?.store(sink, &sink.group, &who()).map_err(|failure| at(sink, failure))

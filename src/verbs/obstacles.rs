@@ -16,6 +16,9 @@ pub(crate) async fn of(context: &Context, sink: &SinkSection, silent: Option<Str
     let names = Topics::parse(&sink.topics).map(|topics| topics.names().to_vec()).unwrap_or_default();
     let mut found = match silent {
         Some(silent) => vec![silent],
+        None if sink.relay().is_some() => {
+            super::relay::ledger(context, sink).await.err().into_iter().collect()
+        }
         None => {
             in_kafka(&context.config.kafka, sink, &names).await.unwrap_or_else(|failed| vec![failed.message])
         }

@@ -59,6 +59,8 @@ struct Previews {
     records: Vec<Shown>,
     /// Topics without a record.
     empty: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    relays: Vec<super::relay::Previewed>,
 }
 
 pub(crate) async fn run(context: &Context, arguments: &arguments::Preview) -> Result<Exit, Failed> {
@@ -71,6 +73,10 @@ pub(crate) async fn run(context: &Context, arguments: &arguments::Preview) -> Re
     let limit = usize::from(arguments.limit);
     let mut shown = Previews::default();
     for sink in sinks {
+        if let Some(relay) = sink.relay() {
+            shown.relays.push(super::relay::preview(context, sink, relay, limit).await?);
+            continue;
+        }
         let topics = cluster::topics(&monitor, sink).await.map_err(|error| cluster::at(kafka, &error))?;
         for topic in &topics {
             let parts = sample::first_records(&monitor, kafka, sink, topic, limit).await?;
@@ -88,7 +94,9 @@ pub(crate) async fn run(context: &Context, arguments: &arguments::Preview) -> Re
             }
         }
     }
-    context.output.print(&shown, &text(&shown))?;
+    let mut texts = vec![text(&shown)];
+    texts.extend(shown.relays.iter().map(ToString::to_string));
+    context.output.print(&shown, texts.join("\n").trim_start())?;
     Ok(Exit::Done)
 }
 
@@ -129,7 +137,7 @@ fn show(
 }
 
 /// Text where the bytes are text, else hexadecimal digits.
-fn bytes(bytes: &[u8]) -> String {
+pub(super) fn bytes(bytes: &[u8]) -> String {
     match std::str::from_utf8(bytes) {
         Ok(text) => text.to_owned(),
         Err(_) => bytes.iter().fold("\\x".to_owned(), |digits, byte| format!("{digits}{byte:02x}")),

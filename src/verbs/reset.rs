@@ -116,6 +116,15 @@ impl Order {
         Ok(Self { place, topic, partitions, ends, to })
     }
 
+    /// Whether records that were not read would never be: those before the new offset, or the last ones of a log that is gone.
+    fn passes_over(&self, rows: &[StatusRow]) -> bool {
+        self.partitions.iter().zip(&self.ends).zip(&self.to).any(|((partition, ends), to)| {
+            rows.iter().find(|row| row.place == *partition).map_or(*to > 0, |row| {
+                again::is_other(row, &self.topic.id) || *to > row.offset || row.offset > ends.high_watermark
+            })
+        })
+    }
+
     /// How many records at most would be written again.
     fn again(&self, rows: &[StatusRow], looked: bool) -> i64 {
         let moves = self.partitions.iter().zip(&self.ends).zip(&self.to).map(|((partition, ends), to)| {
@@ -152,6 +161,9 @@ async fn refuse_doubles(
         Err(VerbError::Unsupported(_)) => return Ok(()),
         rows => answer(sink, rows)?,
     };
+    if sink.relay().is_some() && orders.iter().any(|order| order.passes_over(&rows)) {
+        return super::relay::refuse_reset(context, sink).await;
+    }
     // The file's word on tables that have rows is about what has no stored offset yet.
     let looked = matches!(target, Target::Offset(_)) || sink.into_rows;
     for order in orders {

@@ -22,6 +22,10 @@ pub(crate) async fn run(context: Context, until_end: bool, any_port: bool) -> Re
     };
     let mut tasks = Vec::new();
     for sink in &context.config.sinks {
+        if sink.relay().is_some() {
+            tasks.push(context.relay(sink)?.task(until_end));
+            continue;
+        }
         let kind = context.registry.of(sink)?;
         let task = kind.task(&context.config.kafka, sink, &who(), until_end);
         tasks.push(task.map_err(|failure| super::at(sink, failure))?);

@@ -10,7 +10,7 @@ use oncesink::{TopicPartition, command_hints};
 use serde::Serialize;
 
 use super::cluster::TopicNow;
-use super::{Context, answer, cluster, obstacles};
+use super::{Context, answer, cluster, obstacles, relay};
 use crate::exit::{Exit, Failed};
 use crate::output::table;
 
@@ -66,11 +66,12 @@ impl Obstacle {
 enum Element<'e> {
     Partition(&'e Line),
     Sink(&'e Obstacle),
+    Relay(&'e relay::Waiting),
 }
 
 pub(crate) async fn run(context: &Context) -> Result<Exit, Failed> {
     let (mut lines, mut obstacles) = (Vec::new(), Vec::new());
-    let mut answered = false;
+    let (mut answered, mut outboxes) = (false, Vec::new());
     let mut failures: Vec<Failed> = Vec::new();
     for sink in &context.config.sinks {
         let told = match context.store(sink) {
@@ -88,6 +89,7 @@ pub(crate) async fn run(context: &Context) -> Result<Exit, Failed> {
                 let logs = logs(&context.config.kafka, &rows).await;
                 let found = obstacles::of(context, sink, logs.silent.clone()).await;
                 obstacles.extend(found.into_iter().map(|reason| Obstacle::of(sink, reason)));
+                outboxes.extend(relay::waiting(context, sink).await);
                 lines.extend(rows.into_iter().map(|row| line(&sink.name, row, &logs)));
             }
             Err((failed, unsupported)) => {
@@ -108,9 +110,11 @@ pub(crate) async fn run(context: &Context) -> Result<Exit, Failed> {
         Some(failed) => failed.exit,
         None => Exit::Done,
     };
-    let elements: Vec<Element<'_>> =
-        lines.iter().map(Element::Partition).chain(obstacles.iter().map(Element::Sink)).collect();
-    context.output.print(&elements, &text(&lines, &obstacles, now()))?;
+    let elements = lines.iter().map(Element::Partition).chain(obstacles.iter().map(Element::Sink));
+    let elements: Vec<Element<'_>> = elements.chain(outboxes.iter().map(Element::Relay)).collect();
+    let mut texts = vec![text(&lines, &obstacles, now()).trim_end().to_owned()];
+    texts.extend(outboxes.iter().map(ToString::to_string));
+    context.output.print(&elements, &texts.join("\n"))?;
     Ok(exit)
 }
 

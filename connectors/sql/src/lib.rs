@@ -10,6 +10,8 @@ mod format;
 pub mod hosts;
 #[doc(hidden)]
 pub mod offsets;
+#[doc(hidden)]
+pub mod outbox;
 pub mod plan;
 #[doc(hidden)]
 pub mod sink;

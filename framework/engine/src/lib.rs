@@ -34,6 +34,7 @@ pub use accounting::{Counts, Written};
 #[doc(hidden)]
 pub mod diagnose;
 pub mod letters;
+pub mod relay;
 pub mod store;
 
 mod writer;

@@ -112,7 +112,7 @@ fn regex(text: &str) -> Result<Regex, String> {
     })
 }
 
-fn check_name(topic: &str) -> Result<(), String> {
+pub(crate) fn check_name(topic: &str) -> Result<(), String> {
     if topic.len() > NAME_MAX {
         return Err(format!(
             "a topic's name has at most {NAME_MAX} characters, this one has {}",

@@ -20,6 +20,12 @@ pub(crate) async fn run(context: &Context, verb: &DeadLetters) -> Result<Exit, F
             selected(context, which, NEW)?
         }
     };
+    if sink.relay().is_some() {
+        let name = &sink.name;
+        return Err(Failed::refused(format!(
+            "{name} is a relay: its dead events are the rows of oncesink_dead_events"
+        )));
+    }
     let store = context.store(sink)?;
     let letters = answer(sink, store.letters())?;
     let chosen = Chosen { context, sink, letters: &*letters, selection };

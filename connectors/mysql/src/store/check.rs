@@ -95,7 +95,7 @@ fn grant(found: &Preflight, table: &str, lacking: &[&str]) -> String {
 }
 
 /// `user@host` as GRANT takes it.
-fn quoted(account: &str) -> String {
+pub(super) fn quoted(account: &str) -> String {
     let (user, host) = account.rsplit_once('@').unwrap_or((account, "%"));
     format!("'{}'@'{}'", user.replace('\'', "''"), host.replace('\'', "''"))
 }

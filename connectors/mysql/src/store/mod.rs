@@ -17,6 +17,7 @@ pub use server::Server;
 mod session;
 pub use session::{Session, SessionId};
 
+mod outbox;
 mod own_transaction;
 
 mod sql;

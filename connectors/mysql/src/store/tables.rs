@@ -196,7 +196,7 @@ fn filled(names: &Names, statement: &str, values: &[Value<'_>]) -> String {
     })
 }
 
-fn row(row: &MySqlRow) -> Result<Row, sqlx::Error> {
+pub(super) fn row(row: &MySqlRow) -> Result<Row, sqlx::Error> {
     let cell = |column: &MySqlColumn| {
         let nth = column.ordinal();
         Ok(if column.type_info().name().contains("INT") {

@@ -18,6 +18,7 @@ mod session;
 mod session_settings;
 pub use session::{Session, SessionId};
 
+mod outbox;
 mod own_transaction;
 mod places;
 

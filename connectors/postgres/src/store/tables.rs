@@ -163,7 +163,7 @@ fn query<'q>(sql: &'q str, values: &[Value<'q>]) -> Query<'q, sqlx::Postgres, Pg
     })
 }
 
-fn row(row: &PgRow) -> Result<Row, sqlx::Error> {
+pub(super) fn row(row: &PgRow) -> Result<Row, sqlx::Error> {
     let cell = |column: &sqlx::postgres::PgColumn| {
         let nth = column.ordinal();
         Ok(match column.type_info().name() {

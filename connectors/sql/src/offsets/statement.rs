@@ -218,7 +218,7 @@ pub enum Cell {
 pub struct Row(pub Vec<Cell>);
 
 impl Row {
-    pub(super) fn maybe_int(&self, column: usize) -> Result<Option<i64>, Failure> {
+    pub(crate) fn maybe_int(&self, column: usize) -> Result<Option<i64>, Failure> {
         match self.0.get(column) {
             Some(Cell::Int(number)) => Ok(Some(*number)),
             Some(Cell::Null) => Ok(None),
@@ -226,7 +226,7 @@ impl Row {
         }
     }
 
-    pub(super) fn int(&self, column: usize) -> Result<i64, Failure> {
+    pub(crate) fn int(&self, column: usize) -> Result<i64, Failure> {
         self.maybe_int(column)?.ok_or_else(|| unexpected(column, "a number", None))
     }
 
@@ -242,7 +242,7 @@ impl Row {
         self.maybe_small(column)?.ok_or_else(|| unexpected(column, "a number", None))
     }
 
-    pub(super) fn maybe_text(&self, column: usize) -> Result<Option<String>, Failure> {
+    pub(crate) fn maybe_text(&self, column: usize) -> Result<Option<String>, Failure> {
         match self.0.get(column) {
             Some(Cell::Text(text)) => Ok(Some(text.clone())),
             Some(Cell::Null) => Ok(None),
@@ -250,7 +250,7 @@ impl Row {
         }
     }
 
-    pub(super) fn text(&self, column: usize) -> Result<String, Failure> {
+    pub(crate) fn text(&self, column: usize) -> Result<String, Failure> {
         self.maybe_text(column)?.ok_or_else(|| unexpected(column, "text", None))
     }
 
@@ -261,7 +261,7 @@ impl Row {
         }
     }
 
-    pub(super) fn token(&self, column: usize) -> Result<Uuid, Failure> {
+    pub(crate) fn token(&self, column: usize) -> Result<Uuid, Failure> {
         self.text(column)?.parse().map_err(|_| unexpected(column, "a token", None))
     }
 

@@ -18,6 +18,7 @@ mod layers;
 mod librdkafka;
 mod located;
 mod redact;
+mod relay;
 mod resolved;
 mod rules;
 mod secret;
@@ -42,6 +43,7 @@ pub use http::HttpSection;
 pub use kafka::{KafkaProperties, KafkaSection, RefusedProperty};
 pub use librdkafka::Librdkafka;
 pub use located::Located;
+pub use relay::{RELAY_REFERENCE, RelaySection};
 pub use resolved::{Resolved, ResolvedKey};
 pub use secret::Secret;
 pub use sink::{BadRecordsMax, BatchSection, OnBadRecord, OnExpired, SinkSection, parse_policy};
@@ -81,7 +83,7 @@ pub struct Config {
     pub kafka: KafkaSection,
     /// `[http]`.
     pub http: HttpSection,
-    /// `[sinks.<name>]` by name; at least one.
+    /// `[sinks.<name>]` by name, then the [relays](SinkSection::relay); at least one.
     pub sinks: Vec<SinkSection>,
 }
 
@@ -119,7 +121,7 @@ impl Config {
 
         let node = Node { at: Place::file(name), path: String::new(), value: Value::Table(root) };
         let mut top = Section::of(node, &mut problems);
-        let [kafka, http, sinks] = ["kafka", "http", "sinks"].map(|key| top.take(key));
+        let [kafka, http, sinks, relays] = ["kafka", "http", "sinks", "relays"].map(|key| top.take(key));
         top.finish();
 
         let section = |node: Option<Node>, key: &str| {
@@ -134,6 +136,15 @@ impl Config {
         let mut read = Vec::new();
         for (sink, node) in Section::of(section(sinks, "sinks"), &mut problems).rest() {
             read.extend(sink::read(&sink, node, known.kinds, &mut problems));
+        }
+        for (relay, node) in Section::of(section(relays, "relays"), &mut problems).rest() {
+            if read.iter().any(|sink| sink.name == relay) {
+                problems.add(
+                    &node.at,
+                    format!("{relay:?} is the name of a sink too; commands tell them apart by name"),
+                );
+            }
+            read.extend(relay::read(&relay, node, known.kinds, &mut problems));
         }
         if read.is_empty() && problems.is_empty() {
             problems.add(&Place::file(name), "there is no sink; write a table [sinks.<name>]");

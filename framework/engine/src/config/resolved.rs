@@ -14,7 +14,7 @@ use super::redact::redacted;
 use super::section;
 use super::tree::{Node, Table, Value};
 use super::units::show_bytes;
-use super::{Config, Environment, Kind, Known, REFERENCE, SinkSection, kafka};
+use super::{Config, Environment, Kind, Known, REFERENCE, RELAY_REFERENCE, SinkSection, kafka};
 use crate::config::secret::Secret;
 
 /// A key of the effective configuration.
@@ -59,17 +59,19 @@ impl Resolved {
     ) -> Result<Self, ConfigError> {
         let config = Config::parse(text, name, environment, known)?;
         let (nobody, mut problems) = (Environment::default(), Problems::default());
-        let (reference, _) = layers::parse(REFERENCE, DEFAULT, &mut problems)?;
+        let examples = [REFERENCE, RELAY_REFERENCE].concat();
+        let (reference, _) = layers::parse(&examples, DEFAULT, &mut problems)?;
         let layers = Layers::read(text, name, environment, &mut problems)?.over(defaults(reference, &config));
         let root = layers.tree(environment, &mut problems);
         let reference =
-            Layers::read(REFERENCE, DEFAULT, &nobody, &mut problems)?.tree(&nobody, &mut problems);
+            Layers::read(&examples, DEFAULT, &nobody, &mut problems)?.tree(&nobody, &mut problems);
         let mut keys = Vec::new();
         let mut printer = Printer { reference: &reference, kinds: known.kinds, keys: &mut keys };
         printer.kafka(table_in(&root, &["kafka"]).clone(), &config);
         printer.section(&["http"], table_in(&root, &["http"]));
         for sink in &config.sinks {
-            printer.section(&["sinks", &sink.name], table_in(&root, &["sinks", &sink.name]));
+            let [top, _] = sink.keys_in_file();
+            printer.section(&[top, &sink.name], table_in(&root, &[top, &sink.name]));
         }
         Ok(Self { keys })
     }
@@ -143,7 +145,12 @@ fn defaults(mut reference: Dict, config: &Config) -> Dict {
         }
         (sink.name.clone(), figment::value::Value::from(keys))
     };
-    let sinks: Dict = config.sinks.iter().map(of_sink).collect();
+    let (relays, sinks): (Vec<_>, Vec<_>) = config.sinks.iter().partition(|sink| sink.relay.is_some());
+    let of_relay = reference.remove("relays").and_then(|relays| relays.find("example"));
+    let relays: Dict =
+        relays.iter().filter_map(|relay| Some((relay.name.clone(), of_relay.clone()?))).collect();
+    reference.insert("relays".to_owned(), relays.into());
+    let sinks: Dict = sinks.into_iter().map(of_sink).collect();
     reference.insert("sinks".to_owned(), sinks.into());
     reference
 }
@@ -223,7 +230,7 @@ impl Printer<'_> {
     /// What the reference says of a key: of a sink's, under its example.
     fn example(&self, path: &[&str], key: &str) -> Option<&Node> {
         let mut path = path.to_vec();
-        if let ["sinks", name, ..] = path.as_mut_slice() {
+        if let ["sinks" | "relays", name, ..] = path.as_mut_slice() {
             *name = "example";
         }
         if let ["sinks", _, "tables", ..] = path.as_slice() {

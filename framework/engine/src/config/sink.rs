@@ -7,6 +7,7 @@ use serde::de::DeserializeOwned;
 use super::choice::ONE_WRITER;
 use super::de;
 use super::error::{ConfigError, Place, Problems, hint};
+use super::relay::RelaySection;
 use super::section::{self, Section};
 use super::target::{self, Kind, TargetSection};
 use super::tree::{Node, Table, Value};
@@ -62,6 +63,7 @@ pub struct SinkSection {
     /// `table` and `tables`, for sinks that read them.
     pub(crate) tables: Table,
     pub(crate) places: Places,
+    pub(crate) relay: Option<Box<RelaySection>>,
 }
 
 /// Limits of one batch; a batch is what came in while the last one committed.
@@ -135,11 +137,26 @@ impl PartialEq for Places {
 }
 
 impl SinkSection {
+    /// The rest of `[relays.<name>]`, where this is the sink of a relay's ledger.
+    pub fn relay(&self) -> Option<&RelaySection> {
+        self.relay.as_deref()
+    }
+
+    /// The table at the top of the file in which it stands, and the key of its database there.
+    pub fn keys_in_file(&self) -> [&'static str; 2] {
+        if self.relay.is_some() { ["relays", "source"] } else { ["sinks", "target"] }
+    }
+
     /// The sink's own keys of `[sinks.<name>.target]`, and `table` and `tables` when they are given, as the sink's `Config`.
     ///
     /// # Errors
     /// Unknown, missing or wrong keys, with file, line and the nearest known key.
     pub fn sink_config<C: DeserializeOwned>(&self) -> Result<C, ConfigError> {
+        if let Some(relay) = &self.relay {
+            let keys = serde_json::to_value(&relay.outbox).and_then(serde_json::from_value);
+            let unfit = format!("relays.{}: this program runs no relays", self.name);
+            return keys.map_err(|_| ConfigError::one(&self.target.at, unfit));
+        }
         let mut keys = self.target.own.clone();
         keys.extend(self.tables.clone());
         let path = format!("sinks.{}.target", self.name);
@@ -205,7 +222,7 @@ pub(crate) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
     };
     let limit = payload_limit(memory, writers);
     let bytes_at = batch_node.as_ref().and_then(bytes_place);
-    let batch = read_batch(batch_node, limit, &path, &sink_at, problems);
+    let batch = read_batch(batch_node, limit, BATCH_LINGER, &path, &sink_at, problems);
     let target = target?;
     Some(SinkSection {
         name: name.to_owned(),
@@ -225,6 +242,7 @@ pub(crate) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
         target,
         tables,
         places: Places { group: group_at, memory: memory_at, batch_bytes: bytes_at },
+        relay: None,
     })
 }
 
@@ -240,9 +258,10 @@ fn bytes_place(batch: &Node) -> Option<Place> {
     }
 }
 
-fn read_batch(
+pub(super) fn read_batch(
     node: Option<Node>,
     limit: u64,
+    linger: Duration,
     parent: &str,
     at: &Place,
     problems: &mut Problems,
@@ -259,7 +278,7 @@ fn read_batch(
         .unwrap_or_else(|| BATCH_BYTES.min(limit));
     let linger = section
         .optional("linger", |node| section::duration(node, Duration::ZERO, Duration::from_secs(10)))
-        .unwrap_or(BATCH_LINGER);
+        .unwrap_or(linger);
     section.finish();
     BatchSection { rows: usize::try_from(rows).unwrap_or(1), bytes, linger }
 }
@@ -383,7 +402,7 @@ fn bad_records_max(node: &Node) -> Result<Option<BadRecordsMax>, String> {
     }
 }
 
-fn is_name(name: &str) -> bool {
+pub(super) fn is_name(name: &str) -> bool {
     let mut characters = name.chars();
     characters.next().is_some_and(|c| c.is_ascii_lowercase())
         && characters.all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_')

@@ -204,7 +204,7 @@ fn password_in(url: &str) -> bool {
         .is_some_and(|(user, _)| user.contains(':'))
 }
 
-fn table_name(text: &str) -> Result<String, String> {
+pub(super) fn table_name(text: &str) -> Result<String, String> {
     let parts: Vec<&str> = text.split('.').collect();
     if parts.len() > 2 || parts.iter().any(|part| part.trim().is_empty()) {
         return Err(format!("{text:?} is no name of a table; write \"table\" or \"schema.table\""));

@@ -80,7 +80,8 @@ pub struct Metric {
     pub help: &'static str,
 }
 
-const SECONDS: &[f64] = &[0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0];
+pub(super) const SECONDS: &[f64] =
+    &[0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0];
 /// From a commit at once to a backlog of a day.
 const LATENCIES: &[f64] =
     &[0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 60.0, 300.0, 3600.0, 86400.0];
@@ -88,11 +89,15 @@ const ROWS: &[f64] = &[1.0, 10.0, 50.0, 100.0, 200.0, 500.0, 1e3, 2e3, 5e3, 1e4,
 const BYTES: &[f64] =
     &[1024.0, 16384.0, 65536.0, 262144.0, 1048576.0, 2097152.0, 4194304.0, 8388608.0, 33554432.0];
 
-const fn counter(name: &'static str, labels: &'static [&'static str], help: &'static str) -> Metric {
+pub(super) const fn counter(
+    name: &'static str,
+    labels: &'static [&'static str],
+    help: &'static str,
+) -> Metric {
     Metric { name, kind: Kind::Counter, labels, unit: Unit::Count, help }
 }
 
-const fn histogram(
+pub(super) const fn histogram(
     name: &'static str,
     labels: &'static [&'static str],
     unit: Unit,
@@ -102,7 +107,7 @@ const fn histogram(
     Metric { name, kind: Kind::Histogram(bounds), labels, unit, help }
 }
 
-/// All metrics of the facade.
+/// All metrics of the facade that every sink has.
 pub const LIST: &[Metric] = &[
     counter(
         names::RECORDS_READ,
@@ -207,7 +212,7 @@ pub const LIST: &[Metric] = &[
 
 /// Gives every metric its help text and unit; call once, after a recorder is installed.
 pub fn describe() {
-    for metric in LIST {
+    for metric in LIST.iter().chain(super::RELAY_METRICS) {
         match metric.kind {
             Kind::Counter => describe_counter!(metric.name, metric.unit, metric.help),
             Kind::Gauge => describe_gauge!(metric.name, metric.unit, metric.help),

@@ -4,12 +4,14 @@
 //! facade cannot take a series back, and a partition that went elsewhere must be gone at once, so that sums over instances are right. They are a snapshot
 //! ([`Live`]), as are those of the sinks; [`render`] and [`render_sinks`] write it as text behind what a Prometheus exporter of the facade says.
 //!
-//! Invariant: nothing is emitted that is not in [`LIST`]; a test of the command compares a scrape with it.
+//! Invariant: nothing is emitted that is not in [`LIST`] or [`RELAY_METRICS`]; a test of the command compares a scrape with it.
 
 mod list;
 pub use list::{Kind, LIST, Metric, describe, names};
 mod partitions;
 pub use partitions::{Live, PARTITION_METRICS, PartitionSeries, render};
+pub(crate) mod relays;
+pub use relays::RELAY_METRICS;
 mod sinks;
 pub use sinks::{SINK_METRICS, SinkSeries, render_sinks};
 

@@ -5,9 +5,12 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use tokio::sync::watch;
+
 use crate::kafka::Ends;
 use crate::metrics::{Live, PartitionSeries, SinkSeries};
 use crate::record::TopicPartition;
+use crate::store::Fence;
 use crate::supervisor::sinks::Ended;
 use crate::supervisor::standstill::{Cause, Scope, Standstills};
 use crate::writer::{Buffered, First};
@@ -27,6 +30,13 @@ pub(crate) struct Shown {
     pub(crate) ends: Option<(Option<i64>, Ends)>,
 }
 
+/// A partition that runs here.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Held {
+    pub(crate) fence: Fence,
+    pub(crate) stored: i64,
+}
+
 /// Shared between a sink's supervisor and those who look at it.
 pub struct LiveSink {
     name: Arc<str>,
@@ -40,6 +50,8 @@ pub struct LiveSink {
     pulse: Mutex<Option<Pulse>>,
     joined: AtomicBool,
     ended: AtomicBool,
+    /// Its first partition, which is all of a ledger. Only a relay listens.
+    pub(crate) held: watch::Sender<Option<Held>>,
 }
 
 /// The supervisor's last turn, and the longest silence of the loops below it at that time.
@@ -61,7 +73,13 @@ impl LiveSink {
             pulse: Mutex::new(None),
             joined: AtomicBool::new(false),
             ended: AtomicBool::new(false),
+            held: watch::Sender::new(None),
         }
+    }
+
+    /// A relay tells of its events; of the records of its ledger nobody needs to hear.
+    pub(crate) fn is_of_relay(&self) -> bool {
+        !self.held.is_closed()
     }
 
     pub(crate) fn partitions(&self) -> MutexGuard<'_, BTreeMap<TopicPartition, Shown>> {
@@ -79,6 +97,7 @@ impl LiveSink {
 
     /// The loops have ended: nothing is expected of them.
     pub(crate) fn rest(&self) {
+        self.held.send_replace(None);
         *self.pulse.lock().unwrap_or_else(PoisonError::into_inner) = None;
     }
 

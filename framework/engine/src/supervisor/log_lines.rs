@@ -85,7 +85,7 @@ impl LogLines {
     pub(crate) fn claimed(&mut self, place: &TopicPartition, offset: i64) {
         tracing::debug!("{place} claimed at offset {offset}");
         // One that is tried again and again is told once.
-        if !self.live.standstills().holds(&place.into(), Cause::Table) {
+        if !self.live.standstills().holds(&place.into(), Cause::Table) && !self.live.is_of_relay() {
             self.claimed.insert(place.clone(), offset);
         }
     }
@@ -164,7 +164,7 @@ impl LogLines {
                 held.offset
             );
         }
-        if let Some(since) = self.busy_since.filter(|_| caught_up) {
+        if let Some(since) = self.busy_since.filter(|_| caught_up && !live.is_of_relay()) {
             tracing::info!(
                 "{}: caught up: {} records in {:.1} s",
                 self.name,

@@ -104,7 +104,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         cluster_id: cluster_id.into(),
         owner: Arc::clone(&settings.owner),
     };
-    if wait && !opened.tables.is_empty() {
+    if live.is_some_and(|live| !live.is_of_relay()) && !opened.tables.is_empty() {
         let names: Vec<&str> = opened.tables.iter().map(|(_, table)| table.as_str()).collect();
         let promise = Promise {
             sink: &settings.name,
@@ -239,7 +239,7 @@ impl<S: Store> First<'_, S> {
 }
 
 /// The first question to Kafka: here an address that is wrong shows.
-async fn cluster_id(monitor: &Monitor, settings: &SinkSettings) -> Result<String, Failure> {
+pub(crate) async fn cluster_id(monitor: &Monitor, settings: &SinkSettings) -> Result<String, Failure> {
     monitor.cluster_id().await.map_err(|error| {
         let brokers = settings.kafka.get("bootstrap.servers").map(Secret::expose).unwrap_or_default();
         let message = error.with_remedy(brokers);
@@ -467,7 +467,7 @@ async fn ends(
 
 /// Who is waited for.
 #[derive(Clone, Copy, Debug)]
-enum Peer {
+pub(crate) enum Peer {
     Kafka,
     Database,
 }
@@ -483,14 +483,14 @@ impl Peer {
 
 /// How long a start waits, and who is told.
 #[derive(Clone, Copy)]
-struct Patience<'l> {
-    live: Option<&'l LiveSink>,
-    until_end: bool,
+pub(crate) struct Patience<'l> {
+    pub(crate) live: Option<&'l LiveSink>,
+    pub(crate) until_end: bool,
 }
 
 impl Patience<'_> {
     /// Tries until it answers and is as it must be; what another configuration alone can mend ends the wait at once.
-    async fn wait<T, F>(self, whom: Peer, mut attempt: impl FnMut() -> F) -> Result<T, Failure>
+    pub(crate) async fn wait<T, F>(self, whom: Peer, mut attempt: impl FnMut() -> F) -> Result<T, Failure>
     where
         F: Future<Output = Result<T, Failure>>,
     {
@@ -555,7 +555,7 @@ fn of_target(failure: Failure) -> Failure {
 }
 
 /// What is wrong with our tables is fixed in the database.
-fn of_our_tables(failure: Failure) -> Failure {
+pub(crate) fn of_our_tables(failure: Failure) -> Failure {
     match failure.class {
         Class::Fatal => Failure { class: Class::SickObject, ..failure },
         _ => failure,

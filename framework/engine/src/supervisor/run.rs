@@ -26,7 +26,7 @@ use crate::record::TopicPartition;
 use crate::sink::Sink;
 use crate::store::{Claimed, EventRow, Fence, Row, Store};
 use crate::supervisor::claimer::{AGAIN_AFTER, ClaimResult, Claimer, Current, Waiting};
-use crate::supervisor::live::{ESTRANGED, LiveSink, Shown};
+use crate::supervisor::live::{ESTRANGED, Held, LiveSink, Shown};
 use crate::supervisor::log_lines::LogLines;
 use crate::supervisor::new_topics::{NewTopic, NewTopics};
 use crate::supervisor::preflight::{Checked, check_for};
@@ -111,7 +111,7 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
     }
 }
 
-async fn told(shutdown: &mut Receiver<bool>) {
+pub(crate) async fn told(shutdown: &mut Receiver<bool>) {
     // A sender that is gone tells nothing: the sink runs until it ends by itself.
     if shutdown.wait_for(|stop| *stop).await.is_err() {
         std::future::pending::<()>().await;
@@ -119,7 +119,7 @@ async fn told(shutdown: &mut Receiver<bool>) {
 }
 
 /// Told to stop while it waited. What did not answer is nobody's fault here; what was told and is not mended is.
-fn before_it_began(live: &LiveSink) -> Ended {
+pub(crate) fn before_it_began(live: &LiveSink) -> Ended {
     let standstills = live.standstills();
     let refused = [Cause::Table, Cause::Topic].iter().any(|cause| standstills.holds(&Scope::Sink, *cause));
     if refused {
@@ -528,6 +528,11 @@ impl<S: Store> Supervisor<S> {
         }
         drop(shown);
         self.live.set_joined(self.joined);
+        let first =
+            self.partitions.iter().next().filter(|(_, first)| matches!(first.life, Life::Running { .. }));
+        self.live.held.send_replace(
+            first.and_then(|(_, first)| Some(Held { fence: first.fence?, stored: first.stored? })),
+        );
         let has_settled =
             |place: &TopicPartition| self.partitions.get(place).is_none_or(Partition::is_settled);
         for (kind, lasted) in self.rebalance_stalls.settled(has_settled, Instant::now()) {

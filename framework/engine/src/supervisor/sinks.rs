@@ -65,6 +65,19 @@ impl SinkTask {
         Self { bad_records_max, ..self }
     }
 
+    /// The same within another task, which is given the sink, the switch that stops it, and the signal to stop.
+    pub(crate) fn within<F: Future<Output = Ended> + Send + 'static>(
+        self,
+        outer: impl FnOnce(Running, watch::Sender<bool>, watch::Receiver<bool>) -> F + Send + 'static,
+    ) -> Self {
+        let inner = self.start;
+        let start = Box::new(move |options, shutdown| -> Running {
+            let (stop, stopped) = watch::channel(false);
+            Box::pin(outer(inner(options, stopped), stop, shutdown))
+        });
+        Self { start, ..self }
+    }
+
     /// The sink's name.
     pub fn name(&self) -> &str {
         &self.name

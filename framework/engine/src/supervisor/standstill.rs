@@ -48,6 +48,8 @@ impl From<&TopicPartition> for Scope {
 /// Who or what holds it up. Each is put in and taken out by one part of the supervisor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Cause {
+    /// A relay does not publish. First, so that a row tells the cause behind it where there is one.
+    Outbox,
     /// The brokers do not answer.
     Kafka,
     /// The brokers do not believe who we are.
@@ -71,7 +73,7 @@ pub(crate) enum Cause {
 }
 
 impl Cause {
-    pub(crate) const ALL: [Self; 10] = [
+    pub(crate) const ALL: [Self; 11] = [
         Self::Kafka,
         Self::Login,
         Self::Group,
@@ -82,11 +84,13 @@ impl Cause {
         Self::Stopped,
         Self::Stranger,
         Self::Ended,
+        Self::Outbox,
     ];
 
     /// Label value of `oncesink_standstills`.
     pub(crate) const fn label(self) -> &'static str {
         match self {
+            Self::Outbox => "outbox",
             Self::Kafka => "kafka",
             Self::Login => "login",
             Self::Group => "group",

@@ -1,0 +1,154 @@
+//! An outbox on MySQL and MariaDB.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use futures_util::TryStreamExt;
+use oncesink_engine::Failure;
+use oncesink_engine::relay::{Entry, Event, Page};
+use oncesink_sql::offsets::{Names, Row};
+use oncesink_sql::outbox::{Column, Described, OutboxStore, Table, Words};
+use sqlx::mysql::MySqlRow;
+use sqlx::{Executor, Row as _};
+use uuid::Uuid;
+
+use super::names::{literal, quote};
+use super::tables::row;
+use super::{Mysql, Tx, check, classify, storage_of};
+
+/// Rows of one DELETE. MariaDB makes a join of a list of a thousand.
+const CHUNK: usize = 900;
+
+const COLUMNS: &str = "
+    SELECT c.COLUMN_NAME, LOWER(c.COLUMN_TYPE), c.IS_NULLABLE, LOWER(CONCAT_WS(' ', c.EXTRA, c.COLUMN_DEFAULT)), MIN(i.name)
+    FROM information_schema.COLUMNS AS c
+    LEFT JOIN (SELECT INDEX_NAME AS name, MIN(COLUMN_NAME) AS first FROM information_schema.STATISTICS
+               WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ? AND NON_UNIQUE = 0 GROUP BY INDEX_NAME HAVING COUNT(*) = 1) AS i ON i.first = c.COLUMN_NAME
+    WHERE c.TABLE_SCHEMA = ? AND c.TABLE_NAME = ?
+    GROUP BY 1, 2, 3, 4, c.ORDINAL_POSITION ORDER BY c.ORDINAL_POSITION";
+
+#[async_trait]
+impl OutboxStore for Mysql {
+    const WORDS: Words = Words {
+        kind: "mysql",
+        templates: [
+            include_str!("../../migrations/relays.sql"),
+            include_str!("../../migrations/dead_events.sql"),
+            include_str!("../../migrations/outbox.sql"),
+        ],
+        position: "bigint NOT NULL AUTO_INCREMENT UNIQUE",
+        event_id: "char(36) NOT NULL DEFAULT (UUID())",
+        renumber: "UPDATE @table@ AS o JOIN @numbers@ AS n ON o.@position@ = n.old SET o.@position@ = n.new",
+    };
+
+    fn names(tx: &Tx) -> Arc<Names> {
+        Arc::clone(&tx.names)
+    }
+
+    async fn ask(tx: &mut Tx, sql: &str) -> Result<Vec<Row>, Failure> {
+        Ok(tx.connection().fetch_all(sql).await?.iter().map(row).collect::<Result<_, _>>()?)
+    }
+
+    async fn account(tx: &mut Tx) -> Result<String, Failure> {
+        Ok(check::quoted(&tx.server().account))
+    }
+
+    async fn describe(tx: &mut Tx, schema: &str, table: &str) -> Result<Described, Failure> {
+        let columns = sqlx::query(COLUMNS).bind(schema).bind(table).bind(schema).bind(table);
+        let columns =
+            columns.fetch_all(tx.connection()).await?.iter().map(column).collect::<Result<_, _>>()?;
+        let blind = match tx.connection().execute("SELECT count(*) FROM information_schema.INNODB_TRX").await
+        {
+            Ok(_) => None,
+            Err(error) if classify::number(&error) == Some(1227) => Some(format!(
+                "while somebody holds an old snapshot, as a dump does, each look at the outbox gets slower. Against that: GRANT PROCESS ON *.* TO {}",
+                Self::account(tx).await?
+            )),
+            Err(error) => return Err(error.into()),
+        };
+        Ok(Described { columns, flaw: storage_of(tx, schema, table).await?.problem(schema, table), blind })
+    }
+
+    async fn read(tx: &mut Tx, table: &Table, floor: i64, page: &mut Page) -> Result<(), Failure> {
+        let look = table.look(&format!("FORCE INDEX ({})", table.index), floor, page.limit());
+        let mut rows = tx.connection().fetch(&*look);
+        while !page.overflows()
+            && let Some(row) = rows.try_next().await?
+        {
+            page.push(event(&row)?);
+        }
+        Ok(())
+    }
+
+    /// Row by row of the index: a scan, which the optimizer likes for most of a table, would wait for each insert that is not committed.
+    async fn delete(tx: &mut Tx, table: &Table, entries: &[Entry<'_>]) -> Result<u64, Failure> {
+        let Table { name, position, index, id, .. } = table;
+        let mut deleted = 0;
+        for entries in entries.chunks(CHUNK) {
+            let named = |entry: &Entry<'_>| {
+                (entry.position.to_string(), literal(&format!("{} {}", entry.position, entry.id)))
+            };
+            let (positions, rows): (Vec<String>, Vec<String>) = entries.iter().map(named).unzip();
+            let (positions, rows) = (positions.join(","), rows.join(","));
+            let delete = format!(
+                "DELETE {name} FROM {name} FORCE INDEX ({index})
+                 WHERE {position} IN ({positions}) AND CAST(CONCAT({position}, ' ', {id}) AS BINARY) IN ({rows})"
+            );
+            deleted += tx.connection().execute(&*delete).await?.rows_affected();
+        }
+        Ok(deleted)
+    }
+
+    /// The list is a copy that the server renews only when nobody has read it for 0.1 s. It is new where it has this very question.
+    async fn writers(tx: &mut Tx, _: &Table) -> Result<Option<Vec<String>>, Failure> {
+        let question = format!(
+            "SELECT trx_id, COALESCE(trx_query LIKE '%{}%', 0) FROM information_schema.INNODB_TRX
+             WHERE trx_rows_modified > 0 OR trx_lock_structs > 0 OR trx_mysql_thread_id = CONNECTION_ID()",
+            Uuid::new_v4()
+        );
+        let (mut writers, mut is_new) = (Vec::new(), false);
+        for row in tx.connection().fetch_all(&*question).await? {
+            match row.try_get_unchecked::<i64, _>(1)? {
+                0 => writers.push(row.try_get_unchecked(0)?),
+                _ => is_new = true,
+            }
+        }
+        Ok(is_new.then_some(writers))
+    }
+}
+
+fn column(row: &MySqlRow) -> Result<Column, sqlx::Error> {
+    let text = |nth: usize| row.try_get_unchecked::<String, _>(nth);
+    let (name, kind, is_nullable, made) = (text(0)?, text(1)?, text(2)? == "YES", text(3)?);
+    let (quoted, base) = (quote(&name), kind.split(['(', ' ']).next().unwrap_or_default());
+    let hex = format!("LOWER(HEX({quoted}))");
+    let is_bytes = base.ends_with("binary") || base.ends_with("blob") || base == "bit";
+    let text = match kind.as_str() {
+        "binary(16)" => [21, 17, 13, 9].iter().fold(hex, |text, at| format!("INSERT({text}, {at}, 0, '-')")),
+        _ if is_bytes => hex,
+        _ => format!("CAST({quoted} AS CHAR)"),
+    };
+    let is_utc = base == "timestamp" || (base == "datetime" && made.contains("utc_timestamp"));
+    Ok(Column {
+        bytes: if is_bytes { quoted.clone() } else { text.clone() },
+        age: is_utc.then(|| format!("TIMESTAMPDIFF(MICROSECOND, {quoted}, UTC_TIMESTAMP(6)) DIV 1000")),
+        is_counter: made.starts_with("auto_increment") && base.ends_with("int"),
+        index: row.try_get_unchecked(4)?,
+        flaw: None,
+        name,
+        text,
+        is_nullable,
+    })
+}
+
+fn event(row: &MySqlRow) -> Result<Event, sqlx::Error> {
+    Ok(Event {
+        position: row.try_get_unchecked(0)?,
+        id: row.try_get_unchecked(1)?,
+        aggregate_type: row.try_get_unchecked(2)?,
+        aggregate_id: row.try_get_unchecked(3)?,
+        event_type: row.try_get_unchecked(4)?,
+        payload: row.try_get_unchecked(5)?,
+        headers: row.try_get_unchecked(6)?,
+    })
+}

@@ -1,0 +1,191 @@
+//! Whether a table can be an outbox, and the statements that make it one.
+//!
+//! Pure. Must not: take a column for another that the file does not name.
+
+use oncesink_engine::config::nearest;
+use oncesink_engine::relay::OutboxKeys;
+
+use super::tables::Tables;
+use super::{Column, OutboxStore, dialect};
+
+/// An outbox that fits.
+#[derive(Clone, Debug)]
+pub struct Table {
+    /// Qualified and quoted.
+    pub name: String,
+    /// The column of positions, quoted.
+    pub position: String,
+    /// Its index, quoted.
+    pub index: String,
+    /// An expression for the event's id as text.
+    pub id: String,
+    /// Expressions for the fields of an event, in their order.
+    pub(super) fields: String,
+    pub(super) age: Option<String>,
+    /// Columns that go nowhere.
+    pub(super) others: Vec<Column>,
+}
+
+impl Table {
+    /// The next events; `hint` stands behind the table. Whoever wrote the later event of an aggregate had waited for the commit of the earlier one, so a snapshot
+    /// that has the one has the other, at a lower position.
+    pub fn look(&self, hint: &str, floor: i64, limit: usize) -> String {
+        let Self { name, position, fields, .. } = self;
+        format!(
+            "SELECT {fields} FROM {name} AS o {hint} WHERE o.{position} > {floor} ORDER BY o.{position} LIMIT {limit}"
+        )
+    }
+
+    /// # Errors
+    /// All that is wrong.
+    pub(super) fn of<S: OutboxStore>(
+        keys: &OutboxKeys,
+        tables: &Tables,
+        all: &[Column],
+    ) -> Result<Self, String> {
+        let (named, quote) = (&keys.columns, dialect::<S>().quote);
+        let mut fit = Fit { all, relay: &keys.relay, used: Vec::new(), problems: Vec::new() };
+        let aggregate_type = fit.column("aggregate_type", &named.aggregate_type, &["aggregatetype"]);
+        let aggregate_id = fit.column("aggregate_id", &named.aggregate_id, &["aggregateid", "key"]);
+        let event_type = fit.column("event_type", &named.event_type, &["type"]);
+        let payload = fit.column("payload", &named.payload, &["body", "data"]);
+        let headers = fit.optional("headers", &named.headers);
+        let created_at = fit.optional("created_at", &named.created_at);
+        let id = fit.event_id::<S>(&named.event_id, tables);
+        let position = fit.position::<S>(&named.position, tables, created_at);
+        let (Some(id), Some((position, index)), []) = (id, position, fit.problems.as_slice()) else {
+            return Err(format!("{} {}", tables.shown(), fit.problems.join(". It also ")));
+        };
+        let text = |column: Option<&Column>| column.map_or("NULL".to_owned(), |column| column.text.clone());
+        let bytes = |column: Option<&Column>| column.map_or("NULL".to_owned(), |column| column.bytes.clone());
+        let position = quote(&position.name);
+        let fields = [
+            position.clone(),
+            id.text.clone(),
+            text(aggregate_type),
+            bytes(aggregate_id),
+            text(event_type),
+            bytes(payload),
+            bytes(headers),
+        ];
+        Ok(Self {
+            name: tables.outbox.clone(),
+            index: quote(index),
+            id: id.text.clone(),
+            fields: fields.join(", "),
+            age: created_at.and_then(|column| column.age.clone()),
+            others: all.iter().filter(|column| !fit.used.contains(&column.name.as_str())).cloned().collect(),
+            position,
+        })
+    }
+}
+
+struct Fit<'c> {
+    all: &'c [Column],
+    relay: &'c str,
+    used: Vec<&'c str>,
+    /// Each goes on from the table's name.
+    problems: Vec<String>,
+}
+
+impl<'c> Fit<'c> {
+    fn find(&mut self, name: &str) -> Option<&'c Column> {
+        let column = self.all.iter().find(|column| column.name == name)?;
+        self.used.push(&column.name);
+        self.problems.extend(column.flaw.as_ref().map(|flaw| format!("has a column {name:?} that {flaw}")));
+        Some(column)
+    }
+
+    fn key(&self, key: &str, name: &str) -> String {
+        format!("write columns.{key} = {name:?} in [relays.{}]", self.relay)
+    }
+
+    /// `usual` are other names of such a column.
+    fn column(&mut self, key: &str, name: &str, usual: &[&str]) -> Option<&'c Column> {
+        let found = self.find(name);
+        if found.is_none() && !name.is_empty() {
+            let names: Vec<&str> = self.all.iter().map(|column| column.name.as_str()).collect();
+            let meant = usual.iter().copied().find(|usual| names.contains(usual));
+            let cure = match meant.or_else(|| nearest(name, names.iter().copied())) {
+                Some(meant) => format!("if it is {meant:?}, {}", self.key(key, meant)),
+                None => format!("{}, with one of {}", self.key(key, "..."), names.join(", ")),
+            };
+            self.problems.push(format!("has no column {name:?}: {cure}"));
+        }
+        found
+    }
+
+    fn optional(&mut self, key: &str, name: &str) -> Option<&'c Column> {
+        if key == name { self.find(name) } else { self.column(key, name, &[]) }
+    }
+
+    fn event_id<S: OutboxStore>(&mut self, name: &str, tables: &Tables) -> Option<&'c Column> {
+        let add = format!("ALTER TABLE {} ADD COLUMN event_id {}", tables.outbox, S::WORDS.event_id);
+        let other =
+            self.all.iter().find(|column| ["id", "uuid"].contains(&&*column.name) && !column.is_counter);
+        let problem = match (self.find(name), other) {
+            (Some(id), _) if id.is_counter => {
+                format!(
+                    "counts its event ids ({name:?}), and would give them again after a failover. Name a random one, as made by: {add}"
+                )
+            }
+            (Some(id), _) if id.is_nullable => format!("allows events without an id: make {name:?} NOT NULL"),
+            (Some(id), _) => return Some(id),
+            (None, Some(id)) => {
+                format!("has no column {name:?}: if it is {:?}, {}", id.name, self.key("event_id", &id.name))
+            }
+            (None, None) => format!("has no column {name:?}: {}, or run: {add}", self.key("event_id", "...")),
+        };
+        self.problems.push(problem);
+        None
+    }
+
+    fn position<S: OutboxStore>(
+        &mut self,
+        name: &str,
+        tables: &Tables,
+        time: Option<&Column>,
+    ) -> Option<(&'c Column, &'c str)> {
+        let (table, quoted) = (&tables.outbox, (dialect::<S>().quote)(name));
+        let problem = match (self.find(name), self.all.iter().find(|column| column.is_counter)) {
+            (Some(column), _) if !column.is_counter || column.is_nullable => format!(
+                "does not count {name:?} up by itself, NOT NULL, so that it tells no order: {} for a new column",
+                self.key("position", "relay_position")
+            ),
+            (Some(column @ Column { index: Some(index), .. }), _) => return Some((column, index)),
+            (Some(_), _) => {
+                format!("has no index of its positions. Run: ALTER TABLE {table} ADD UNIQUE ({quoted})")
+            }
+            (None, Some(counter)) => {
+                format!("has no column {name:?}: {}", self.key("position", &counter.name))
+            }
+            (None, None) => format!(
+                "has no column {name:?}, by which events go out in order. Run: ALTER TABLE {table} ADD COLUMN {quoted} {};{}",
+                S::WORDS.position,
+                time.map(|time| renumber::<S>(tables, &quoted, time)).unwrap_or_default()
+            ),
+        };
+        self.problems.push(problem);
+        None
+    }
+}
+
+/// Below 0, where the counter never comes. Does nothing once a relay has the table: its ledger may name the rows by their old positions.
+fn renumber<S: OutboxStore>(tables: &Tables, position: &str, time: &Column) -> String {
+    let (Tables { outbox, relays, .. }, dialect) = (tables, dialect::<S>());
+    let numbers = format!(
+        "(SELECT {position} AS old, -row_number() OVER (ORDER BY {} DESC, {position} DESC) AS new FROM {outbox} \
+         WHERE NOT EXISTS (SELECT 1 FROM {relays} WHERE outbox = {}))",
+        (dialect.quote)(&time.name),
+        (dialect.text)(&tables.shown())
+    );
+    let update = S::WORDS
+        .renumber
+        .replace("@table@", outbox)
+        .replace("@position@", position)
+        .replace("@numbers@", &numbers);
+    format!(
+        " That numbers the rows of now as they are stored; to have them go out by {}, run before the relay starts: {update};",
+        time.name
+    )
+}

@@ -1,0 +1,265 @@
+//! The sink of a relay's ledger, which deletes what is published, and the relay's other questions to its database.
+
+use std::collections::HashSet;
+use std::marker::PhantomData;
+
+use async_trait::async_trait;
+use oncesink_engine::relay::{Backlog, Entry, Ledger, Outbox, OutboxKeys, Page};
+use oncesink_engine::{Batch, Class, Failure, Sink, SinkError, Statements, TopicPartition, Written};
+use uuid::Uuid;
+
+use super::tables::Tables;
+use super::{OutboxStore, Table, dialect, unfit};
+
+/// How columns begin by which other relays mark what they have published.
+const MARKS: [&str; 5] = ["published", "processed", "sent", "dispatched", "delivered"];
+
+/// An outbox in the database `S`.
+pub struct Published<S> {
+    /// The relay's name, as a literal.
+    relay: String,
+    tables: Tables,
+    table: Table,
+    source: Option<Uuid>,
+    blind: Option<String>,
+    store: PhantomData<fn() -> S>,
+}
+
+#[async_trait]
+impl<S: OutboxStore> Sink<S> for Published<S> {
+    const KIND: &'static str = S::WORDS.kind;
+    const STATEMENTS: Statements = Statements::Known;
+    type Config = OutboxKeys;
+
+    async fn open(keys: OutboxKeys, _: &[String], tx: &mut S::Tx) -> Result<Self, SinkError> {
+        let tables = Tables::new::<S>(&S::names(tx), &keys);
+        tables.probe::<S>(tx).await?;
+        let [schema, name] = &tables.place;
+        let found = S::describe(tx, schema, name).await?;
+        let table =
+            found.flaw.map_or_else(|| Table::of::<S>(&keys, &tables, &found.columns), Err).map_err(unfit)?;
+        let relay = Self::literal(&keys.relay);
+        let mut opened = Self { relay, tables, table, source: None, blind: found.blind, store: PhantomData };
+        opened.source = opened.enlisted(tx, &keys.relay).await?;
+        if opened.source.is_none() {
+            opened.refuse_marked(tx).await?;
+        }
+        Ok(opened)
+    }
+
+    fn target(&self, _: &str) -> String {
+        self.tables.shown()
+    }
+
+    async fn write(&self, tx: &mut S::Tx, batch: &Batch) -> Result<Written, SinkError> {
+        for record in batch.records() {
+            let applied = self.apply(tx, &Ledger::of(&record, self.source)?.entries).await;
+            // A foreign key or a trigger that keeps a row makes no bad record: who skipped it would publish its events again.
+            applied.map_err(|failure| {
+                match failure.class {
+                    Class::BadRecord => Failure { class: Class::SickObject, data: None, ..failure },
+                    _ => failure,
+                }
+                .context("deleting published events")
+            })?;
+        }
+        Ok(Written::records(batch.len()))
+    }
+}
+
+impl<S: OutboxStore> Published<S> {
+    fn literal(text: &str) -> String {
+        (dialect::<S>().text)(text)
+    }
+
+    /// The source. Two relays of one outbox would each publish its events.
+    async fn enlisted(&self, tx: &mut S::Tx, name: &str) -> Result<Option<Uuid>, Failure> {
+        let (Self { relay, tables: Tables { relays, .. }, .. }, shown) = (self, self.tables.shown());
+        let outbox = Self::literal(&shown);
+        let question =
+            format!("SELECT relay, outbox, source FROM {relays} WHERE relay = {relay} OR outbox = {outbox}");
+        let Some(row) = S::ask(tx, &question).await?.pop() else { return Ok(None) };
+        match (row.text(0)?, row.text(1)?) {
+            (other, _) if other != name => Err(Failure::fatal(format!(
+                "{shown} is the outbox of relay {other}, and two relays would publish its events twice. To rename that relay, stop it, see that its status \
+                 shows a lag of 0, and run: DELETE FROM {relays} WHERE outbox = {outbox}"
+            ))),
+            (_, other) if other != shown => Err(Failure::fatal(format!(
+                "relay {name} has the outbox {other}; another outbox needs a relay of another name. If that table was renamed, run: UPDATE {relays} SET outbox = \
+                 {outbox} WHERE relay = {relay}"
+            ))),
+            _ => row.token(2).map(Some),
+        }
+    }
+
+    /// At the first start: to us every row is an event that waits.
+    async fn refuse_marked(&self, tx: &mut S::Tx) -> Result<(), Failure> {
+        let is_mark = |name: &str| {
+            MARKS.iter().any(|mark| name.to_lowercase().trim_start_matches("is_").starts_with(mark))
+        };
+        for column in self.table.others.iter().filter(|column| is_mark(&column.name)) {
+            let rows = format!("FROM {} WHERE {} NOT IN ('0', '00', 'false')", self.table.name, column.text);
+            if !S::ask(tx, &format!("SELECT 1 {rows} LIMIT 1")).await?.is_empty() {
+                return Err(unfit(format!(
+                    "{} has rows that {:?} seems to mark as published, and a relay publishes every row. If they are, move them away, or run: DELETE {rows}; if \
+                     the column means something else, rename it",
+                    self.tables.shown(),
+                    column.name
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    async fn apply(&self, tx: &mut S::Tx, entries: &[Entry<'_>]) -> Result<(), Failure> {
+        self.keep_dead(tx, entries).await?;
+        // Fewer are no fault: the ledger may be read again, or a failover may have taken rows.
+        if S::delete(tx, &self.table, entries).await? < entries.len() as u64
+            && !self.present(tx, entries).await?.is_empty()
+        {
+            return Err(unfit(format!(
+                "rows of {} stay although they are deleted, and would be published again: remove the trigger, rule or policy that keeps them",
+                self.tables.shown()
+            )));
+        }
+        Ok(())
+    }
+
+    /// The positions of those that are there.
+    async fn present(&self, tx: &mut S::Tx, entries: &[Entry<'_>]) -> Result<Vec<i64>, Failure> {
+        let Table { name, position, id, .. } = &self.table;
+        let named: HashSet<(i64, &str)> = entries.iter().map(|entry| (entry.position, &*entry.id)).collect();
+        let positions = list(entries.iter().map(|entry| entry.position));
+        let mut present = Vec::new();
+        for row in
+            S::ask(tx, &format!("SELECT {position}, {id} FROM {name} WHERE {position} IN ({positions})"))
+                .await?
+        {
+            if named.contains(&(row.int(0)?, &row.text(1)?)) {
+                present.push(row.int(0)?);
+            }
+        }
+        Ok(present)
+    }
+
+    async fn keep_dead(&self, tx: &mut S::Tx, entries: &[Entry<'_>]) -> Result<(), Failure> {
+        let Self {
+            relay,
+            tables: Tables { dead, relays, .. },
+            table: Table { name, position, fields, .. },
+            ..
+        } = self;
+        let mut entries: Vec<Entry<'_>> =
+            entries.iter().filter(|entry| entry.dead.is_some()).cloned().collect();
+        entries.sort_by_key(|entry| entry.dead);
+        for alike in entries.chunk_by(|a, b| a.dead == b.dead) {
+            let reason = Self::literal(alike.first().and_then(|entry| entry.dead).unwrap_or_default());
+            let positions = list(self.present(tx, alike).await?);
+            let keep = format!(
+                "INSERT INTO {dead} (relay, reason, position, event_id, aggregate_type, aggregate_id, event_type, payload, headers)
+                 SELECT {relay}, {reason}, {fields} FROM {name} WHERE {position} IN ({positions});
+                 UPDATE {relays} SET stopped_at = NULL, skip_reason = NULL WHERE relay = {relay} AND stopped_at IN ({positions})"
+            );
+            S::ask(tx, &keep).await?;
+        }
+        Ok(())
+    }
+
+    async fn number(tx: &mut S::Tx, question: &str) -> Result<Option<i64>, Failure> {
+        S::ask(tx, question).await?.pop().map_or(Ok(None), |row| row.maybe_int(0))
+    }
+}
+
+/// For `IN`, which takes no empty list.
+fn list(positions: impl IntoIterator<Item = i64>) -> String {
+    let positions: Vec<String> = positions.into_iter().map(|position| position.to_string()).collect();
+    if positions.is_empty() { "NULL".to_owned() } else { positions.join(", ") }
+}
+
+#[async_trait]
+impl<S: OutboxStore> Outbox<S> for Published<S> {
+    fn source(&self) -> Option<Uuid> {
+        self.source
+    }
+
+    fn remarks(&self) -> Vec<String> {
+        let others: Vec<&str> = self.table.others.iter().map(|column| column.name.as_str()).collect();
+        let lost = format!(
+            "every row is published and deleted, whatever these columns say, and they go nowhere: {}",
+            others.join(", ")
+        );
+        (!others.is_empty()).then_some(lost).into_iter().chain(self.blind.clone()).collect()
+    }
+
+    async fn enlist(&self, tx: &mut S::Tx) -> Result<(), Failure> {
+        let (relays, relay, outbox) = (&self.tables.relays, &self.relay, Self::literal(&self.tables.shown()));
+        let (source, or_keep) = (Uuid::new_v4(), (dialect::<S>().or_keep)("relay"));
+        let insert = format!(
+            "INSERT INTO {relays} (relay, outbox, source) VALUES ({relay}, {outbox}, '{source}') {or_keep}"
+        );
+        S::ask(tx, &insert).await.map(drop)
+    }
+
+    async fn applied(
+        &self,
+        tx: &mut S::Tx,
+        group: &str,
+        ledger: &TopicPartition,
+    ) -> Result<Option<i64>, Failure> {
+        let Self { relay, tables: Tables { offsets, relays, .. }, .. } = self;
+        let (group, topic, partition) =
+            (Self::literal(group), Self::literal(&ledger.topic), ledger.partition);
+        let question = format!(
+            "SELECT (SELECT last_offset FROM {offsets} WHERE consumer_group = {group} AND topic = {topic} AND partition_id = {partition})
+             FROM {relays} WHERE relay = {relay}"
+        );
+        let gone = || {
+            unfit(format!(
+                "its row in {relays} is gone, so that another relay may have the outbox: put the row back"
+            ))
+        };
+        S::ask(tx, &question).await?.pop().ok_or_else(gone)?.maybe_int(0)
+    }
+
+    async fn look(&self, tx: &mut S::Tx, floor: i64, page: &mut Page) -> Result<(), Failure> {
+        S::read(tx, &self.table, floor, page).await.map_err(|failure| failure.context("reading the outbox"))
+    }
+
+    async fn writers(&self, tx: &mut S::Tx) -> Result<Option<Vec<String>>, Failure> {
+        if self.blind.is_some() { Ok(None) } else { S::writers(tx, &self.table).await }
+    }
+
+    async fn backlog(&self, tx: &mut S::Tx) -> Result<Backlog, Failure> {
+        let Self { relay, tables: Tables { dead, .. }, table: Table { name, position, age, .. }, .. } = self;
+        let question = format!(
+            "SELECT b.n, b.low, b.high, (SELECT {} FROM {name} WHERE {position} = b.low LIMIT 1), (SELECT count(*) FROM {dead} WHERE relay = {relay})
+             FROM (SELECT count(*) AS n, min({position}) AS low, max({position}) AS high FROM {name}) AS b",
+            age.as_deref().unwrap_or("NULL")
+        );
+        let row = S::ask(tx, &question)
+            .await?
+            .pop()
+            .ok_or_else(|| unfit("a count without an answer".to_owned()))?;
+        let positions = row.maybe_int(1)?.zip(row.maybe_int(2)?);
+        Ok(Backlog { events: row.int(0)?, positions, age_ms: row.maybe_int(3)?, dead: row.int(4)? })
+    }
+
+    async fn stop_at(&self, tx: &mut S::Tx, position: i64) -> Result<Option<String>, Failure> {
+        let Self { relay, tables: Tables { relays, .. }, .. } = self;
+        let question = format!(
+            "UPDATE {relays} SET stopped_at = {position}, skip_reason = NULL WHERE relay = {relay} AND (stopped_at IS NULL OR stopped_at <> {position});
+             SELECT skip_reason FROM {relays} WHERE relay = {relay}"
+        );
+        S::ask(tx, &question).await?.pop().map_or(Ok(None), |row| row.maybe_text(0))
+    }
+
+    async fn skip(&self, tx: &mut S::Tx, at: i64, reason: &str) -> Result<Option<i64>, Failure> {
+        let Self { relay, tables: Tables { relays, .. }, table: Table { name, position, .. }, .. } = self;
+        let question = format!(
+            "UPDATE {relays} SET skip_reason = {} WHERE relay = {relay} AND stopped_at = {at};
+             SELECT r.stopped_at FROM {relays} AS r JOIN {name} AS o ON o.{position} = r.stopped_at WHERE r.relay = {relay}",
+            Self::literal(reason)
+        );
+        Self::number(tx, &question).await
+    }
+}

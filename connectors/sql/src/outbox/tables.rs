@@ -1,0 +1,102 @@
+//! The tables of a relay: their names, how they are made, and what we must be allowed on them.
+
+use oncesink_engine::relay::{OUTBOX, OutboxKeys};
+use oncesink_engine::{Failure, Statements};
+
+use super::{OutboxStore, dialect, unfit};
+use crate::bookkeeping;
+use crate::offsets::Names;
+use crate::offsets::extra::Extra;
+
+const RELAYS: &str = "oncesink_relays";
+const DEAD_EVENTS: &str = "oncesink_dead_events";
+
+/// Their names.
+pub(super) struct Tables {
+    /// Schema and bare name of the outbox.
+    pub(super) place: [String; 2],
+    /// These are qualified and quoted.
+    pub(super) outbox: String,
+    pub(super) relays: String,
+    pub(super) dead: String,
+    pub(super) offsets: String,
+}
+
+impl Tables {
+    pub(super) fn new<S: OutboxStore>(names: &Names, keys: &OutboxKeys) -> Self {
+        let (schema, table) = keys.table.split_once('.').unwrap_or((&names.schema, &keys.table));
+        let [relays, dead] =
+            [RELAYS, DEAD_EVENTS].map(|table| dialect::<S>().qualified(&names.schema, table));
+        let (outbox, offsets) = (dialect::<S>().qualified(schema, table), names.offsets.clone());
+        Self { place: [schema, table].map(str::to_owned), outbox, relays, dead, offsets }
+    }
+
+    /// The outbox for people, and in the table of relays.
+    pub(super) fn shown(&self) -> String {
+        self.place.join(".")
+    }
+
+    fn grants(&self, account: &str) -> [String; 3] {
+        [
+            ("SELECT, INSERT, UPDATE", &self.relays),
+            ("SELECT, INSERT", &self.dead),
+            ("SELECT, DELETE", &self.outbox),
+        ]
+        .map(|(privileges, table)| format!("GRANT {privileges} ON {table} TO {account};"))
+    }
+
+    /// Asks by statements that touch no row, since privileges come by many ways.
+    pub(super) async fn probe<S: OutboxStore>(&self, tx: &mut S::Tx) -> Result<(), Failure> {
+        let (account, names) = (S::account(tx).await?, S::names(tx));
+        let Self { outbox, relays, dead, .. } = self;
+        let copy = |table| format!("INSERT INTO {table} (relay) SELECT relay FROM {table} WHERE 1 = 0");
+        let probes = [
+            (Some(RELAYS), format!("UPDATE {relays} SET stopped_at = stopped_at WHERE 1 = 0")),
+            (Some(RELAYS), copy(relays)),
+            (Some(DEAD_EVENTS), copy(dead)),
+            (None, format!("SELECT * FROM {outbox} WHERE 1 = 0")),
+            (None, format!("DELETE FROM {outbox} WHERE 1 = 0")),
+        ];
+        for (ours, probe) in probes {
+            let Err(failure) = S::ask(tx, &probe).await else { continue };
+            let ours = ours.or((self.shown() == names.shown(OUTBOX)).then_some(OUTBOX));
+            return Err(unfit(match (failure.sql_state.as_deref(), ours) {
+                (Some("42P01" | "42S02"), Some(table)) => bookkeeping::no_table(&names.shown(table)),
+                (Some("42P01" | "42S02"), None) => {
+                    format!("{}: no such table; the key outbox names it", self.shown())
+                }
+                (Some("42501" | "42000"), _) => {
+                    format!("{}. Run: {}", failure.message, self.grants(&account).join(" "))
+                }
+                // Allowed, and refused for the columns without a default.
+                _ if failure.message.contains("(error 1364)") => continue,
+                _ => return Err(failure),
+            }));
+        }
+        Ok(())
+    }
+}
+
+/// An outbox of another name is the application's: a slip in that name must not make an empty one.
+fn extras<S: OutboxStore>(keys: &OutboxKeys) -> Vec<Extra> {
+    let all = [RELAYS, DEAD_EVENTS, OUTBOX].into_iter().zip(S::WORDS.templates);
+    let ours = all.filter(|(table, _)| *table != OUTBOX || keys.table == OUTBOX);
+    ours.map(|(table, template)| Extra { table, template }).collect()
+}
+
+/// Makes those that are not there; a line for each.
+pub async fn migrate<S: OutboxStore>(store: &S, keys: &OutboxKeys) -> Result<Vec<String>, Failure> {
+    let mut done = Vec::new();
+    for extra in extras::<S>(keys) {
+        done.extend(extra.make(store).await?);
+    }
+    Ok(done)
+}
+
+/// The same for a DBA, with the grants.
+pub async fn migration_text<S: OutboxStore>(store: &S, keys: &OutboxKeys) -> Result<String, Failure> {
+    let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
+    let (account, names) = (S::account(&mut tx).await?, S::names(&tx));
+    let texts = extras::<S>(keys).into_iter().map(|extra| extra.text(&dialect::<S>(), &names));
+    Ok(texts.chain(Tables::new::<S>(&names, keys).grants(&account)).collect::<Vec<_>>().join("\n"))
+}

@@ -1,0 +1,100 @@
+//! `[relays.<name>]`: an outbox, and the topics that its events go to.
+//!
+//! A relay is read as the sink of its ledger, with a [`RelaySection`] inside: offsets, claims, status and metrics are those of any sink.
+
+use std::time::Duration;
+
+use super::Secret;
+use super::error::{Problems, hint};
+use super::section::{self, Section};
+use super::sink::{self, BatchSection, OnBadRecord, SinkSection};
+use super::target::{self, Kind};
+use super::tree::{Node, Table, Value};
+use crate::relay::{Columns, LEDGER_PREFIX, OUTBOX, OutboxKeys, TopicRule};
+
+/// Every key of a relay with its default.
+pub const RELAY_REFERENCE: &str = include_str!("relay.toml");
+
+/// A commit costs the brokers the same whatever is in it.
+const LINGER: Duration = Duration::from_millis(50);
+
+/// What a relay has beside the sink of its ledger.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct RelaySection {
+    /// The table.
+    pub outbox: OutboxKeys,
+    /// Where an event goes.
+    pub topic: TopicRule,
+    /// Limits of one Kafka transaction.
+    pub batch: BatchSection,
+    /// Never [`OnBadRecord::Skip`]: the row is all there is of an event.
+    pub on_bad_event: OnBadRecord,
+}
+
+pub(super) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Problems) -> Option<SinkSection> {
+    let mut section = Section::of(node, problems);
+    let (path, at) = (section.path.clone(), section.at.clone());
+    let node = |value| Node { at: at.clone(), path: path.clone(), value };
+    let table = section.optional("outbox", |node| target::table_name(section::filled(node)?));
+    let columns = section.take("columns").unwrap_or_else(|| node(Value::Table(Table::new())));
+    let columns = read_columns(Section::of(columns, section.problems));
+    let topic = section.required("topic", "\"${aggregate_type}.events\"", |node| {
+        TopicRule::parse(section::filled(node)?, &columns)
+    });
+    let on_bad_event =
+        match section.optional("on_bad_event", |node| section::word(node, &["stop", "dead-letter"])) {
+            Some("dead-letter") => OnBadRecord::DeadLetter,
+            _ => OnBadRecord::Stop,
+        };
+    let batch = sink::read_batch(section.take("batch"), u64::MAX, LINGER, &path, &at, section.problems);
+    let example = kinds.first().map(|kind| format!("{{ kind = {:?}, url = {:?} }}", kind.name, kind.example));
+    let source = section.required("source", &example.unwrap_or_default(), |node| Ok(node.clone()));
+    let shared = ["drain", "timeout"].map(|key| Some((key, section.take(key)?)));
+    section.finish();
+    if !sink::is_name(name) {
+        problems.add(
+            &at,
+            format!("{name:?} is no name for a relay: small letters, digits and _ only, a letter first"),
+        );
+        return None;
+    }
+
+    let text = |text: String| node(Value::Text(Secret::literal(text)));
+    let derived = [
+        ("topics", node(Value::List(vec![text(format!("{LEDGER_PREFIX}{name}"))]))),
+        ("group", text(format!("oncesink-relay-{name}"))),
+        ("writers", node(Value::Integer(1))),
+        ("target", source?),
+    ];
+    let keys =
+        derived.into_iter().chain(shared.into_iter().flatten()).map(|(key, node)| (key.to_owned(), node));
+    let mut sink = sink::read(name, node(Value::Table(keys.collect())), kinds, problems)?;
+    for (key, node) in &sink.target.own {
+        problems.add(&node.at, format!("unknown key {key:?} in [{path}.source]{}", hint(key, &target::KEYS)));
+    }
+    let outbox =
+        OutboxKeys { relay: name.to_owned(), table: table.unwrap_or_else(|| OUTBOX.to_owned()), columns };
+    sink.relay = Some(Box::new(RelaySection { outbox, topic: topic?, batch, on_bad_event }));
+    // The publisher waits for each ledger record, and no second one comes meanwhile.
+    sink.batch.linger = Duration::ZERO;
+    Some(sink)
+}
+
+fn read_columns(mut section: Section<'_>) -> Columns {
+    let mut name = |key: &'static str, read: fn(&Node) -> Result<&str, String>| {
+        section.optional(key, |node| read(node).map(str::to_owned)).unwrap_or_else(|| key.to_owned())
+    };
+    let columns = Columns {
+        position: name("position", section::filled),
+        event_id: name("event_id", section::filled),
+        aggregate_id: name("aggregate_id", section::filled),
+        payload: name("payload", section::filled),
+        aggregate_type: name("aggregate_type", section::text),
+        event_type: name("event_type", section::text),
+        headers: name("headers", section::text),
+        created_at: name("created_at", section::text),
+    };
+    section.finish();
+    columns
+}

@@ -1,0 +1,56 @@
+//! What a relay measures beside the sink of its ledger.
+
+use std::sync::Arc;
+
+use metrics::{Counter, Gauge, Histogram, Unit};
+
+use super::list::{Kind, Metric, SECONDS, counter, histogram};
+
+const LABELS: &[&str] = &["relay"];
+
+const fn gauge(name: &'static str, unit: Unit, help: &'static str) -> Metric {
+    Metric { name, kind: Kind::Gauge, labels: LABELS, unit, help }
+}
+
+const PUBLISHED: Metric = counter(
+    "oncesink_relay_published_total",
+    LABELS,
+    "Events that this process committed to Kafka, as far as it got the answer.",
+);
+const PRODUCERS: Metric = counter(
+    "oncesink_relay_producers_total",
+    LABELS,
+    "Producers opened: one at each takeover, and one after each transaction that failed or was slow to commit.",
+);
+const WAITING: Metric = gauge("oncesink_relay_waiting_events", Unit::Count, "Rows in the outbox.");
+const DEAD: Metric = gauge("oncesink_relay_dead_events", Unit::Count, "Its rows in oncesink_dead_events.");
+const OLDEST: Metric = gauge(
+    "oncesink_relay_oldest_event_seconds",
+    Unit::Seconds,
+    "Age of the first row of the outbox; 0 without one.",
+);
+const LOOK: Metric =
+    histogram("oncesink_relay_look_seconds", LABELS, Unit::Seconds, SECONDS, "Time to read the next events.");
+
+/// The metrics of a relay.
+pub const RELAY_METRICS: &[Metric] = &[PUBLISHED, PRODUCERS, WAITING, DEAD, OLDEST, LOOK];
+
+pub(crate) struct RelayMeter {
+    pub(crate) published: Counter,
+    pub(crate) producers: Counter,
+    pub(crate) waiting: Gauge,
+    pub(crate) dead: Gauge,
+    pub(crate) oldest: Gauge,
+    pub(crate) look: Histogram,
+}
+
+impl RelayMeter {
+    pub(crate) fn new(relay: &Arc<str>) -> Self {
+        let labels = [("relay", relay.to_string())];
+        let [published, producers] =
+            [PUBLISHED, PRODUCERS].map(|metric| metrics::counter!(metric.name, &labels));
+        let [waiting, dead, oldest] =
+            [WAITING, DEAD, OLDEST].map(|metric| metrics::gauge!(metric.name, &labels));
+        Self { published, producers, waiting, dead, oldest, look: metrics::histogram!(LOOK.name, &labels) }
+    }
+}

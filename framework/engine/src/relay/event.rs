@@ -1,0 +1,137 @@
+//! A row of an outbox, and the record that it becomes.
+//!
+//! Pure. Must not: put anything of an event into words but the name of its topic.
+
+use std::collections::BTreeMap;
+
+use serde_json::value::RawValue;
+
+use super::{Columns, LEDGER_PREFIX};
+use crate::kafka::producer::Header;
+use crate::topics::check_name;
+
+/// A row; none stands for NULL.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Event {
+    /// Its place in the outbox.
+    pub position: i64,
+    /// Its id, as text.
+    pub id: String,
+    /// What kind of thing it is about.
+    pub aggregate_type: Option<String>,
+    /// Which one.
+    pub aggregate_id: Option<Vec<u8>>,
+    /// What happened.
+    pub event_type: Option<String>,
+    /// Its body.
+    pub payload: Option<Vec<u8>>,
+    /// A JSON object.
+    pub headers: Option<Vec<u8>>,
+}
+
+/// Where an event goes, and its own headers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Address {
+    /// The topic.
+    pub topic: String,
+    headers: Vec<(String, Option<String>)>,
+}
+
+impl Event {
+    pub(super) fn size(&self) -> usize {
+        let bytes = [&self.aggregate_id, &self.payload, &self.headers];
+        self.id.len() + bytes.into_iter().flatten().map(Vec::len).sum::<usize>()
+    }
+
+    /// # Errors
+    /// Why it cannot be published.
+    pub fn address(&self, rule: &TopicRule) -> Result<Address, String> {
+        if self.aggregate_id.is_none() {
+            return Err("its aggregate_id is NULL, and without a key it has no order".to_owned());
+        }
+        let headers = self.headers.as_deref().map(headers).transpose()?.unwrap_or_default();
+        Ok(Address { topic: rule.of(self)?, headers })
+    }
+
+    /// All headers of its record.
+    pub fn all_headers<'e>(&'e self, address: &'e Address) -> impl Iterator<Item = Header<'e>> {
+        let ours = [("id", Some(&self.id)), ("type", self.event_type.as_ref())];
+        let own = address.headers.iter().map(|(name, value)| (name.as_str(), value.as_ref()));
+        let all = ours.into_iter().filter(|(_, value)| value.is_some()).chain(own);
+        all.map(|(name, value)| (name.as_bytes(), value.map(String::as_bytes)))
+    }
+}
+
+fn headers(json: &[u8]) -> Result<Vec<(String, Option<String>)>, String> {
+    let object: Option<BTreeMap<String, &RawValue>> =
+        serde_json::from_slice(json).map_err(|_| "its headers are no JSON object")?;
+    let header = |(name, value): (String, &RawValue)| match name.as_str() {
+        // Readers would take it for ours, and drop events as duplicates.
+        "id" | "type" => Err(format!("its headers have one named {name:?}, which is the relay's to set")),
+        _ => Ok((name, serde_json::from_str(value.get()).unwrap_or_else(|_| Some(value.get().to_owned())))),
+    };
+    object.into_iter().flatten().map(header).collect()
+}
+
+/// The key `topic`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TopicRule(Vec<Piece>);
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Piece {
+    Text(String),
+    AggregateType,
+    EventType,
+}
+
+impl TopicRule {
+    pub(crate) fn parse(mut text: &str, columns: &Columns) -> Result<Self, String> {
+        let mut pieces = Vec::new();
+        while let Some((before, (name, rest))) =
+            text.split_once("${").and_then(|(before, rest)| Some((before, rest.split_once('}')?)))
+        {
+            let (piece, column) = match name {
+                "aggregate_type" => (Piece::AggregateType, &columns.aggregate_type),
+                "event_type" => (Piece::EventType, &columns.event_type),
+                _ => {
+                    return Err(format!(
+                        "unknown ${{{name}}}; known here: ${{aggregate_type}}, ${{event_type}}"
+                    ));
+                }
+            };
+            if column.is_empty() {
+                return Err(format!("${{{name}}} needs a column, and columns.{name} names none"));
+            }
+            pieces.extend([Piece::Text(before.to_owned()), piece]);
+            text = rest;
+        }
+        pieces.push(Piece::Text(text.to_owned()));
+        let (rule, word) = (Self(pieces), Some("x".to_owned()));
+        rule.of(&Event { aggregate_type: word.clone(), event_type: word, ..Event::default() })?;
+        Ok(rule)
+    }
+
+    /// The topic, where it is the same for all events.
+    pub fn fixed(&self) -> Option<String> {
+        self.of(&Event::default()).ok()
+    }
+
+    fn of(&self, event: &Event) -> Result<String, String> {
+        let mut topic = String::with_capacity(64);
+        for piece in &self.0 {
+            topic.push_str(match piece {
+                Piece::Text(text) => text,
+                Piece::AggregateType => event.aggregate_type.as_ref().ok_or("its aggregate_type is NULL")?,
+                Piece::EventType => event.event_type.as_ref().ok_or("its event_type is NULL")?,
+            });
+        }
+        if check_name(&topic).is_err() {
+            return Err("it gives no name of a topic, which has 1 to 249 letters, digits, '.', '_' and '-'"
+                .to_owned());
+        }
+        if topic.starts_with(LEDGER_PREFIX) {
+            return Err(format!("topics that begin with {LEDGER_PREFIX} are ledgers"));
+        }
+        Ok(topic)
+    }
+}

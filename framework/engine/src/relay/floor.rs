@@ -1,0 +1,68 @@
+//! The position up to which the outbox is empty and will stay so.
+//!
+//! While somebody holds an old snapshot the database keeps deleted rows, and a look from the beginning passes all of them. But positions are not taken in the
+//! order of commits, so the last one published is no floor. A position that was seen becomes *settled* once every transaction has ended that was writing after
+//! it was seen; the floor rises to it by a later look that finds nothing below.
+//!
+//! Pure.
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Floor {
+    pub(super) at: i64,
+    settled: i64,
+    highest: i64,
+    /// A position, and who may still commit a row below it.
+    note: Option<(i64, Vec<String>)>,
+}
+
+impl Default for Floor {
+    fn default() -> Self {
+        Self { at: i64::MIN, settled: i64::MIN, highest: i64::MIN, note: None }
+    }
+}
+
+impl Floor {
+    /// Whether knowing the writers could raise it.
+    pub(super) fn lags(&self) -> bool {
+        self.settled < self.highest
+    }
+
+    /// These transactions write now; the next look begins afterwards.
+    pub(super) fn writers(&mut self, now: Vec<String>) {
+        if let Some((position, _)) = self.note.take_if(|(_, then)| !then.iter().any(|one| now.contains(one)))
+        {
+            self.settled = position;
+        }
+        self.note.get_or_insert((self.highest, now));
+    }
+
+    /// A look found rows from the first of these positions to the second.
+    pub(super) fn looked(&mut self, found: Option<(i64, i64)>) {
+        self.at = self.settled;
+        if let Some((first, last)) = found {
+            self.at = self.at.min(first.saturating_sub(1));
+            self.highest = self.highest.max(last);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn it_passes_neither_an_open_transaction_nor_a_row_that_waits() {
+        let mut floor = Floor::default();
+        let mut step = |writers: &[&str], found| {
+            floor.writers(writers.iter().map(ToString::to_string).collect());
+            floor.looked(found);
+            floor.at
+        };
+        assert_eq!(step(&[], Some((6, 9))), i64::MIN);
+        assert_eq!(step(&["late"], None), i64::MIN);
+        assert_eq!(step(&["late", "new"], Some((11, 12))), i64::MIN);
+        assert_eq!(step(&["new"], Some((5, 5))), 4);
+        assert_eq!(step(&["new"], None), 9);
+        assert_eq!(step(&[], None), 12);
+    }
+}

@@ -1,0 +1,355 @@
+//! Looks at the outbox and publishes what is there, for as long as the ledger's partition runs here.
+//!
+//! It keeps no list of what it has published. Whatever goes wrong, the way back is the same: a new producer, which decides the old one's transaction; the
+//! ledger's end; the wait until the database has applied that. Must not: wait for the database within a Kafka transaction.
+
+use std::collections::HashMap;
+use std::convert::Infallible;
+use std::time::{Duration, Instant};
+
+use tokio::time::{sleep, timeout};
+
+use super::floor::Floor;
+use super::page::NAMES_MAX;
+use super::run::Running;
+use super::trouble::{self, passing};
+use super::{Address, Entry, Event, Ledger, Link, Outbox, Page, transactional_id};
+use crate::Failure;
+use crate::back_off::back_off;
+use crate::config::OnBadRecord;
+use crate::kafka::ErrorCode;
+use crate::kafka::producer::{Outgoing, Producer, Transaction, Trouble, Verdict};
+use crate::position::after;
+use crate::store::{Fence, Store};
+use crate::supervisor::AGAIN_AFTER;
+use crate::supervisor::standstill::{Cause, Scope};
+
+/// Between two looks at an empty outbox, at first and at most.
+const IDLE: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(200)];
+/// How often the floor is raised.
+const FLOOR_EVERY: Duration = Duration::from_millis(500);
+/// A longer wait for the sink is told of.
+const APPLY_MAX: Duration = Duration::from_secs(3);
+
+/// One publisher for each claim of the ledger.
+pub(super) async fn run<S: Store, K: Outbox<S>>(running: &Running<S, K>) -> Infallible {
+    let mut held = running.held.clone();
+    loop {
+        let fence = held.borrow().map(|held| held.fence);
+        let publishing = async {
+            match fence {
+                Some(fence) => Publisher::new(running, fence).run().await,
+                None => std::future::pending().await,
+            }
+        };
+        tokio::select! {
+            never = publishing => match never {},
+            _ = held.wait_for(|held| held.map(|held| held.fence) != fence) => {}
+        }
+        // What stands in the way now, the sink tells.
+        running.live.standstills().moves(&(&running.relay.ledger).into(), Cause::Outbox, Instant::now());
+    }
+}
+
+/// A producer that has shut out all before it, and what it knows of the ledger.
+struct Lead {
+    producer: Producer,
+    /// A look may begin once the stored offset has come this far.
+    applied: i64,
+    /// Where its next record must land.
+    end: i64,
+}
+
+/// An event with where it goes, or why it is dead.
+type Judged<'p> = (&'p Event, Result<Address, String>);
+
+enum Turn {
+    Empty,
+    Published {
+        more: bool,
+    },
+    /// The brokers refused an event; the next turn knows better which.
+    Refused,
+}
+
+struct Publisher<'r, S: Store, K> {
+    running: &'r Running<S, K>,
+    fence: Fence,
+    id: String,
+    lead: Option<Lead>,
+    link: Link<S, K>,
+    /// Rows of the next look.
+    limit: usize,
+    /// The position of an event that the brokers have just refused by itself, and why.
+    refused: Option<(i64, String)>,
+    floor_due: Instant,
+}
+
+impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
+    fn new(running: &'r Running<S, K>, fence: Fence) -> Self {
+        let (id, limit) = (transactional_id(&running.relay.settings.group), running.relay.section.batch.rows);
+        Self { running, fence, id, lead: None, link: None, limit, refused: None, floor_due: Instant::now() }
+    }
+
+    async fn run(mut self) -> Infallible {
+        let Running { relay, live, .. } = self.running;
+        let (scope, linger) = (Scope::from(&relay.ledger), relay.section.batch.linger);
+        tracing::info!("{}: this process publishes", relay.settings.name);
+        let (mut failures, mut idle) = (0, Duration::ZERO);
+        loop {
+            let began = Instant::now();
+            let pause = match self.turn().await {
+                Ok(Turn::Refused) => continue,
+                Ok(Turn::Empty) => {
+                    idle = (idle * 2).clamp(IDLE[0], IDLE[1]);
+                    idle
+                }
+                Ok(Turn::Published { more }) => {
+                    idle = Duration::ZERO;
+                    if more { Duration::ZERO } else { linger.saturating_sub(began.elapsed()) }
+                }
+                Err(failure) => {
+                    let reason = failure.to_string();
+                    live.stands(scope.clone(), Cause::Outbox, &reason, &reason, "");
+                    sleep(back_off(AGAIN_AFTER, failures)).await;
+                    failures += 1;
+                    continue;
+                }
+            };
+            (failures, self.running.notes().stopped) = (0, None);
+            live.moves(&scope, Cause::Outbox);
+            sleep(pause).await;
+        }
+    }
+
+    async fn turn(&mut self) -> Result<Turn, Failure> {
+        let relay = &self.running.relay;
+        let mut lead = match self.lead.take() {
+            Some(lead) => lead,
+            None => self.take_lead().await?,
+        };
+        let mut page = Page::new(self.limit, relay.section.batch.bytes);
+        let judged = match relay.timed(self.look(&mut lead, &mut page)).await {
+            Ok(()) => self.judge(&mut lead.producer, &page.events).await,
+            Err(failure) => Err(failure),
+        };
+        let judged = match judged {
+            Ok(judged) if !judged.is_empty() => judged,
+            nothing => {
+                self.lead = Some(lead);
+                return nothing.map(|_| Turn::Empty);
+            }
+        };
+        // Stays so where the transaction fails: it may have been too long for this machine.
+        self.limit = judged.len().div_ceil(2);
+        if let Some(refusal) = self.publish(lead, &judged).await? {
+            self.narrow(&refusal, &judged);
+            return Ok(Turn::Refused);
+        }
+        self.limit = page.next_limit(relay.section.batch.rows);
+        Ok(Turn::Published { more: page.is_full() })
+    }
+
+    async fn take_lead(&self) -> Result<Lead, Failure> {
+        let relay = &self.running.relay;
+        // Two that open producers whoever holds the claim would fence each other for ever.
+        let rows = relay.timed(relay.store.rows(std::slice::from_ref(&relay.ledger))).await?;
+        if !rows.iter().any(|row| row.fence == self.fence) {
+            return Err(passing("the ledger was claimed anew; waiting for the group"));
+        }
+        let properties = relay.settings.properties().map_err(passing)?;
+        let opened = Producer::open(&properties, &self.id).await;
+        let mut producer = opened.map_err(|trouble| trouble::of_producer(&trouble, &self.id))?;
+        self.running.meter.producers.increment(1);
+        producer.look_up(&relay.ledger.topic).await.map_err(|trouble| self.of_ledger(&trouble, 0))?;
+        // Only now is it final. And not the last stable offset: committed records may stand behind a stranger's open transaction.
+        let end = relay.ledger_ends().await?.high_watermark;
+        *self.running.ledger_end.lock().await = end;
+        Ok(Lead { producer, applied: end, end })
+    }
+
+    async fn look(&mut self, lead: &mut Lead, page: &mut Page) -> Result<(), Failure> {
+        let (running, relay) = (self.running, &self.running.relay);
+        let _ = timeout(APPLY_MAX, running.applied(lead.applied)).await;
+        let began = Instant::now();
+        if self.link.is_none() {
+            // It may be another server now, which hands out positions again.
+            running.notes().floor = Floor::default();
+        }
+        let (mut tx, outbox) = relay.begin(&mut self.link).await?;
+        // Asked of the very server that is read: after a failover deleted rows are back before the sink knows.
+        let stored = outbox.applied(&mut tx, &relay.settings.group, &relay.ledger).await?;
+        let Some(stored) = stored.filter(|stored| *stored >= lead.applied) else {
+            return Err(passing(format!(
+                "waiting until the database has applied the ledger up to offset {}; an open transaction of another program there would hold that up",
+                lead.applied
+            )));
+        };
+        lead.end = lead.end.max(stored);
+        if running.notes().floor.lags() && began >= self.floor_due {
+            self.floor_due = began + FLOOR_EVERY;
+            if let Some(writers) = outbox.writers(&mut tx).await? {
+                running.notes().floor.writers(writers);
+            }
+        }
+        let floor = running.notes().floor.at;
+        outbox.look(&mut tx, floor, page).await?;
+        let found = page.events.first().zip(page.events.last());
+        running.notes().floor.looked(found.map(|(first, last)| (first.position, last.position)));
+        running.meter.look.record(began.elapsed());
+        if page.overflows() { Ok(()) } else { relay.end(&mut self.link, tx, outbox).await }
+    }
+
+    /// The events of the next transaction: all up to one at which the relay stops.
+    async fn judge<'p>(
+        &mut self,
+        producer: &mut Producer,
+        events: &'p [Event],
+    ) -> Result<Vec<Judged<'p>>, Failure> {
+        let section = &self.running.relay.section;
+        let (mut refused, mut missing) = (self.refused.take(), HashMap::new());
+        let (mut judged, mut names) = (Vec::with_capacity(events.len()), 0);
+        for event in events {
+            let mut address = match refused.take_if(|(position, _)| *position == event.position) {
+                Some((_, why)) => Err(why),
+                None => event.address(&section.topic),
+            };
+            if let Ok(Address { topic, .. }) = &address {
+                if !missing.contains_key(topic) {
+                    missing.insert(topic.clone(), self.missing(producer, topic).await?);
+                }
+                address = missing.get(topic).cloned().flatten().map_or(address, Err);
+            }
+            let why = address.as_ref().err();
+            let stops = why.filter(|_| section.on_bad_event == OnBadRecord::Stop);
+            names += Entry::of(event, why.map(String::as_str)).size();
+            if !judged.is_empty() && (stops.is_some() || names > NAMES_MAX) {
+                break;
+            }
+            if let Some(why) = stops {
+                address = Err(self.running.relay.timed(self.stop_at(event.position, why)).await?);
+            }
+            judged.push((event, address));
+        }
+        Ok(judged)
+    }
+
+    /// Why nothing can go to this topic. Asked twice: right after one was made, some brokers do not know it.
+    async fn missing(&self, producer: &mut Producer, topic: &str) -> Result<Option<String>, Failure> {
+        if producer.look_up(topic).await.is_err() {
+            sleep(AGAIN_AFTER).await;
+        }
+        match producer.look_up(topic).await {
+            Ok(()) => Ok(None),
+            Err(trouble) if trouble.is_refusal() => Ok(Some(trouble::refused(&trouble, topic, 0))),
+            Err(trouble) => Err(trouble::of_producer(&trouble, &self.id)),
+        }
+    }
+
+    /// Fails until a person has the event left out, and then answers the reason that is kept with it.
+    async fn stop_at(&mut self, position: i64, why: &str) -> Result<String, Failure> {
+        let relay = &self.running.relay;
+        let (mut tx, outbox) = relay.begin(&mut self.link).await?;
+        let skipped = outbox.stop_at(&mut tx, position).await?;
+        relay.end(&mut self.link, tx, outbox).await?;
+        self.running.notes().stopped = skipped.is_none().then_some(position);
+        let reason = skipped.ok_or_else(|| passing(trouble::stopped(&relay.settings.name, position, why)))?;
+        Ok(format!("{why}; skipped: {reason}"))
+    }
+
+    /// The transaction. Answers a refusal of one of its events; then nothing is published.
+    async fn publish(&mut self, lead: Lead, judged: &[Judged<'_>]) -> Result<Option<Trouble>, Failure> {
+        let mut ledger_end = self.running.ledger_end.lock().await;
+        let failed = |trouble: Trouble| trouble::of_producer(&trouble, &self.id);
+        let mut tx = lead.producer.begin().map_err(failed)?;
+        send(&mut tx, judged);
+        if let Err(trouble) = tx.flush().await {
+            tx.abort().await;
+            return if trouble.is_refusal() { Ok(Some(trouble)) } else { Err(failed(trouble)) };
+        }
+        let written = tx.ends();
+        let applied = match self.record(&mut tx, judged, lead.end).await {
+            Ok(applied) => applied,
+            Err(failure) => {
+                tx.abort().await;
+                return Err(failure);
+            }
+        };
+        // Behind the record will stand the marker of its transaction.
+        *ledger_end = after(applied);
+        let producer = match tx.commit().await {
+            (Verdict::Committed, producer) => producer,
+            (Verdict::Aborted(trouble) | Verdict::InDoubt(trouble), _) => return Err(failed(trouble)),
+        };
+        self.lead = producer.map(|producer| Lead { producer, applied, end: *ledger_end });
+        let now = Instant::now();
+        self.running.notes().written.extend(written.into_iter().map(|(place, end)| (place, (end, now))));
+        self.count(judged);
+        Ok(None)
+    }
+
+    /// Writes the ledger record, which must land at `end`; answers the offset behind it.
+    async fn record(&self, tx: &mut Transaction, judged: &[Judged<'_>], end: i64) -> Result<i64, Failure> {
+        let place = &self.running.relay.ledger;
+        let entries = judged
+            .iter()
+            .map(|(event, address)| Entry::of(event, address.as_ref().err().map(String::as_str)));
+        let value = Ledger { source: self.running.source, entries: entries.collect() }.encode();
+        let (topic, partition) = (&*place.topic, Some(place.partition));
+        tx.send(&Outgoing { topic, partition, value: Some(&value), ..Outgoing::default() });
+        tx.flush().await.map_err(|trouble| self.of_ledger(&trouble, value.len()))?;
+        // Elsewhere the look may have missed a record: the end was told by a deposed leader, or the topic was made anew.
+        let landed = tx.ends().remove(place).filter(|behind| *behind == after(end));
+        landed.ok_or_else(|| passing("the ledger does not end where it did; reading it again"))
+    }
+
+    fn of_ledger(&self, trouble: &Trouble, bytes: usize) -> Failure {
+        let relay = &self.running.relay;
+        let topic = &relay.ledger.topic;
+        match trouble.code {
+            ErrorCode::UnknownTopic | ErrorCode::UnknownPartition | ErrorCode::UnknownTopicOrPartition => {
+                passing(trouble::no_ledger(&relay.settings.name, topic))
+            }
+            ErrorCode::InvalidRecord => {
+                passing(format!("the ledger {topic} must have cleanup.policy = delete"))
+            }
+            _ if trouble.is_refusal() => {
+                passing(format!("the ledger record: {}", trouble::refused(trouble, topic, bytes)))
+            }
+            _ => trouble::of_producer(trouble, &self.id),
+        }
+    }
+
+    /// Brokers refuse records in bundles, so only an event that was refused by itself is bad.
+    fn narrow(&mut self, refusal: &Trouble, judged: &[Judged<'_>]) {
+        if let [(event, Ok(address))] = judged {
+            self.refused = Some((event.position, trouble::refused(refusal, &address.topic, event.size())));
+        } else if let Some(first) = refusal.record {
+            self.limit = first.max(1);
+        }
+    }
+
+    fn count(&self, judged: &[Judged<'_>]) {
+        let mut dead =
+            judged.iter().filter_map(|(event, address)| Some((event.position, address.as_ref().err()?)));
+        let count = dead.clone().count();
+        self.running.meter.published.increment((judged.len() - count) as u64);
+        if let Some((position, why)) = dead.next() {
+            let name = &self.running.relay.settings.name;
+            tracing::warn!(
+                "{name}: {count} moved to oncesink_dead_events, first the event at position {position}: {why}"
+            );
+        }
+    }
+}
+
+fn send(tx: &mut Transaction, judged: &[Judged<'_>]) {
+    let mut headers = Vec::new();
+    for (event, address) in judged {
+        let Ok(address) = address else { continue };
+        headers.clear();
+        headers.extend(event.all_headers(address));
+        let (key, value) = (event.aggregate_id.as_deref(), event.payload.as_deref());
+        tx.send(&Outgoing { topic: &address.topic, key, value, headers: &headers, ..Outgoing::default() });
+    }
+}

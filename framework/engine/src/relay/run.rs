@@ -1,0 +1,131 @@
+//! A relay's life: the checks at its start, then sink, publisher and survey side by side, and an end that leaves no published row behind.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use tokio::sync::watch;
+use tokio::time::timeout;
+use uuid::Uuid;
+
+use super::floor::Floor;
+use super::{Outbox, Relay, promise, publisher, survey, trouble};
+use crate::metrics::relays::RelayMeter;
+use crate::store::Store;
+use crate::supervisor::preflight::{Patience, Peer, of_our_tables};
+use crate::supervisor::{Held, told};
+use crate::{Class, Ended, Failure, LiveSink, SinkTask, TopicPartition};
+
+/// What publisher and survey share.
+pub(super) struct Running<S, K> {
+    pub(super) relay: Relay<S, K>,
+    pub(super) live: Arc<LiveSink>,
+    pub(super) held: watch::Receiver<Option<Held>>,
+    pub(super) meter: RelayMeter,
+    pub(super) source: Uuid,
+    /// The ledger's end behind our last transaction; locked during one.
+    pub(super) ledger_end: tokio::sync::Mutex<i64>,
+    notes: Mutex<Notes>,
+}
+
+#[derive(Default)]
+pub(super) struct Notes {
+    pub(super) floor: Floor,
+    /// The event before which the publisher stands.
+    pub(super) stopped: Option<i64>,
+    /// Up to where, and when, each partition was last written.
+    pub(super) written: BTreeMap<TopicPartition, (i64, Instant)>,
+}
+
+impl<S: Store, K: Outbox<S>> Relay<S, K> {
+    /// The relay, to [run](crate::run) beside sinks. With `until_end` it ends when the events of now are published.
+    pub fn task(self, until_end: bool) -> SinkTask {
+        let keys = self.section.outbox.clone();
+        let config = Arc::new(move || Ok(keys.clone()));
+        let task = SinkTask::new::<S, K>(self.settings.clone(), Arc::clone(&self.store), config);
+        let live = task.live();
+        task.within(move |mut sink, stop, mut shutdown| async move {
+            let source = tokio::select! {
+                source = self.start(Patience { live: Some(&live), until_end }) => match source {
+                    Ok(source) => source,
+                    Err(failure) => return Ended::Refused(failure),
+                },
+                () = told(&mut shutdown) => return crate::supervisor::before_it_began(&live),
+            };
+            let (held, meter) = (live.held.subscribe(), RelayMeter::new(&self.settings.name));
+            let running = Running {
+                relay: self,
+                live,
+                held,
+                meter,
+                source,
+                ledger_end: 0.into(),
+                notes: Mutex::default(),
+            };
+            let ended = tokio::select! {
+                ended = &mut sink => return ended,
+                never = publisher::run(&running) => match never {},
+                ended = running.end(shutdown, until_end) => ended,
+            };
+            stop.send_replace(true);
+            match sink.await {
+                Ended::Stopped => ended,
+                worse => worse,
+            }
+        })
+    }
+
+    /// Answers the source.
+    async fn start(&self, patience: Patience<'_>) -> Result<Uuid, Failure> {
+        patience.wait(Peer::Database, || async { self.store.verify().await.map_err(of_our_tables) }).await?;
+        let began = Instant::now();
+        let head = patience.wait(Peer::Kafka, || async {
+            // A run to the end waits for nobody to mend it; but brokers take a moment to know a new topic.
+            let gives_up = patience.until_end && began.elapsed() > Duration::from_secs(1);
+            self.ledger_head().await.map_err(|failure| match failure.class {
+                Class::SickObject if gives_up => Failure { class: Class::Fatal, ..failure },
+                _ => failure,
+            })
+        });
+        let head = head.await?;
+        patience.wait(Peer::Database, || self.owns(&head)).await?;
+        patience.wait(Peer::Database, || self.enlist()).await
+    }
+
+    async fn enlist(&self) -> Result<Uuid, Failure> {
+        let (mut tx, outbox) = self.begin(&mut None).await?;
+        outbox.enlist(&mut tx).await?;
+        self.end(&mut None, tx, outbox).await?;
+        // Another relay may have been faster.
+        let (_, outbox) = self.open().await?;
+        let source =
+            outbox.source().ok_or_else(|| trouble::passing("the relay's row in oncesink_relays is gone"))?;
+        tracing::info!("{}", promise(&self.section, &outbox.target("")));
+        outbox.remarks().iter().for_each(|remark| tracing::warn!("{}: {remark}", self.settings.name));
+        Ok(source)
+    }
+}
+
+impl<S: Store, K: Outbox<S>> Running<S, K> {
+    pub(super) fn notes(&self) -> MutexGuard<'_, Notes> {
+        self.notes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Waits until the sink has applied the ledger this far, or has lost it.
+    pub(super) async fn applied(&self, offset: i64) {
+        let _ = self.held.clone().wait_for(|held| held.is_none_or(|held| held.stored >= offset)).await;
+    }
+
+    /// Waits for a reason to end, and then for the transaction in flight and its deletes.
+    async fn end(&self, mut shutdown: watch::Receiver<bool>, until_end: bool) -> Ended {
+        let ended = tokio::select! {
+            () = told(&mut shutdown) => Ended::Stopped,
+            ended = survey::run(self, until_end) => ended,
+        };
+        let drained = async {
+            let end = self.ledger_end.lock().await;
+            self.applied(*end).await;
+        };
+        timeout(self.relay.settings.drain, drained).await.map_or(Ended::DrainPassed, |()| ended)
+    }
+}

@@ -1,0 +1,154 @@
+//! The look at the whole outbox, on a connection of its own and without a floor, in every process: what waits, since when, and whether anybody takes it.
+//!
+//! Must not: take more than a tenth of the time, or hold up the publisher.
+
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+
+use super::floor::Floor;
+use super::run::Running;
+use super::{Backlog, Link, Outbox};
+use crate::store::Store;
+use crate::supervisor::standstill::{Cause, Scope};
+use crate::{Ended, Failure};
+
+const EVERY: Duration = Duration::from_secs(1);
+const EVERY_UNTIL_END: Duration = Duration::from_millis(100);
+/// Longer than a takeover, and than a transaction of most other producers.
+const OVERDUE: Duration = Duration::from_secs(60);
+
+/// Ends only with `until_end`.
+pub(super) async fn run<S: Store, K: Outbox<S>>(running: &Running<S, K>, until_end: bool) -> Ended {
+    let mut survey = Survey { running, link: None, sightings: VecDeque::new(), first: None, end: None };
+    let scope = Scope::Topic(running.relay.ledger.topic.clone());
+    loop {
+        let began = Instant::now();
+        let counted = running.relay.timed(survey.count()).await;
+        let took = began.elapsed();
+        let pause = match counted {
+            Ok(backlog) => {
+                running.live.moves(&scope, Cause::Database);
+                survey.measure(&backlog);
+                if let Some(ended) = until_end.then(|| survey.ended(&backlog)).flatten() {
+                    return ended;
+                }
+                survey.mind_owner().await;
+                (took * 10).min(OVERDUE)
+            }
+            Err(failure) => {
+                // Unknown, which is not what it was last.
+                [&running.meter.waiting, &running.meter.oldest].iter().for_each(|gauge| gauge.set(f64::NAN));
+                let why = format!("the outbox cannot be counted: {failure}");
+                running.live.standstills().hints(scope.clone(), Cause::Database, &why, Instant::now());
+                took
+            }
+        };
+        survey.mind_readers().await;
+        tokio::time::sleep(pause.max(if until_end { EVERY_UNTIL_END } else { EVERY })).await;
+    }
+}
+
+struct Survey<'r, S: Store, K> {
+    running: &'r Running<S, K>,
+    link: Link<S, K>,
+    /// Last positions that still wait, each with when it was first seen.
+    sightings: VecDeque<(i64, Instant)>,
+    /// The first position, and since when it is.
+    first: Option<(i64, Instant)>,
+    /// The last position at the start.
+    end: Option<i64>,
+}
+
+impl<S: Store, K: Outbox<S>> Survey<'_, S, K> {
+    async fn count(&mut self) -> Result<Backlog, Failure> {
+        let (relay, floor) = (&self.running.relay, self.running.notes().floor.at);
+        let (mut tx, outbox) = relay.begin(&mut self.link).await?;
+        let backlog = outbox.backlog(&mut tx).await?;
+        relay.end(&mut self.link, tx, outbox).await?;
+        // A position given by hand, a counter that was set back, or an insert that had not shown among the writers yet.
+        if backlog.positions.is_some_and(|(first, _)| first <= floor) {
+            self.running.notes().floor = Floor::default();
+        }
+        Ok(backlog)
+    }
+
+    fn measure(&mut self, backlog: &Backlog) {
+        let now = Instant::now();
+        self.first = backlog
+            .positions
+            .map(|(first, _)| self.first.filter(|known| known.0 == first).unwrap_or((first, now)));
+        self.sightings.retain(|(seen, _)| backlog.positions.is_some_and(|(first, _)| first <= *seen));
+        let is_new = |last: &i64| self.sightings.back().is_none_or(|(seen, _)| seen < last);
+        let sighting = backlog.positions.map(|(_, last)| last).filter(is_new);
+        self.sightings.extend(sighting.map(|last| (last, now)));
+        let seen_for = self.sightings.front().map_or(0.0, |(_, since)| since.elapsed().as_secs_f64());
+        let meter = &self.running.meter;
+        meter.oldest.set(backlog.age_ms.map_or(seen_for, |age| age.max(0) as f64 / 1000.0));
+        meter.waiting.set(backlog.events as f64);
+        meter.dead.set(backlog.dead as f64);
+    }
+
+    fn ended(&mut self, backlog: &Backlog) -> Option<Ended> {
+        let Running { relay, live, .. } = self.running;
+        let name = &relay.settings.name;
+        let Some((first, _)) =
+            backlog.positions.filter(|(first, last)| *first <= *self.end.get_or_insert(*last))
+        else {
+            tracing::info!("{name}: the end is reached");
+            return Some(Ended::Reached);
+        };
+        let state = live.partitions().get(&relay.ledger).map(|shown| shown.state);
+        let is_short = match state {
+            Some("stopped" | "refused" | "paused") => true,
+            Some(_) => self.running.notes().stopped == Some(first),
+            None => self.is_overdue(),
+        };
+        is_short.then(|| {
+            tracing::error!("{name}: the end is not reached: {} events wait", backlog.events);
+            Ended::Short(vec![relay.ledger.clone()])
+        })
+    }
+
+    fn is_overdue(&self) -> bool {
+        self.first.is_some_and(|(_, since)| since.elapsed() >= OVERDUE)
+    }
+
+    /// A process that stands by for the relay of another database would do so for ever. A copy of a database has the source of the original.
+    async fn mind_owner(&self) {
+        let Running { relay, live, .. } = self.running;
+        let scope = Scope::Topic(relay.ledger.topic.clone());
+        let stands_by = self.is_overdue() && live.partitions().is_empty();
+        if stands_by && matches!(relay.timed(relay.store.state_reason(&relay.ledger)).await, Ok(None)) {
+            let why = "events wait, and the process that has the ledger does not take them. If it works on another database, give each relay a name of its own";
+            live.stands(scope, Cause::Outbox, "", why, "");
+        } else {
+            live.moves(&scope, Cause::Outbox);
+        }
+    }
+
+    /// A coordinator can call a transaction committed and leave a partition without its marker (KAFKA-20734).
+    async fn mind_readers(&self) {
+        let Running { relay, live, .. } = self.running;
+        let mut due = self.running.notes().written.clone();
+        due.retain(|_, (_, at)| at.elapsed() >= OVERDUE);
+        let places: Vec<_> = due.keys().cloned().collect();
+        let Ok(ends) = relay.monitor.ends(&places).await else { return };
+        for ((place, written), ends) in due.into_iter().zip(ends) {
+            if let Some(ends) =
+                ends.ok().filter(|ends| (ends.last_stable..ends.high_watermark).contains(&(written.0 - 1)))
+            {
+                let why = format!(
+                    "events that were committed to {place} cannot be read: a transaction is open there at offset {}. kafka-transactions.sh describe-producers \
+                     tells whose. Do not abort one of this relay, whose next event there ends it",
+                    ends.last_stable
+                );
+                let scope = Scope::Topic(place.topic);
+                if live.standstills().stands_for(OVERDUE, scope, Cause::Outbox, "", &why, Instant::now()) {
+                    tracing::warn!("{}: {why}", relay.settings.name);
+                }
+            } else {
+                self.running.notes().written.retain(|known, since| (known, *since) != (&place, written));
+            }
+        }
+    }
+}

@@ -1,0 +1,58 @@
+//! Why a relay does not publish, in words that end with what helps.
+
+use crate::command_hints::command;
+use crate::kafka::ErrorCode;
+use crate::kafka::producer::{TRANSACTION_TIMEOUT, Trouble};
+use crate::{Class, Failure};
+
+/// Something that is told and tried again.
+pub(super) fn passing(message: impl Into<String>) -> Failure {
+    Failure::new(Class::Transient, message)
+}
+
+pub(super) fn no_ledger(relay: &str, topic: &str) -> String {
+    format!(
+        "the ledger {topic} does not exist. Run: {}; and if this relay has run before, then: {}",
+        command("migrate"),
+        command(format_args!("reset {relay} {topic} --to earliest --reason \"...\""))
+    )
+}
+
+pub(super) fn stopped(relay: &str, position: i64, why: &str) -> String {
+    format!(
+        "stopped before the event at position {position}: {why}. Nothing behind it is published. It is tried again every few seconds: fix the row or the topic, \
+         or move it to oncesink_dead_events: {}",
+        command(format_args!("skip {relay} --expect {position} --reason \"...\""))
+    )
+}
+
+/// Why a topic does not take a record of this size.
+pub(super) fn refused(trouble: &Trouble, topic: &str, bytes: usize) -> String {
+    match trouble.code {
+        ErrorCode::MessageSizeTooLarge | ErrorCode::MessageBatchTooLarge => {
+            format!("its {bytes} bytes are too large for topic {topic} (max.message.bytes)")
+        }
+        ErrorCode::UnknownTopic | ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownPartition => {
+            format!("topic {topic} does not exist")
+        }
+        ErrorCode::TopicAuthorizationFailed => format!("the brokers do not allow us WRITE on topic {topic}"),
+        _ => format!("topic {topic} refuses it: {trouble}"),
+    }
+}
+
+pub(super) fn of_producer(trouble: &Trouble, id: &str) -> Failure {
+    passing(match trouble.code {
+        _ if trouble.is_fenced() => format!(
+            "the producer was fenced, as by a takeover or a transaction of more than {} s. If this repeats, another program uses the transactional.id {id}: \
+             give it another",
+            TRANSACTION_TIMEOUT.as_secs()
+        ),
+        ErrorCode::TransactionalIdAuthorizationFailed => {
+            format!(
+                "the brokers do not allow us WRITE on the transactional.id {id}. See: {}",
+                command("check")
+            )
+        }
+        _ => format!("publishing: {trouble}. If this lasts, see: {}", command("check")),
+    })
+}

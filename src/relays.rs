@@ -1,0 +1,63 @@
+//! Relays without their types, as [`crate::registry`] has sinks.
+
+use async_trait::async_trait;
+use oncesink::config::{KafkaSection, SinkSection};
+use oncesink::relay::{self, Inspection, OutboxKeys, OutboxStore, Published, Relay};
+use oncesink::store::operator_rules::VerbError;
+use oncesink::{Failure, Part, SinkTask};
+
+use crate::operated::Operated;
+
+/// Makes the relay of a section for who acts.
+pub(crate) type MakeRelay = fn(&KafkaSection, &SinkSection, &str) -> Result<Box<dyn AnyRelay>, Failure>;
+
+pub(crate) fn make<S: Operated + OutboxStore>(
+    kafka: &KafkaSection,
+    sink: &SinkSection,
+    who: &str,
+) -> Result<Box<dyn AnyRelay>, Failure> {
+    Ok(Box::new(Relay::<S, Published<S>>::new(kafka, sink, S::of(sink, &sink.group, who)?)?))
+}
+
+/// The methods are those of [`Relay`] and of its module.
+#[async_trait]
+pub(crate) trait AnyRelay: Send + Sync {
+    fn task(self: Box<Self>, until_end: bool) -> SinkTask;
+    async fn inspect(&self, events: usize) -> Result<Inspection, Failure>;
+    async fn ledger_head(&self) -> Result<Vec<Part>, Failure>;
+    async fn owns(&self, head: &[Part]) -> Result<(), Failure>;
+    async fn skip(&self, position: i64, reason: &str) -> Result<(), VerbError>;
+    async fn migrate(&self, keys: &OutboxKeys) -> Result<Vec<String>, Failure>;
+    async fn migration_text(&self, keys: &OutboxKeys) -> Result<String, Failure>;
+}
+
+#[async_trait]
+impl<S: OutboxStore> AnyRelay for Relay<S, Published<S>> {
+    fn task(self: Box<Self>, until_end: bool) -> SinkTask {
+        Relay::task(*self, until_end)
+    }
+
+    async fn inspect(&self, events: usize) -> Result<Inspection, Failure> {
+        Relay::inspect(self, events).await
+    }
+
+    async fn ledger_head(&self) -> Result<Vec<Part>, Failure> {
+        Relay::ledger_head(self).await
+    }
+
+    async fn owns(&self, head: &[Part]) -> Result<(), Failure> {
+        Relay::owns(self, head).await
+    }
+
+    async fn skip(&self, position: i64, reason: &str) -> Result<(), VerbError> {
+        Relay::skip(self, position, reason).await
+    }
+
+    async fn migrate(&self, keys: &OutboxKeys) -> Result<Vec<String>, Failure> {
+        relay::migrate(self.store(), keys).await
+    }
+
+    async fn migration_text(&self, keys: &OutboxKeys) -> Result<String, Failure> {
+        relay::migration_text(self.store(), keys).await
+    }
+}

@@ -1,0 +1,110 @@
+//! `check`: a relay's ledger, its tables, and the events that it would publish first.
+
+use std::collections::BTreeSet;
+
+use oncesink::Class;
+use oncesink::config::{RelaySection, SinkSection};
+use oncesink::relay::{Inspection, promise};
+
+use super::{Waiting, ledger_of};
+use crate::exit::Failed;
+use crate::verbs::check::{Finding, Findings};
+use crate::verbs::cluster::{self, TopicNow};
+use crate::verbs::{Context, obstacles};
+
+/// Events that are looked at.
+const SAMPLED: usize = 1000;
+
+pub(crate) async fn check(
+    context: &Context,
+    sink: &SinkSection,
+    relay: &RelaySection,
+) -> Result<Findings, Failed> {
+    let (mut found, database) = (Findings::default(), sink.target.shown());
+    let ledger = ledger(context, sink).await;
+    let mut topics: BTreeSet<String> = relay.topic.fixed().into_iter().collect();
+    found.checks.push(Finding::new(
+        "ledger",
+        ledger_of(sink),
+        ledger.clone().map(|()| format!("group {}", sink.group)),
+    ));
+    found.checks.push(Finding::new("source", &database, offsets(context, sink).await));
+    let outbox = context.relay(sink)?.inspect(SAMPLED).await;
+    match &outbox {
+        Ok(outbox) => {
+            found.checks.push(Finding::new(
+                "outbox",
+                &outbox.table,
+                events(sink, relay, outbox, &mut topics),
+            ));
+            found.checks.extend(
+                outbox.remarks.iter().map(|remark| Finding::warning("outbox", &outbox.table, remark.clone())),
+            );
+        }
+        Err(failure) => {
+            found.checks.push(Finding::new("outbox", &relay.outbox.table, Err(failure.to_string())))
+        }
+    }
+    //CHECKLIST
+    if let (true, Ok(outbox)) = (found.ok(), outbox) {
+        found.promises.push(promise(relay, &outbox.table));
+    }
+    Ok(found)
+}
+
+/// What stands against a start in Kafka.
+pub(crate) async fn ledger(context: &Context, sink: &SinkSection) -> Result<(), String> {
+    let (kafka, relay) = (&context.config.kafka, context.relay(sink).map_err(|failed| failed.message)?);
+    let head = relay.ledger_head().await.map_err(|failure| failure.to_string())?;
+    // What is wrong with the outbox is told of the outbox.
+    if relay.inspect(1).await.is_ok()
+        && let Err(failure) = relay.owns(&head).await
+        && failure.class == Class::Fatal
+    {
+        return Err(failure.to_string());
+    }
+    let monitor = cluster::monitor(kafka).map_err(|failed| failed.message)?;
+    obstacles::group(&monitor, kafka, sink).await.map_or(Ok(()), Err)
+}
+
+/// Our tables, and what the ledger's row there says.
+async fn offsets(context: &Context, sink: &SinkSection) -> Result<String, String> {
+    let store = context.store(sink).map_err(|failed| failed.message)?;
+    let found = store.preflight().await.map_err(|failure| failure.to_string())?;
+    if !found.problems.is_empty() {
+        return Err(found.problems.join("; "));
+    }
+    let monitor = cluster::monitor(&context.config.kafka).map_err(|failed| failed.message)?;
+    for row in store.status(&sink.group).await.map_err(|error| error.to_string())? {
+        let facts = monitor.topics(std::slice::from_ref(&row.place.topic)).await.unwrap_or_default();
+        if facts.iter().any(|facts| TopicNow::of(&facts.state, Some(&row)) == TopicNow::Recreated) {
+            return Err(TopicNow::Recreated.advice(&sink.name, &row.place.topic));
+        }
+        if row.is_halted() || row.state.as_deref() == Some("blocked") {
+            return Err(format!("when it last tried: {}", row.state_reason.unwrap_or_default()));
+        }
+    }
+    let said = [Some(found.server_version), found.encryption, Some(format!("offsets in {}", found.offsets))];
+    Ok(said.into_iter().flatten().collect::<Vec<_>>().join("; "))
+}
+
+/// Gathers their topics.
+fn events(
+    sink: &SinkSection,
+    relay: &RelaySection,
+    outbox: &Inspection,
+    topics: &mut BTreeSet<String>,
+) -> Result<String, String> {
+    for event in &outbox.events {
+        let address = event.address(&relay.topic);
+        topics.insert(
+            address
+                .map_err(|why| {
+                    format!("the event at position {} cannot be published: {why}", event.position)
+                })?
+                .topic,
+        );
+    }
+    let unknown = if topics.is_empty() { "; its topics can be checked once events wait" } else { "" };
+    Ok(format!("{}{unknown}", Waiting::of(sink, outbox)))
+}

@@ -1,0 +1,58 @@
+//! `migrate`: a relay's tables and its ledger.
+
+use oncesink::config::{RelaySection, SinkSection};
+use oncesink::kafka::{TopicState, topics};
+use oncesink::relay::LEDGER_SETTINGS;
+
+use super::ledger_of;
+use crate::exit::Failed;
+use crate::verbs::{Context, after, at, cluster};
+
+/// A line for each thing done.
+pub(crate) async fn migrate(
+    context: &Context,
+    sink: &SinkSection,
+    relay: &RelaySection,
+) -> Result<Vec<String>, Failed> {
+    let mut done = context.relay(sink)?.migrate(&relay.outbox).await.map_err(|failure| at(sink, failure))?;
+    if make_ledger(context, sink).await.map_err(|failed| after(&done, failed))? {
+        done.push(format!("created topic {}", ledger_of(sink)));
+    }
+    Ok(done)
+}
+
+pub(crate) async fn migration_text(
+    context: &Context,
+    sink: &SinkSection,
+    relay: &RelaySection,
+) -> Result<String, Failed> {
+    let text =
+        context.relay(sink)?.migration_text(&relay.outbox).await.map_err(|failure| at(sink, failure))?;
+    Ok(format!("{text}\n-- And in Kafka: {}", by_hand(context, sink)))
+}
+
+async fn make_ledger(context: &Context, sink: &SinkSection) -> Result<bool, Failed> {
+    let (kafka, ledger) = (&context.config.kafka, ledger_of(sink));
+    // Who may not create topics is refused one that is there, too.
+    let facts = cluster::monitor(kafka)?.topics(&[ledger.as_str().into()]).await;
+    let facts = facts.map_err(|error| Failed::preflight(error.with_remedy(kafka.brokers())))?;
+    if facts.iter().any(|facts| matches!(facts.state, TopicState::Exists { .. })) {
+        return Ok(false);
+    }
+    let made =
+        topics::create(&kafka.current().map_err(Failed::configuration)?, &ledger, &LEDGER_SETTINGS).await;
+    made.map_err(|trouble| {
+        Failed::preflight(format!(
+            "creating topic {ledger}: {trouble}. For who may: {}",
+            by_hand(context, sink)
+        ))
+    })
+}
+
+fn by_hand(context: &Context, sink: &SinkSection) -> String {
+    let settings = LEDGER_SETTINGS.map(|(key, value)| format!("--config {key}={value}")).join(" ");
+    let (brokers, ledger) = (context.config.kafka.brokers(), ledger_of(sink));
+    format!(
+        "kafka-topics.sh --bootstrap-server {brokers} --create --topic {ledger} --partitions 1 {settings}"
+    )
+}
