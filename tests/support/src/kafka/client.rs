@@ -15,8 +15,8 @@ use rdkafka::{ClientConfig, Offset, TopicPartitionList};
 
 use super::topic_id;
 
-const DEADLINE: Duration = Duration::from_secs(60);
-const CALL: Duration = Duration::from_secs(10);
+pub(super) const DEADLINE: Duration = Duration::from_secs(60);
+pub(super) const CALL: Duration = Duration::from_secs(10);
 
 /// The ends of a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -105,7 +105,10 @@ impl Kafka {
         config.set("log_level", "0").create().expect("making an admin client")
     }
 
-    async fn blocking<T: Send + 'static>(&self, work: impl FnOnce(Self) -> T + Send + 'static) -> T {
+    pub(super) async fn blocking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(Self) -> T + Send + 'static,
+    ) -> T {
         let own = Self::connect(&self.bootstrap);
         tokio::task::spawn_blocking(move || work(own)).await.expect("a blocking call to Kafka")
     }
@@ -366,7 +369,7 @@ fn options() -> AdminOptions {
     AdminOptions::new().operation_timeout(Some(CALL)).request_timeout(Some(DEADLINE))
 }
 
-fn poll_until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
+pub(super) fn poll_until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
     let begin = Instant::now();
     loop {
         if let Some(found) = look() {

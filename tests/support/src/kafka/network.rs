@@ -10,11 +10,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use bytes::BytesMut;
+use kafka_protocol::messages::ApiKey;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{oneshot, watch};
 
+use super::snare::{Awaited, Cut, Harm, Late, Snare, Snares};
 use crate::ports;
 
 /// Of a request up to the length of the client's id: size, key, version, correlation, length.
@@ -53,6 +56,9 @@ struct Client {
     opened: AtomicU64,
     broken: AtomicU64,
     late: AtomicU64,
+    snares: Snares,
+    /// How many were passed on, by the key of their API.
+    requests: Mutex<HashMap<i16, u64>>,
 }
 
 /// Counts of one client since the start.
@@ -144,6 +150,28 @@ impl Network {
         self.change(client, |weather| weather.pace = Pace::Prompt);
     }
 
+    /// The client's next EndTxn loses its connection, so that the client sends it again; the first copy reaches the broker late.
+    pub fn delay_end(&self, client: &str, late: Late) -> Snare {
+        known(&self.clients, client).snares.lay(ApiKey::EndTxn, Harm::Late(late))
+    }
+
+    /// The client's next EndTxn loses its connection.
+    pub fn cut_end(&self, client: &str, cut: Cut) -> Snare {
+        known(&self.clients, client).snares.lay(ApiKey::EndTxn, Harm::Cut(cut))
+    }
+
+    /// The client's next request of this kind waits, with all behind it on its connection, until it is released or discarded.
+    pub fn hold(&self, client: &str, api: ApiKey) -> Snare {
+        known(&self.clients, client).snares.lay(api, Harm::Hold)
+    }
+
+    /// How many requests of this kind have passed from the client to a broker.
+    pub fn requests(&self, client: &str, api: ApiKey) -> u64 {
+        let client = known(&self.clients, client);
+        let requests = client.requests.lock().expect("the requests' lock");
+        requests.get(&(api as i16)).copied().unwrap_or(0)
+    }
+
     /// What is known of a client's connections.
     pub fn seen(&self, client: &str) -> Connections {
         let client = known(&self.clients, client);
@@ -188,17 +216,19 @@ async fn connection(mut near: TcpStream, broker: u16, clients: &Clients) -> io::
     let begin = *weather.borrow();
     let mut far = TcpStream::connect((Ipv4Addr::LOCALHOST, broker)).await?;
     far.set_nodelay(true)?;
-    far.write_all(&first).await?;
     client.opened.fetch_add(1, Ordering::SeqCst);
 
     let ((from_near, to_near), (from_far, to_far)) = (near.split(), far.split());
-    let there = relay(from_near, to_far, &client, begin.cuts);
-    let back = relay(from_far, to_near, &client, begin.cuts);
+    let awaited = Awaited::default();
+    let flow =
+        |from, to, read: &[u8]| Flow { from, to, read: read.into(), client: &client, cuts: begin.cuts };
+    let there = flow(from_near, to_far, &first).requests(broker, &awaited);
+    let back = flow(from_far, to_near, &[]).answers(&awaited);
     tokio::select! {
         done = async { tokio::try_join!(there, back) } => return done.map(drop),
         _ = weather.wait_for(|now| now.halves != begin.halves) => {}
     }
-    drop(far);
+    drop((far, awaited));
     client.broken.fetch_add(1, Ordering::SeqCst);
     // Until the client gives it up by itself.
     while near.read(&mut first).await? > 0 {}
@@ -215,21 +245,61 @@ async fn passes(client: &Client, weather: &mut watch::Receiver<Weather>) {
     let _ = weather.wait_for(|now| now.pace != Pace::Silent).await;
 }
 
-/// One direction, until its end has been passed on; an error when it breaks or is cut.
-async fn relay(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, client: &Client, cuts: u64) -> io::Result<()> {
-    let mut weather = client.weather.subscribe();
-    let mut chunk = vec![0; CHUNK];
-    loop {
-        let count = from.read(&mut chunk).await?;
-        passes(client, &mut weather).await;
-        if weather.borrow().cuts != cuts {
-            to.write_all(&chunk[..count / 2]).await?;
-            client.broken.fetch_add(1, Ordering::SeqCst);
-            return Err(io::ErrorKind::ConnectionAborted.into());
+/// One direction of a connection. It runs until its end has been passed on; an error when it breaks or is cut.
+struct Flow<'a> {
+    from: ReadHalf<'a>,
+    to: WriteHalf<'a>,
+    /// Not passed on yet.
+    read: BytesMut,
+    client: &'a Client,
+    cuts: u64,
+}
+
+impl Flow<'_> {
+    async fn requests(mut self, broker: u16, awaited: &Awaited) -> io::Result<()> {
+        while let Some(frame) = self.frame().await? {
+            if self.client.snares.pass(&frame, broker, awaited).await.is_err() {
+                return Err(self.broken());
+            }
+            self.to.write_all(&frame).await?;
+            let api = i16::from_be_bytes([frame[4], frame[5]]);
+            *self.client.requests.lock().expect("the requests' lock").entry(api).or_default() += 1;
         }
-        if count == 0 {
-            return to.shutdown().await;
+        Ok(())
+    }
+
+    async fn answers(mut self, awaited: &Awaited) -> io::Result<()> {
+        while let Some(frame) = self.frame().await? {
+            awaited.came(&frame);
+            self.to.write_all(&frame).await?;
         }
-        to.write_all(&chunk[..count]).await?;
+        Ok(())
+    }
+
+    /// The next request or answer, with the size that it begins with.
+    async fn frame(&mut self) -> io::Result<Option<BytesMut>> {
+        let mut weather = self.client.weather.subscribe();
+        loop {
+            let size = self.read.first_chunk().map(|size| 4 + u32::from_be_bytes(*size) as usize);
+            if let Some(size) = size.filter(|size| *size <= self.read.len()) {
+                return Ok(Some(self.read.split_to(size)));
+            }
+            self.read.reserve(CHUNK);
+            let count = (&mut self.from).take(CHUNK as u64).read_buf(&mut self.read).await?;
+            passes(self.client, &mut weather).await;
+            if weather.borrow().cuts != self.cuts {
+                self.to.write_all(&self.read[..self.read.len() - count.div_ceil(2)]).await?;
+                return Err(self.broken());
+            }
+            if count == 0 {
+                self.to.write_all(&self.read).await?;
+                return self.to.shutdown().await.map(|()| None);
+            }
+        }
+    }
+
+    fn broken(&self) -> io::Error {
+        self.client.broken.fetch_add(1, Ordering::SeqCst);
+        io::ErrorKind::ConnectionAborted.into()
     }
 }

@@ -2,8 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use oncesink_test_support::kafka::{KafkaCluster, KafkaOptions, Network, Record};
+use oncesink_test_support::kafka::{ApiKey, Cut, KafkaCluster, KafkaOptions, Late, Network, Record};
 use rdkafka::consumer::{BaseConsumer, Consumer};
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
 use rdkafka::{ClientConfig, Message, Offset, TopicPartitionList};
 
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -71,4 +72,47 @@ async fn what_befalls_a_clients_connections_befalls_no_other_and_is_survived() {
     read_up_to(&hit, write("whole again").await);
     let untouched = network.seen("other");
     assert_eq!((untouched.broken, untouched.late), (0, 0));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_late_end_tears_the_next_transaction_and_a_cut_or_held_one_does_not() {
+    let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
+    let (network, topic) = (cluster.network(), cluster.topic("snares", 1).await);
+    let mut config = cluster.client_config();
+    config.set("bootstrap.servers", network.bootstrap()).set("client.id", "hit").set("transactional.id", "t");
+    let producer: BaseProducer = config.create().unwrap();
+    producer.init_transactions(DEADLINE).unwrap();
+    let write = |values: &[&str]| {
+        producer.begin_transaction().unwrap();
+        for value in values {
+            producer.send(BaseRecord::<(), _>::to(&topic).payload(*value)).unwrap();
+            producer.flush(DEADLINE).unwrap();
+        }
+    };
+
+    let cuts = [Cut::BeforeBroker, Cut::AfterBroker].map(|cut| network.cut_end("hit", cut));
+    write(&["cut"]);
+    producer.commit_transaction(DEADLINE).unwrap();
+    assert_eq!((cuts[0].over().await, cuts[1].over().await), (None, Some(0)));
+
+    let held = network.hold("hit", ApiKey::EndTxn);
+    write(&["held"]);
+    producer.commit_transaction(Duration::from_millis(200)).unwrap_err();
+    held.caught().await;
+    assert_eq!(cluster.read_committed(&topic).await.len(), 1);
+    held.release();
+    producer.commit_transaction(DEADLINE).unwrap();
+
+    let late = network.delay_end("hit", Late::InNextTransaction);
+    write(&["late"]);
+    producer.commit_transaction(DEADLINE).unwrap();
+    assert!(late.is_caught() && !late.is_over());
+    write(&["torn off", "refused"]);
+    assert_eq!(late.over().await, Some(0));
+
+    cluster.wait_decided(&topic).await;
+    let read = cluster.read_committed(&topic).await;
+    let values: Vec<&str> = read.iter().map(|read| read.value_text()).collect();
+    assert_eq!(values, ["cut", "held", "late", "torn off"]);
+    assert!(network.requests("hit", ApiKey::EndTxn) >= 3);
 }
