@@ -24,6 +24,7 @@ pub use self::event::{Address, Event, TopicRule};
 pub use self::ledger::{Entry, LEDGER_PREFIX, LEDGER_SETTINGS, Ledger};
 pub use self::outbox::{Backlog, Columns, OUTBOX, Outbox, OutboxKeys};
 pub use self::page::Page;
+pub(crate) use self::trouble::no_ledger;
 use crate::config::{KafkaSection, OnBadRecord, RelaySection, SinkSection};
 use crate::kafka::{Monitor, TopicState};
 use crate::store::operator_rules::VerbError;

@@ -10,7 +10,7 @@ pub(super) fn passing(message: impl Into<String>) -> Failure {
     Failure::new(Class::Transient, message)
 }
 
-pub(super) fn no_ledger(relay: &str, topic: &str) -> String {
+pub(crate) fn no_ledger(relay: &str, topic: &str) -> String {
     format!(
         "the ledger {topic} does not exist. Run: {}; and if this relay has run before, then: {}",
         command("migrate"),

@@ -349,8 +349,7 @@ impl<S: Store> Claimer<S> {
             TopicState::Exists { id, partitions } => (id, *partitions),
             // No proof of deletion, so it is asked again.
             TopicState::Unknown => {
-                let why = "does not exist; it is waited for";
-                self.live.standstills().hints(scope(), Cause::Topic, why, Instant::now());
+                self.live.misses(name);
                 let message = format!("the brokers do not know topic {name:?} now");
                 return Err(Failure::new(Class::Transient, message));
             }

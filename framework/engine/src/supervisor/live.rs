@@ -82,6 +82,15 @@ impl LiveSink {
         !self.held.is_closed()
     }
 
+    /// The brokers do not know a topic; told when that lasts.
+    pub(crate) fn misses(&self, topic: &Arc<str>) {
+        let why = match self.is_of_relay() {
+            true => crate::relay::no_ledger(&self.name, topic),
+            false => "does not exist; it is waited for".to_owned(),
+        };
+        self.standstills().hints(Scope::Topic(Arc::clone(topic)), Cause::Topic, &why, Instant::now());
+    }
+
     pub(crate) fn partitions(&self) -> MutexGuard<'_, BTreeMap<TopicPartition, Shown>> {
         self.partitions.lock().unwrap_or_else(PoisonError::into_inner)
     }

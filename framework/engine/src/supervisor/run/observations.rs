@@ -66,8 +66,7 @@ impl<S: Store> Supervisor<S> {
             }
             // Right after it was made, some brokers do not know it yet.
             TopicState::Unknown if self.claimer.topics.is_named(name) => {
-                let why = "does not exist; it is waited for";
-                self.live.standstills().hints(scope, Cause::Topic, why, Instant::now());
+                self.live.misses(name);
             }
             TopicState::Unknown => {}
         }
