@@ -23,6 +23,7 @@ mod payloads;
 mod pooler;
 mod positions;
 mod rebalance;
+mod relay;
 mod reports;
 mod secrets;
 mod secured;

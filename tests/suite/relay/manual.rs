@@ -1,0 +1,77 @@
+//! `docs/outbox.md`, as it is written.
+
+use oncesink::config::{Config, Environment, Kind, Known, Librdkafka, RELAY_REFERENCE};
+use oncesink_test_support::documents::Page;
+
+use super::*;
+use crate::harness::Mysql;
+
+fn block(language: &str, with: &str) -> String {
+    let page = Page::read("docs/outbox.md");
+    page.blocks(language).into_iter().find(|block| block.contains(with)).expect("the block").to_owned()
+}
+
+async fn application<P: Home>(shop: &Shop<P>, launch: Launch) {
+    shop.db.execute(&block("sql", "CREATE TABLE orders")).await;
+    let (code, lines) = launch.run(PATIENCE).await;
+    assert_eq!(code, 0, "{lines:?}");
+    shop.run_until_end().await;
+    let [read] = <[Read; 1]>::try_from(shop.published().await).unwrap();
+    assert_eq!(
+        (read.key_text(), read.header("type"), read.value_text()),
+        ("7", Some("paid"), r#"{"id": 7}"#)
+    );
+    assert_eq!(shop.db.texts("SELECT state FROM orders").await, ["paid"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_application_in_python() {
+    let shop = <Shop>::new("python").await;
+    let launch = Launch::new("/usr/bin/python3").file("pay.py", &block("python", "")).arg("pay.py");
+    let url = shop.url.split('?').next().unwrap();
+    application(
+        &shop,
+        launch.env("DATABASE_URL", url).env("PGOPTIONS", &format!("-c search_path={}", shop.db.name())),
+    )
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_application_in_java_on_mysql() {
+    let shop = Shop::<Mysql>::new("java").await;
+    let (login, place) = shop.url.trim_start_matches("mysql://").split_once('@').unwrap();
+    let url = format!(
+        "jdbc:mariadb://{place}?allowPublicKeyRetrieval=true&user={}",
+        login.replace(':', "&password=")
+    );
+    let launch = Launch::new("java").args(["-cp", "/usr/share/java/mariadb-java-client.jar", "Pay.java"]);
+    application(&shop, launch.file("Pay.java", &block("java", "")).env("DATABASE_URL", &url)).await;
+}
+
+#[test]
+fn the_keys_are_shown_with_their_defaults_and_mistakes_with_their_lines() {
+    assert_eq!(block("toml", "[relays.example]").trim(), RELAY_REFERENCE.trim());
+    let kind = Kind {
+        name: "postgres",
+        schemes: &["postgres"],
+        example: "",
+        check_url: |_| Ok(()),
+        one_writer: false,
+        refuses: |_| None,
+    };
+    let read = |text: &str| {
+        let known = Known { kafka: &Librdkafka, kinds: &[kind] };
+        Config::parse(&format!("kafka.brokers = 'b'\n{text}"), "f", &Environment::default(), &known)
+    };
+    let least = "[relays.example]\nsource.kind = 'postgres'\nsource.url = 'postgres://app@db/shop'\ntopic = '${aggregate_type}.events'";
+    assert_eq!(read(least).unwrap(), read(RELAY_REFERENCE).unwrap());
+    for (line, words) in [
+        ("writers = 2", "f:6: unknown key \"writers\" in [relays.example]"),
+        ("source.pasword = 'x'", "\"password\""),
+        ("on_bad_event = 'skip'", "unknown value"),
+        ("columns.aggregate_type = ''", "f:5: relays.example.topic: ${aggregate_type} needs a column"),
+    ] {
+        let said = read(&format!("{least}\n{line}")).unwrap_err().to_string();
+        assert!(said.contains(words), "{said}");
+    }
+}

@@ -1,0 +1,120 @@
+//! Outboxes that the application has made.
+
+use super::*;
+use crate::harness::{Mysql, on_both};
+
+on_both!(the_usual_table_gets_its_position_by_what_check_prints, other_columns_are_named_in_the_file);
+
+/// The statement in a text that begins so.
+fn statement<'t>(text: &'t str, begin: &str) -> &'t str {
+    text[text.find(begin).unwrap_or_else(|| panic!("{begin}: {text}"))..].split(';').next().unwrap()
+}
+
+async fn the_usual_table_gets_its_position_by_what_check_prints<P: Home>() {
+    let mut shop = Shop::<P>::new("usual").await;
+    shop.lines = "outbox = 'outbox'";
+    shop.says(&["check"], PREFLIGHT, "outbox: no such table").await;
+    let (uuid, json) = if P::KIND == "mysql" { ("char(36)", "json") } else { ("uuid", "jsonb") };
+    let table = format!(
+        "CREATE TABLE outbox (event_id {uuid} PRIMARY KEY, aggregate_type text, aggregate_id text, event_type text, payload {json}, created_at timestamp)"
+    );
+    shop.db.execute(&table).await;
+    let write = async |number: i64| {
+        let row =
+            format!("'{}', 'order', '1', 'paid', '{number}', '2026-01-0{number}'", oncesink::Uuid::new_v4());
+        shop.db.execute(&format!("INSERT INTO outbox (event_id, aggregate_type, aggregate_id, event_type, payload, created_at) VALUES ({row})")).await;
+    };
+    for number in [3, 1, 4, 5, 2] {
+        write(number).await;
+    }
+    let said = shop.says(&["check"], PREFLIGHT, "has no column \"position\"").await;
+    shop.db.execute(statement(&said, "ALTER TABLE")).await;
+    shop.says(&["check"], 0, "5 waiting").await;
+    shop.db.execute(statement(&said, "UPDATE ")).await;
+    write(6).await;
+    shop.run_until_end().await;
+    shop.once(1..=6).await;
+    assert_eq!(shop.db.count("outbox").await, 0);
+}
+
+async fn other_columns_are_named_in_the_file<P: Home>() {
+    let mut shop = Shop::<P>::new("named").await;
+    let id = "0a1b2c3d-4e5f-4a6a-8a6a-6a6a6a6a6a6f";
+    let (types, values) = match P::KIND {
+        "mysql" => {
+            ("id binary(16) PRIMARY KEY, payload blob", format!("X'{}', X'00ff'", id.replace('-', "")))
+        }
+        _ => ("id uuid PRIMARY KEY, payload bytea", format!("'{id}', '\\x00ff'")),
+    };
+    let table = format!(
+        r#"CREATE TABLE "o'@$1" (nr serial UNIQUE, aggregatetype text, aggregateid integer, type text, {types}, published boolean DEFAULT true);
+           INSERT INTO "o'@$1" (aggregatetype, aggregateid, type, id, payload) VALUES ('order', 7, 'paid', {values})"#
+    );
+    shop.db.execute(&table).await;
+    shop.lines = "outbox = \"o'@$1\"";
+    let said = shop.says(&["check"], PREFLIGHT, "has no column").await;
+    let keys = said
+        .split("write columns.")
+        .skip(1)
+        .map(|rest| format!("\ncolumns.{}", rest.split(" in [").next().unwrap()));
+    shop.lines = format!("{}{}", shop.lines, keys.collect::<String>()).leak();
+    shop.says(&["run", "--until-end"], PREFLIGHT, "seems to mark as published").await;
+    shop.db.execute(r#"UPDATE "o'@$1" SET published = false"#).await;
+    shop.says(&["run", "--until-end"], 0, "they go nowhere: published").await;
+    let [read] = <[Read; 1]>::try_from(shop.published().await).unwrap();
+    assert_eq!((read.key_text(), read.header("id"), read.header("type")), ("7", Some(id), Some("paid")));
+    assert_eq!(read.value, Some(vec![0, 255]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_row_that_survives_its_delete_is_not_published_again() {
+    let shop = <Shop>::new("kept").await;
+    shop.db.execute("CREATE RULE keep AS ON DELETE TO oncesink_outbox DO INSTEAD NOTHING").await;
+    shop.write(1..=3).await;
+    let relay = shop.run();
+    logs(&relay, "stay although they are deleted").await;
+    shop.db.execute("DROP RULE keep ON oncesink_outbox").await;
+    shop.once(1..=3).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn tables_that_would_lose_or_reorder_events_are_refused() {
+    let shop = <Shop>::new("unfit").await;
+    for (change, words) in [
+        ("ALTER position SET CACHE 20", "INCREMENT 1 CACHE 1"),
+        ("ALTER event_id DROP NOT NULL", "allows events without an id"),
+        ("ALTER payload TYPE oid USING 0", "large object"),
+        ("DROP CONSTRAINT oncesink_outbox_pkey", "ADD UNIQUE"),
+        ("ALTER position DROP IDENTITY", "tells no order"),
+        ("SET UNLOGGED", "SET LOGGED"),
+    ] {
+        shop.db.execute(&format!("ALTER TABLE oncesink_outbox {change}")).await;
+        shop.says(&["preview"], PREFLIGHT, words).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_migrate_prints_is_all_that_a_dba_must_do_on_postgres() {
+    let mut shop = Shop { db: Schema::make("dba").await, ..<Shop>::new("dba").await };
+    shop.url = crate::harness::Place::account(&shop.db, "ordinary").await;
+    shop.db.execute(&shop.says(&["migrate", "--print"], 0, "kafka-topics.sh").await).await;
+    shop.write(1..=3).await;
+    shop.run_until_end().await;
+    shop.once(1..=3).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_migrate_prints_is_all_that_a_dba_must_do_on_mysql() {
+    let mut shop = Shop::<Mysql>::new("dba").await;
+    let account;
+    (shop.url, account) = shop.db.database.stranger().await;
+    shop.db
+        .database
+        .execute_as_root(&format!("GRANT SELECT ON {}.kafka_offsets TO {account}", shop.db.database.name()))
+        .await;
+    shop.says(&["check"], PREFLIGHT, "GRANT SELECT, DELETE").await;
+    shop.db.database.execute_as_root(&shop.says(&["migrate", "--print"], 0, "kafka-topics.sh").await).await;
+    shop.write(1..=3).await;
+    shop.run_until_end().await;
+    shop.once(1..=3).await;
+}
