@@ -16,6 +16,7 @@ pub mod control;
 pub mod database;
 pub mod disk;
 pub mod documents;
+pub mod events;
 mod eventually;
 pub mod kafka;
 pub mod mysql;

@@ -53,6 +53,14 @@ impl Http {
         Some(Self(rest.chars().take_while(|c| c.is_ascii_digit() || matches!(c, '.' | ':')).collect()))
     }
 
+    /// The metrics of a process; none of one that does not listen yet, is frozen or has ended.
+    pub async fn try_scrape(process: &Process) -> Option<Scrape> {
+        let http = Self::logged(process)?;
+        let (_, text) =
+            tokio::time::timeout(Duration::from_secs(2), http.try_get("/metrics")).await.ok()?.ok()?;
+        Some(Scrape::read(&text))
+    }
+
     /// Status and body.
     pub async fn get(&self, path: &str) -> (u16, String) {
         self.try_get(path).await.expect("an answer of the listener")

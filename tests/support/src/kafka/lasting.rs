@@ -31,7 +31,13 @@ pub enum Outcome {
 impl Kafka {
     /// A producer that writes each record once, however often it has to send it, for up to `patience`.
     pub fn producer(&self, patience: Duration) -> Producer {
+        self.producer_called("rdkafka", patience)
+    }
+
+    /// The same with this `client.id`.
+    pub fn producer_called(&self, client: &str, patience: Duration) -> Producer {
         let mut config = self.client_config();
+        config.set("client.id", client);
         config.set("enable.idempotence", "true").set("topic.metadata.refresh.interval.ms", "1000");
         config.set("message.timeout.ms", patience.as_millis().to_string());
         Producer { inner: producer(config), patience }

@@ -1,0 +1,131 @@
+//! An application with an outbox: its writers lock an aggregate, insert its next events, and now and then roll back.
+//!
+//! Invariant: the table `aggregates` is the truth, also after a COMMIT without an answer. What was rolled back bears numbers that come again.
+
+use std::hash::{BuildHasher, RandomState};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::task::JoinHandle;
+
+use super::{AGGREGATES, Quota, value};
+use crate::database::{Database, Session};
+
+/// The aggregate that the writers leave to others.
+pub const SPARED: i64 = 0;
+const WRITERS: i64 = 3;
+/// Events of a transaction, at most.
+const MOST: i64 = 400;
+const ROLLS_BACK_ONE_IN: i64 = 25;
+const RECONNECT: Duration = Duration::from_millis(300);
+
+/// The running application.
+pub struct Application {
+    outboxes: &'static [&'static str],
+    database: Database,
+    writers: Vec<JoinHandle<()>>,
+}
+
+impl Application {
+    /// Makes its own tables and begins to write. Each event goes into all of these outboxes, with the aggregate type `order`.
+    pub async fn start(url: &str, outboxes: &'static [&'static str], quota: &Arc<Quota>) -> Self {
+        let database = Database::connect(url).await;
+        let rows = |count| (0..count).map(|n| format!("({n})")).collect::<Vec<_>>().join(", ");
+        let tables = format!(
+            "CREATE TABLE aggregates (id int PRIMARY KEY, version bigint NOT NULL DEFAULT 0); INSERT INTO aggregates (id) VALUES {};
+             CREATE TABLE writers (id int PRIMARY KEY, turns bigint NOT NULL DEFAULT 0); INSERT INTO writers (id) VALUES {};
+             CREATE TABLE steps (back int PRIMARY KEY); INSERT INTO steps VALUES {}",
+            rows(AGGREGATES),
+            rows(WRITERS),
+            rows(MOST)
+        );
+        database.execute(&tables).await;
+        let writer =
+            |id| tokio::spawn(Writer { id, url: url.to_owned(), outboxes, quota: Arc::clone(quota) }.run());
+        Self { outboxes, database, writers: (0..WRITERS).map(writer).collect() }
+    }
+
+    /// The statements that give an aggregate so many more events, for a transaction of the caller's.
+    pub fn change(&self, aggregate: i64, events: i64) -> String {
+        change(self.outboxes, aggregate, events)
+    }
+
+    /// How many events each aggregate has.
+    pub async fn versions(&self) -> Vec<i64> {
+        self.database.integers("SELECT version FROM aggregates ORDER BY id").await
+    }
+
+    /// Waits until its quota is used up.
+    pub async fn ended(&mut self) {
+        for writer in self.writers.drain(..) {
+            writer.await.expect("a writer of the application");
+        }
+    }
+}
+
+fn change(outboxes: &[&str], aggregate: i64, events: i64) -> String {
+    let payload = value(aggregate, "', version - back, '");
+    let inserts = outboxes.iter().map(|outbox| {
+        format!(
+            "; INSERT INTO {outbox} (aggregate_type, aggregate_id, event_type, payload)
+             SELECT 'order', '{aggregate}', 'changed', concat('{payload}') FROM aggregates, steps
+             WHERE id = {aggregate} AND back < {events} ORDER BY back DESC"
+        )
+    });
+    format!(
+        "UPDATE aggregates SET version = version + {events} WHERE id = {aggregate}{}",
+        inserts.collect::<String>()
+    )
+}
+
+struct Writer {
+    id: i64,
+    url: String,
+    outboxes: &'static [&'static str],
+    quota: Arc<Quota>,
+}
+
+impl Writer {
+    async fn run(self) {
+        let mut said = String::new();
+        // The database may be away.
+        while let Err(error) = self.write().await {
+            if self.id == 0 && said != error.to_string() {
+                said = error.to_string();
+                eprintln!("the application tries again: {said}");
+            }
+            tokio::time::sleep(RECONNECT).await;
+        }
+    }
+
+    async fn write(&self) -> sqlx::Result<()> {
+        let mut session = Session::open(&self.url).await?;
+        while let Some((events, pause)) = self.quota.take(1 + below(MOST)) {
+            if below(ROLLS_BACK_ONE_IN) == 0 {
+                self.transaction(&mut session, events, pause, "ROLLBACK").await?;
+            }
+            self.transaction(&mut session, events, pause, "COMMIT").await?;
+        }
+        Ok(())
+    }
+
+    /// Other work before the events and time after them, so that neither transaction ids nor positions are in the order of the commits.
+    async fn transaction(
+        &self,
+        session: &mut Session,
+        events: i64,
+        pause: Duration,
+        end: &str,
+    ) -> sqlx::Result<()> {
+        let before = format!("BEGIN; UPDATE writers SET turns = turns + 1 WHERE id = {}", self.id);
+        for statements in [before, change(self.outboxes, SPARED + 1 + below(AGGREGATES - 1), events)] {
+            session.execute(&statements).await?;
+            tokio::time::sleep(pause * below(100) as u32 / 100).await;
+        }
+        session.execute(end).await
+    }
+}
+
+fn below(bound: i64) -> i64 {
+    (RandomState::new().hash_one(()) % bound as u64) as i64
+}

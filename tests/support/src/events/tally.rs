@@ -1,0 +1,132 @@
+//! What a `read_committed` reader finds of the events, held against what was written.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use super::numbers;
+use crate::kafka::Kafka;
+
+/// The verdict on a topic.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Count {
+    /// Events that were written.
+    pub events: usize,
+    /// Those that are not there.
+    pub lost: usize,
+    /// Records too many: second ones of an event, and those of no event that was committed.
+    pub doubled: usize,
+    /// Events that came behind a later one of their aggregate.
+    pub out_of_order: usize,
+}
+
+impl Count {
+    /// Reads a topic that nobody writes any more. `versions`: how many events each aggregate has.
+    pub async fn of(kafka: &Kafka, topic: &str, versions: &[i64]) -> Self {
+        kafka.wait_decided(topic).await;
+        let mut tally = Tally::default();
+        tokio::task::block_in_place(|| {
+            kafka.reader(topic).to_end(|read| tally.add(numbers(read.value_text())))
+        });
+        tally.against(versions)
+    }
+
+    /// Whether each event is there once, in its place.
+    pub fn is_exact(&self) -> bool {
+        *self == Self { events: self.events, ..Self::default() }
+    }
+}
+
+#[derive(Debug, Default)]
+struct Tally {
+    /// Which events of an aggregate have come, up to the highest.
+    came: BTreeMap<i64, Vec<bool>>,
+    records: usize,
+    out_of_order: usize,
+}
+
+impl Tally {
+    fn add(&mut self, (aggregate, number): (i64, i64)) {
+        let (came, place) = (self.came.entry(aggregate).or_default(), number as usize - 1);
+        self.records += 1;
+        self.out_of_order += usize::from(came.get(place) == Some(&false));
+        came.resize(came.len().max(place + 1), false);
+        came[place] = true;
+    }
+
+    fn of(&self, aggregate: i64) -> &[bool] {
+        self.came.get(&aggregate).map_or(&[], Vec::as_slice)
+    }
+
+    fn against(&self, versions: &[i64]) -> Count {
+        let wanted = (0..).zip(versions).flat_map(|(id, version)| self.of(id).iter().take(*version as usize));
+        let (found, events) = (wanted.filter(|came| **came).count(), versions.iter().sum::<i64>() as usize);
+        Count { events, lost: events - found, doubled: self.records - found, out_of_order: self.out_of_order }
+    }
+}
+
+/// A reader that follows a topic while it is written, until it is dropped.
+pub struct Follower(Arc<Mutex<Tally>>);
+
+impl Follower {
+    /// From the topic's start.
+    pub fn start(kafka: &Kafka, topic: &str) -> Self {
+        let (reader, tally) = (kafka.reader(topic), Arc::<Mutex<Tally>>::default());
+        let shared = Arc::downgrade(&tally);
+        std::thread::spawn(move || {
+            while let Some(tally) = shared.upgrade() {
+                if let Some(read) = reader.next(Duration::from_millis(200)) {
+                    tally.lock().expect("the tally's lock").add(numbers(read.value_text()));
+                }
+            }
+        });
+        Self(tally)
+    }
+
+    /// How many records it has read.
+    pub fn records(&self) -> usize {
+        self.tally().records
+    }
+
+    /// How far it has come, in events, whatever was lost or doubled on the way.
+    pub fn reached(&self) -> usize {
+        self.tally().came.values().map(Vec::len).sum()
+    }
+
+    /// Whether it has read this event of each aggregate, or a later one.
+    pub fn has_reached(&self, versions: &[i64]) -> bool {
+        let tally = self.tally();
+        (0..).zip(versions).all(|(aggregate, version)| tally.of(aggregate).len() as i64 >= *version)
+    }
+
+    /// Its verdict so far.
+    pub fn count(&self, versions: &[i64]) -> Count {
+        self.tally().against(versions)
+    }
+
+    fn tally(&self) -> MutexGuard<'_, Tally> {
+        self.0.lock().expect("the tally's lock")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn whatever_differs_from_each_event_once_and_in_order_is_counted() {
+        let cases: [(&[i64], [usize; 3]); 6] = [
+            (&[1, 2, 3], [0, 0, 0]),
+            (&[1, 3], [1, 0, 0]),
+            (&[], [3, 0, 0]),
+            (&[1, 2, 1, 2, 3], [0, 2, 0]),
+            (&[1, 2, 4], [1, 1, 0]),
+            (&[1, 3, 2], [0, 0, 1]),
+        ];
+        for (read, [lost, doubled, out_of_order]) in cases {
+            let mut tally = Tally::default();
+            read.iter().for_each(|number| tally.add(numbers(&crate::events::value(1, number))));
+            assert_eq!(tally.against(&[0, 3]), Count { events: 3, lost, doubled, out_of_order }, "{read:?}");
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! The controls that write to Kafka, as such programs are usually written: an idempotent producer, and once everything is acknowledged a DELETE of the
+//! rows, or a commit of the offsets. They lose nothing, and double what a crash finds between the two.
+
+use std::error::Error;
+use std::process::ExitCode;
+use std::time::{Duration, Instant};
+
+use rdkafka::Message;
+use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer};
+
+use super::numbers;
+use crate::control::WRITING;
+use crate::database::Session;
+use crate::kafka::{Kafka, Producer, Record};
+use crate::process::Launch;
+
+/// The relay's table.
+pub const OUTBOX: &str = "usual_outbox";
+/// Makes it, on Postgres and on MySQL.
+pub const TABLE: &str = "CREATE TABLE usual_outbox (
+    position serial PRIMARY KEY, aggregate_type text, aggregate_id text, event_type text, payload text)";
+/// Where both write to.
+pub const TOPIC: &str = "usual";
+/// Of that topic.
+pub const PARTITIONS: i32 = 2;
+/// Their `client.id`, and the group of the one that has one.
+pub const CLIENT: &str = "usual";
+
+const BATCH: usize = 2_000;
+const LOOK_EVERY: Duration = Duration::from_millis(100);
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// What a control is told.
+#[derive(Debug, Clone, clap::Args)]
+#[group(id = "usual")]
+pub struct Arguments {
+    /// Where Kafka is.
+    #[arg(long)]
+    pub brokers: String,
+    /// The URL of a database with the outbox, or a topic.
+    #[arg(long)]
+    pub source: String,
+    /// Milliseconds between publishing and noting it, so that a kill can be aimed there.
+    #[arg(long)]
+    pub pause: u64,
+}
+
+impl Arguments {
+    /// The running program once more, which hands what stands behind the word `usual` to [`run`](Self::run).
+    pub fn launch(&self) -> Launch {
+        let launch = Launch::new(std::env::current_exe().expect("our own path")).arg("usual");
+        launch.args([
+            "--brokers",
+            &self.brokers,
+            "--source",
+            &self.source,
+            "--pause",
+            &self.pause.to_string(),
+        ])
+    }
+
+    /// Runs until the first error: it is started again by whoever started it.
+    pub fn run(&self) -> ExitCode {
+        let kafka = Kafka::connect(&self.brokers);
+        let producer = kafka.producer_called(CLIENT, PATIENCE);
+        let ended =
+            if self.source.contains("://") { self.relay(&producer) } else { self.copy(&kafka, &producer) };
+        eprintln!("ended: {ended:?}");
+        ExitCode::FAILURE
+    }
+
+    fn relay(&self, producer: &Producer) -> Result<(), Box<dyn Error>> {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let mut session = runtime.block_on(Session::open(&self.source))?;
+        let look = format!("SELECT position, payload FROM {OUTBOX} ORDER BY position LIMIT {BATCH}");
+        loop {
+            let rows = runtime.block_on(session.printed(&look));
+            if rows.is_empty() {
+                std::thread::sleep(LOOK_EVERY);
+                continue;
+            }
+            let column = |at: usize| rows.iter().map(|row| text(row[at].as_deref())).collect::<Vec<_>>();
+            self.publish(producer, column(1))?;
+            let delete = format!("DELETE FROM {OUTBOX} WHERE position IN ({})", column(0).join(", "));
+            runtime.block_on(session.execute(&delete))?;
+        }
+    }
+
+    fn copy(&self, kafka: &Kafka, producer: &Producer) -> Result<(), Box<dyn Error>> {
+        let mut config = kafka.client_config();
+        config.set("client.id", CLIENT).set("group.id", CLIENT).set("group.instance.id", CLIENT);
+        config.set("enable.auto.commit", "false").set("auto.offset.reset", "earliest");
+        let consumer: BaseConsumer = config.set("socket.timeout.ms", "10000").create()?;
+        consumer.subscribe(&[&self.source])?;
+        loop {
+            let (mut values, begin) = (Vec::new(), Instant::now());
+            while values.len() < BATCH && begin.elapsed() < LOOK_EVERY {
+                values
+                    .extend(consumer.poll(LOOK_EVERY).and_then(Result::ok).map(|read| text(read.payload())));
+            }
+            if !values.is_empty() {
+                self.publish(producer, values)?;
+                consumer.commit_consumer_state(CommitMode::Sync)?;
+            }
+        }
+    }
+
+    fn publish(&self, producer: &Producer, values: Vec<String>) -> Result<(), Box<dyn Error>> {
+        let record = |value: String| Record::to(numbers(&value).0 as i32 % PARTITIONS).value(value);
+        let records: Vec<Record> = values.into_iter().map(record).collect();
+        for offset in producer.send(TOPIC, &records) {
+            offset?;
+        }
+        println!("{WRITING}{}", records.len());
+        std::thread::sleep(Duration::from_millis(self.pause));
+        Ok(())
+    }
+}
+
+fn text(bytes: Option<&[u8]>) -> String {
+    String::from_utf8_lossy(bytes.unwrap_or_default()).into_owned()
+}

@@ -1,0 +1,36 @@
+//! The offsets that Kafka keeps for a group, as somebody sees them who is no member.
+
+use std::sync::Arc;
+
+use rdkafka::consumer::{BaseConsumer, Consumer};
+use rdkafka::{Offset, TopicPartitionList};
+
+use super::client::{CALL, Kafka, Quiet, plain_consumer};
+
+/// A client that stays, for whoever asks often.
+#[derive(Clone)]
+pub struct GroupOffsets(Arc<BaseConsumer<Quiet>>);
+
+impl Kafka {
+    /// Looks at this group.
+    pub fn group_offsets(&self, group: &str) -> GroupOffsets {
+        // Or it would wait for offsets that an open transaction holds.
+        let settings = [("group.id", group), ("isolation.level", "read_uncommitted")];
+        GroupOffsets(Arc::new(plain_consumer(self.bootstrap(), &settings)))
+    }
+}
+
+impl GroupOffsets {
+    /// What is committed for each partition, 0 for nothing; none while the coordinator does not answer.
+    pub async fn of(&self, topic: &str, partitions: i32) -> Option<Vec<i64>> {
+        let (consumer, mut list) = (Arc::clone(&self.0), TopicPartitionList::new());
+        list.add_partition_range(topic, 0, partitions - 1);
+        let asked = tokio::task::spawn_blocking(move || consumer.committed_offsets(list, CALL));
+        let list = asked.await.expect("asking for offsets").ok()?;
+        let offset = |partition| {
+            let element = list.find_partition(topic, partition).filter(|element| element.error().is_ok())?;
+            Some(if let Offset::Offset(offset) = element.offset() { offset } else { 0 })
+        };
+        (0..partitions).map(offset).collect()
+    }
+}
