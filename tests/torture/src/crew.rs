@@ -1,20 +1,24 @@
 //! The instances of the command, each behind a proxy of its own where its database has one.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use oncesink_test_support::disk::Disk;
+use oncesink_test_support::kafka::Snare;
 use oncesink_test_support::postgres::{address, with_address};
 use oncesink_test_support::process::{Launch, Process, sibling};
 use oncesink_test_support::proxy::Proxy;
 use oncesink_test_support::scrape::Http;
 
-use crate::arena::{SECOND, TOPIC};
-use crate::database::Dialect;
+use crate::arena::{COPY, SECOND, TOPIC};
 use crate::fault::Missed;
-use crate::run::{Mode, Protocol, Run, Target};
+use crate::outbox;
+use crate::run::{Direction, Mode, Protocol, Run, Target};
 
 /// How long a dead or frozen member keeps its partitions: short, yet longer than a busy machine delays a heartbeat. The brokers' own for KIP-848 is the same.
 pub(crate) const SESSION: Duration = Duration::from_secs(6);
+/// Of a sink.
+pub(crate) const GROUP: &str = "torture";
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// One instance.
@@ -26,12 +30,13 @@ pub(crate) struct Instance {
     pub(crate) process: Process,
     /// Between it and its database; none before a file. It stays when the process is replaced.
     pub(crate) proxy: Option<Proxy>,
+    /// Its request to a broker that is held up.
+    pub(crate) held: Cell<Option<Snare>>,
 }
 
 /// All instances.
 pub(crate) struct Crew {
     run: Run,
-    kind: &'static str,
     brokers: String,
     url: String,
     /// Of whoever writes the files himself.
@@ -46,10 +51,9 @@ pub(crate) struct Crew {
 }
 
 impl Crew {
-    pub(crate) fn new(run: Run, dialect: &Dialect, brokers: &str, url: &str, disk: &Disk) -> Self {
+    pub(crate) fn new(run: Run, brokers: &str, url: &str, disk: &Disk) -> Self {
         Self {
             run,
-            kind: dialect.kind,
             brokers: brokers.to_owned(),
             url: url.to_owned(),
             disk: (run.target == Target::Sqlite).then(|| disk.library().display().to_string()),
@@ -78,12 +82,6 @@ impl Crew {
             Protocol::Cooperative => format!("session.timeout.ms = {}", SESSION.as_millis()),
             Protocol::Consumer => "group.protocol = \"consumer\"".to_owned(),
         };
-        let mode = match self.run.mode {
-            Mode::Insert => "",
-            Mode::Upsert => {
-                "mode = \"upsert\"\nkey = [\"partition_id\", \"seq\"]\nkey_from = \"value\"\ndelete = \"none\"\n"
-            }
-        };
         let url = match &self.second_host {
             Some(host) => with_address(url, &format!("{},{host}", address(url))),
             None => url.to_owned(),
@@ -91,9 +89,9 @@ impl Crew {
         let durability = if self.is_asynchronous { ", durability = \"asynchronous\"" } else { "" };
         let file = format!(
             "[kafka]\nbrokers = \"{}\"\nclient.id = \"${{env:CLIENT}}\"\ntopic.metadata.refresh.interval.ms = 2000\n{protocol}\n{named}\n[http]\nlisten = \"127.0.0.1:0\"\n\n\
-             [sinks.orders]\ntopics = [\"{TOPIC}\", \"{SECOND}\"]\ngroup = \"torture\"\ntimeout = \"10 s\"\ntarget = {{ kind = \"{}\", url = \"{url}\"{durability} }}\n\n\
-             [sinks.orders.table]\n{mode}columns.place = \"offset\"\n",
-            self.brokers, self.kind,
+             {}",
+            self.brokers,
+            work(self.run, GROUP, &format!("kind = \"{}\", url = \"{url}\"{durability}", self.run.target)),
         );
         let mut launch =
             Launch::new(sibling("oncesink")).file("oncesink.toml", &file).env("RUST_LOG", "info");
@@ -105,11 +103,12 @@ impl Crew {
 
     /// Starts one more; gives its place.
     pub(crate) fn start(&mut self, name: &'static str) -> usize {
-        let proxy = (self.run.target != Target::Sqlite).then(|| Proxy::start(&self.url));
+        let proxy =
+            matches!(self.run.target, Target::Postgres | Target::Mysql).then(|| Proxy::start(&self.url));
         self.started += 1;
         let client = format!("instance-{}", self.started);
         let process = self.run(name, &client, proxy.as_ref()).start();
-        self.running.push(Instance { name, client, process, proxy });
+        self.running.push(Instance { name, client, process, proxy, held: Cell::default() });
         self.running.len() - 1
     }
 
@@ -186,5 +185,33 @@ impl Crew {
         let gone = self.gone.iter().map(|(name, process)| (*name, process));
         gone.chain(running)
             .map(|(name, process)| (format!("instance-{name}{}", process.pid()), process.text()))
+    }
+}
+
+/// The section of the sink or the relay; `database` holds the keys that say where that is.
+pub(crate) fn work(run: Run, group: &str, database: &str) -> String {
+    let mode = match run.mode {
+        Mode::Insert => "",
+        Mode::Upsert => {
+            "mode = \"upsert\"\nkey = [\"partition_id\", \"seq\"]\nkey_from = \"value\"\ndelete = \"none\"\n"
+        }
+    };
+    let sink = format!(
+        "[sinks.orders]\ntopics = [\"{TOPIC}\", \"{SECOND}\"]\ngroup = \"{group}\"\ntimeout = \"10 s\"\n"
+    );
+    let tables =
+        format!("target = {{ {database} }}\n\n[sinks.orders.table]\n{mode}columns.place = \"offset\"\n");
+    match run.direction {
+        Direction::Sink => sink + &tables,
+        Direction::Inbox => format!("{sink}dedupe = \"key\"\ndedupe_for = \"7 days\"\n{tables}"),
+        // A commit is dear to the brokers.
+        Direction::Kafka => format!(
+            "{sink}batch.linger = \"500 ms\"\ntarget = {{ kind = \"kafka\", topic = \"${{topic}}{COPY}\" }}\n"
+        ),
+        Direction::Outbox => format!(
+            "[relays.orders]\noutbox = \"{}\"\nsource = {{ {database} }}\ntopic = \"${{aggregate_type}}.events\"\n\
+             timeout = \"10 s\"\nbatch = {{ rows = 500, linger = \"200 ms\" }}\n",
+            outbox::TABLE
+        ),
     }
 }

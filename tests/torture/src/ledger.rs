@@ -7,6 +7,8 @@ use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard};
 
+use crate::run::Direction;
+
 /// One partition's records.
 #[derive(Debug, Default, Clone)]
 struct Partition {
@@ -16,6 +18,8 @@ struct Partition {
     committed: BTreeMap<i64, i64>,
     /// Numbers of records of transactions that were aborted, or left behind.
     aborted: BTreeSet<i64>,
+    /// Numbers of records that were sent once more, to whichever partition.
+    repeated: BTreeSet<i64>,
     /// What the topics before held that had this name, and the first number of the present one.
     closed: Vec<Chapter>,
     first: i64,
@@ -44,15 +48,17 @@ impl Partition {
 pub(crate) struct Ledger {
     /// The topic, and the table that has its name.
     pub(crate) topic: &'static str,
+    pub(crate) direction: Direction,
     partitions: Mutex<Vec<Partition>>,
     pen: Mutex<()>,
     held: AtomicBool,
 }
 
 impl Ledger {
-    pub(crate) fn new(topic: &'static str, partitions: i32) -> Self {
+    pub(crate) fn new(topic: &'static str, partitions: i32, direction: Direction) -> Self {
         Self {
             topic,
+            direction,
             partitions: Mutex::new((0..partitions).map(|_| Partition::default()).collect()),
             pen: Mutex::new(()),
             held: AtomicBool::new(false),
@@ -122,6 +128,16 @@ impl Ledger {
         self.lock()[partition as usize].aborted.insert(seq);
     }
 
+    /// One that is sent once more.
+    pub(crate) fn repeated(&self, partition: i32, seq: i64) {
+        self.lock()[partition as usize].repeated.insert(seq);
+    }
+
+    /// Numbers of those.
+    pub(crate) fn repeated_of(&self, partition: i32) -> BTreeSet<i64> {
+        self.lock()[partition as usize].repeated.clone()
+    }
+
     /// What the partition's log says of a record of a transaction; gives whether its producer was told otherwise.
     pub(crate) fn corrected(&self, partition: i32, offset: i64, seq: i64, counts: bool) -> bool {
         let partition = &mut self.lock()[partition as usize];
@@ -164,7 +180,7 @@ mod tests {
 
     #[test]
     fn the_log_has_the_last_word_on_a_transaction() {
-        let ledger = Ledger::new("orders", 1);
+        let ledger = Ledger::new("orders", 1, Direction::Sink);
         ledger.committed(0, 5, 50);
         ledger.aborted(0, 60);
         assert!(!ledger.corrected(0, 5, 50, true) && !ledger.corrected(0, 6, 60, false), "as it was told");

@@ -1,5 +1,5 @@
-//! `torture [--target postgres|mysql|sqlite] [--mode insert|upsert] [--protocol cooperative|consumer] [--minutes N] [--seed S]`: the real command between real servers,
-//! three brokers and a database, while what is around it breaks by a schedule that the seed fixes; and two programs of the usual kind beside it, which must fail.
+//! `torture [--direction sink|inbox|outbox|kafka] [--target postgres|mysql|sqlite] [--mode insert|upsert] [--protocol cooperative|consumer] [--minutes N] [--seed S]`: the real command between real servers,
+//! three brokers and a database, while what is around it breaks by a schedule that the seed fixes; and programs of the usual kind beside it, which must fail.
 //!
 //! Exits 0 only if every planned fault was carried out, each partition's rows are its records that count, once and in order, none stood still, and the controls failed.
 
@@ -10,6 +10,8 @@ mod dice;
 mod fault;
 mod ledger;
 mod moment;
+mod outbox;
+mod positions;
 mod producers;
 mod report;
 mod rivals;
@@ -26,20 +28,25 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use clap::{Parser, Subcommand};
 use futures_util::FutureExt;
 use oncesink_test_support::control;
+use oncesink_test_support::events::usual;
 
 use crate::arena::Arena;
 use crate::dice::Dice;
 use crate::fault::{Fault, KINDS, Missed};
+use crate::outbox::Outbox;
 use crate::producers::Producers;
 use crate::report::Report;
-use crate::run::{Mode, Protocol, Run, Target};
+use crate::run::{Direction, Mode, Protocol, Run, Target};
 use crate::schedule::{Blow, Planned, Schedule};
 
 #[derive(Parser)]
 #[command(after_help = kinds())]
 struct Arguments {
-    /// Where the rows go.
+    /// From where to where.
     #[arg(long, value_enum, default_value_t)]
+    direction: Direction,
+    /// Where the rows go, or the outbox is.
+    #[arg(long, value_enum, default_value_t, default_value_if("direction", "kafka", "kafka"))]
     target: Target,
     /// How they are written.
     #[arg(long, value_enum, default_value_t)]
@@ -65,17 +72,22 @@ enum Role {
     /// One of the control programs, as a process of its own.
     #[command(hide = true)]
     Control(control::Arguments),
+    /// One of those that write to Kafka.
+    #[command(hide = true)]
+    Usual(usual::Arguments),
 }
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    if let Some(Role::Control(control)) = &arguments.role {
-        return control::run(control);
+    match &arguments.role {
+        Some(Role::Control(control)) => return control::run(control),
+        Some(Role::Usual(usual)) => return usual.run(),
+        None => {}
     }
-    let Arguments { target, mode, protocol, minutes, seed, ref only, .. } = arguments;
+    let Arguments { direction, target, mode, protocol, minutes, seed, ref only, .. } = arguments;
     let now = || SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
-    let (seed, run) = (seed.unwrap_or_else(now), Run { target, mode, protocol, minutes });
-    let schedule = match chosen(only, run) {
+    let (seed, run) = (seed.unwrap_or_else(now), Run { direction, target, mode, protocol, minutes });
+    let schedule = match run.checked().and_then(|run| chosen(only, run)) {
         Ok(chosen) if chosen.is_empty() => Schedule::new(seed, run, KINDS),
         Ok(chosen) => Schedule::one_after_the_other(Dice::new(seed), &chosen),
         Err(why) => {
@@ -100,9 +112,13 @@ fn chosen(names: &[String], run: Run) -> Result<Vec<Blow>, String> {
     let kind = |name: &str| {
         let found = KINDS.iter().copied().find(|kind| kind.name() == name);
         let found = found.ok_or_else(|| format!("{name} is no kind of fault. {}", kinds()))?;
-        let Run { target, protocol, .. } = run;
+        let Run { direction, target, protocol, .. } = run;
         let fits = found.is_possible(run).then_some(found);
-        fits.ok_or_else(|| format!("{name} cannot strike with target {target} and protocol {protocol}"))
+        fits.ok_or_else(|| {
+            format!(
+                "{name} cannot strike with direction {direction}, target {target} and protocol {protocol}"
+            )
+        })
     };
     let blow = |names: &String| {
         let Some((lasting, brief)) = names.split_once('+') else {
@@ -125,30 +141,27 @@ async fn torture(schedule: Schedule, mut report: Report) -> ExitCode {
             return report.end();
         }
     };
-    let producers = Producers::start(arena.kafka.bootstrap(), arena.ledgers());
+    let producers =
+        arena.outbox.is_none().then(|| Producers::start(arena.kafka.bootstrap(), arena.ledgers()));
     for planned in schedule.0 {
         tokio::time::sleep(planned.at.saturating_sub(arena.elapsed())).await;
+        arena.outbox.iter().for_each(Outbox::burst);
         let blow = planned.blow;
         match carry_out(&planned, &mut arena).await {
             Ok(()) => blow.kinds().for_each(|kind| report.carried_out(kind.name())),
             Err(missed) => report.failed(format!("the planned {blow} was not carried out: {missed}")),
         }
-        if let Err(missed) = arena.all_written().await {
+        if let Err(missed) = caught(arena.all_written()).await {
             report.failed(format!("after {blow}: {missed}"));
             break;
         }
     }
-    if let Err(error) = producers.end().await {
+    if let Some(producers) = producers
+        && let Err(error) = producers.end().await
+    {
         report.failed(error);
     }
-    if let Err(missed) = caught(async {
-        report.judge(arena).await;
-        Ok(())
-    })
-    .await
-    {
-        report.failed(format!("judging: {missed}"));
-    }
+    report.judge(arena).await;
     report.end()
 }
 

@@ -1,10 +1,12 @@
-//! At which moment of its work an instance is hit: its proxy holds the message that makes the moment, so that the instance is there for as long as one likes.
+//! At which moment of its work an instance is hit: its proxy, or the network to the brokers, holds the message that makes the moment, so that the instance is there for as long as one likes.
 
+use oncesink_test_support::kafka::ApiKey;
 use oncesink_test_support::proxy::{Action, Point, Seen};
 
 use crate::arena::Arena;
 use crate::dice::Dice;
 use crate::fault::Missed;
+use crate::run::Direction;
 
 /// A moment in the life of a transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -21,20 +23,38 @@ pub(crate) enum Moment {
     Commit,
     /// COMMIT is done, and nobody has heard of it.
     Committed,
+    /// This request of a Kafka transaction is on its way.
+    Request(ApiKey),
 }
 
 impl Moment {
-    const ALL: &'static [Self] =
+    const IN_DATABASE: &'static [Self] =
         &[Self::Any, Self::Begin, Self::Advance, Self::Rows, Self::Commit, Self::Committed];
+    pub(crate) const OF_RELAY: &'static [Self] = &[
+        Self::Request(ApiKey::AddPartitionsToTxn),
+        Self::Request(ApiKey::Produce),
+        Self::Request(ApiKey::EndTxn),
+    ];
+    const OF_COPY: &'static [Self] = &[
+        Self::Any,
+        Self::Request(ApiKey::TxnOffsetCommit),
+        Self::Request(ApiKey::Produce),
+        Self::Request(ApiKey::EndTxn),
+    ];
 
     /// One of them; under another fault any, for an instance may not come to a certain one.
     pub(crate) fn choose(arena: &Arena, dice: &mut Dice) -> Self {
-        if arena.marked.is_some() { Self::Any } else { dice.of(Self::ALL) }
+        match arena.run.direction {
+            _ if arena.marked.is_some() => Self::Any,
+            Direction::Sink | Direction::Inbox => dice.of(Self::IN_DATABASE),
+            Direction::Outbox => dice.of(&[Self::IN_DATABASE, Self::OF_RELAY].concat()),
+            Direction::Kafka => dice.of(Self::OF_COPY),
+        }
     }
 
     fn fault(self, writing: &str) -> Option<(Point, Action)> {
         match self {
-            Self::Any => None,
+            Self::Any | Self::Request(_) => None,
             Self::Begin => Some((Point::Statement("; SAVEPOINT oncesink_".into()), Action::Hold)),
             Self::Advance => Some((Point::Statement("SET last_offset = ".into()), Action::Hold)),
             Self::Rows => Some((Point::Statement(writing.into()), Action::Hold)),
@@ -45,20 +65,28 @@ impl Moment {
 
     /// Waits until an instance has come to this moment, where it stays until [`Moment::over`].
     pub(crate) async fn reached(self, arena: &Arena, place: usize) -> Result<(), Missed> {
+        let what = format!("instance {place} is at {self:?}");
+        if let Self::Request(api) = self {
+            let instance = &arena.crew.running[place];
+            let snare = arena.kafka.network().hold(&instance.client, api);
+            instance.held.set(Some(snare.clone()));
+            return arena.until(&what, async || snare.is_caught()).await.inspect_err(|_| snare.release());
+        }
         let Some(proxy) = &arena.crew.running[place].proxy else { return Ok(()) };
-        let Some((point, action)) = self.fault(arena.dialect.writing) else { return Ok(()) };
+        let Some((point, action)) = self.fault(arena.writing()) else { return Ok(()) };
         let count = |seen: Seen| seen.held + seen.stalls;
         let before = count(proxy.seen());
         proxy.arm(point, action);
-        let reached = arena
-            .until(&format!("instance {place} is at {self:?}"), async || count(proxy.seen()) > before)
-            .await;
+        let reached = arena.until(&what, async || count(proxy.seen()) > before).await;
         proxy.disarm();
         reached
     }
 
     /// Lets what was held reach the server; a session that was stalled is closed.
     pub(crate) fn over(self, arena: &Arena, place: usize) {
+        if let Some(snare) = arena.crew.running[place].held.take() {
+            snare.release();
+        }
         let Some(proxy) = &arena.crew.running[place].proxy else { return };
         proxy.release();
         if self == Self::Committed {

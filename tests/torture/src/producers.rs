@@ -4,6 +4,7 @@
 //! Where a partition had no leader, the brokers may leave a transaction open that has ended (see [`Broker::ended`](oncesink_test_support::kafka::Broker::ended)), and nothing
 //! behind it can be read until its producer ends another one there. Whoever writes transactions does so before he goes, as a producer does that comes back.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, JoinHandle};
@@ -13,6 +14,7 @@ use oncesink_test_support::kafka::{Kafka, Outcome, Producer, Record};
 
 use crate::dice::Dice;
 use crate::ledger::Ledger;
+use crate::run::Direction;
 
 /// All brokers may be down for a while.
 const PATIENCE: Duration = Duration::from_secs(180);
@@ -24,6 +26,9 @@ const BURST_EVERY: u32 = 50;
 /// A transaction that is left open keeps everything behind it from being read for so long.
 const HANGS: Duration = Duration::from_secs(4);
 const HANG_EVERY: Duration = Duration::from_secs(20);
+/// For an inbox one plain record in so many is sent again, so many ticks later, and another one to two partitions at once.
+const REPEAT_ONE_IN: i64 = 20;
+const REPEAT_AFTER: usize = 60;
 const FILLER: &str =
     "oooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooooo";
 
@@ -85,7 +90,18 @@ impl Desk {
 /// New records of a partition, with their numbers.
 pub(crate) fn records(ledger: &Ledger, partition: i32, count: i64) -> Vec<(i32, i64, Record)> {
     let numbers = ledger.numbers(partition, count);
-    numbers.map(|seq| (partition, seq, Record::to(partition).value(value(partition, seq)))).collect()
+    numbers.map(|seq| (partition, seq, record(ledger, partition, seq, partition))).collect()
+}
+
+/// A partition's record, to be sent to that partition or another.
+fn record(ledger: &Ledger, partition: i32, seq: i64, to: i32) -> Record {
+    let record = Record::to(to).value(value(partition, seq));
+    match ledger.direction {
+        Direction::Inbox => record.key(format!("{}/{partition}/{seq}", ledger.topic)),
+        // One key a partition: its copies stay together, and have an order.
+        Direction::Kafka => record.key(partition.to_string()),
+        Direction::Sink | Direction::Outbox => record,
+    }
 }
 
 fn value(partition: i32, seq: i64) -> String {
@@ -97,13 +113,6 @@ fn value(partition: i32, seq: i64) -> String {
     )
 }
 
-/// The number in a record's value.
-pub(crate) fn number(value: &[u8]) -> i64 {
-    let text = std::str::from_utf8(value).expect("a value of ours");
-    let (_, behind) = text.split_once("\"seq\":").expect("a value with a number");
-    behind.split(',').next().and_then(|digits| digits.parse().ok()).expect("a number")
-}
-
 /// How far from the end of the record's value the last digit of its number is.
 pub(crate) fn behind_the_number(partition: i32, seq: i64) -> u64 {
     let value = value(partition, seq);
@@ -113,11 +122,18 @@ pub(crate) fn behind_the_number(partition: i32, seq: i64) -> u64 {
 
 fn plain(desk: &Desk) {
     let producer = desk.kafka.producer(PATIENCE);
-    let mut tick = 0;
+    let (mut tick, mut later) = (0, VecDeque::new());
     while desk.goes_on(TICK) {
         tick += 1;
         let count = if tick % BURST_EVERY == 0 { BURST } else { STEADY };
-        write(&producer, &desk.ledger, count);
+        let made = for_all(&desk.ledger, count);
+        let mut repeats = Vec::new();
+        if desk.ledger.direction == Direction::Inbox {
+            repeats = again(&desk.ledger, &made, 1);
+            later.push_back(again(&desk.ledger, &made, 0));
+            repeats.extend(later.drain(..later.len().saturating_sub(REPEAT_AFTER)).flatten());
+        }
+        write(&producer, &desk.ledger, &made, repeats);
     }
 }
 
@@ -129,15 +145,32 @@ fn small(desk: &Desk) {
             producer = None;
             continue;
         };
-        write(producer.get_or_insert_with(|| desk.kafka.producer(PATIENCE)), &desk.second, 1);
+        write(
+            producer.get_or_insert_with(|| desk.kafka.producer(PATIENCE)),
+            &desk.second,
+            &for_all(&desk.second, 1),
+            Vec::new(),
+        );
     }
 }
 
 /// So many records for each partition.
-fn write(producer: &Producer, ledger: &Ledger, count: i64) {
-    let made: Vec<_> =
-        (0..ledger.partitions()).flat_map(|partition| records(ledger, partition, count)).collect();
-    let records: Vec<Record> = made.iter().map(|(.., record)| record.clone()).collect();
+fn for_all(ledger: &Ledger, count: i64) -> Vec<(i32, i64, Record)> {
+    (0..ledger.partitions()).flat_map(|partition| records(ledger, partition, count)).collect()
+}
+
+/// Some of these once more, each for the partition so many behind its own.
+fn again(ledger: &Ledger, made: &[(i32, i64, Record)], behind: i32) -> Vec<Record> {
+    let some = made.iter().filter(|(_, seq, _)| seq % REPEAT_ONE_IN == i64::from(behind));
+    let repeat = |&(partition, seq, _): &(i32, i64, Record)| {
+        ledger.repeated(partition, seq);
+        record(ledger, partition, seq, (partition + behind) % ledger.partitions())
+    };
+    some.map(repeat).collect()
+}
+
+fn write(producer: &Producer, ledger: &Ledger, made: &[(i32, i64, Record)], repeats: Vec<Record>) {
+    let records: Vec<Record> = made.iter().map(|(.., record)| record.clone()).chain(repeats).collect();
     for ((partition, seq, _), offset) in made.iter().zip(producer.send(ledger.topic, &records)) {
         ledger.committed(*partition, offset.expect("a record that is sent until it is there"), *seq);
     }

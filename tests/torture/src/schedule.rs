@@ -134,16 +134,24 @@ impl fmt::Display for Schedule {
 mod tests {
     use super::*;
     use crate::fault::KINDS;
-    use crate::run::{Mode, Protocol, Target};
+    use crate::run::{Direction, Mode, Protocol, Target};
 
-    const RUN: Run =
-        Run { target: Target::Postgres, mode: Mode::Insert, protocol: Protocol::Cooperative, minutes: 3 };
+    const RUN: Run = Run {
+        direction: Direction::Sink,
+        target: Target::Postgres,
+        mode: Mode::Insert,
+        protocol: Protocol::Cooperative,
+        minutes: 3,
+    };
 
     fn all_runs(minutes: u32) -> impl Iterator<Item = Run> {
-        let targets = [Target::Postgres, Target::Mysql, Target::Sqlite];
+        let targets = [Target::Postgres, Target::Mysql, Target::Sqlite, Target::Kafka];
         let protocols = [Protocol::Cooperative, Protocol::Consumer];
-        targets.into_iter().flat_map(move |target| {
+        let runs = targets.into_iter().flat_map(move |target| {
             protocols.into_iter().map(move |protocol| Run { target, protocol, minutes, ..RUN })
+        });
+        runs.flat_map(|run| {
+            Direction::ALL.iter().filter_map(move |&direction| Run { direction, ..run }.checked().ok())
         })
     }
 

@@ -50,6 +50,8 @@ pub(crate) struct Verdict {
     pub(crate) doubled: usize,
     /// Rows that are wrong in another way.
     pub(crate) others: usize,
+    /// Those of them that stand behind a later one.
+    pub(crate) late: usize,
     /// The lowest offset with a fault, and its words.
     pub(crate) first: Option<(i64, String)>,
 }
@@ -74,7 +76,31 @@ impl Books {
         let (lost, doubled) = (count(|w| *w == Wrong::Lost), self.doubled(&wrong));
         let others = count(|w| !matches!(w, Wrong::Lost | Wrong::Doubled(_)));
         let first = wrong.first_key_value().map(|(offset, what)| (*offset, self.describe(*offset, what)));
-        Verdict { records: self.records.len(), lost, doubled, others, first }
+        Verdict {
+            records: self.records.len(),
+            lost,
+            doubled,
+            others,
+            late: count(|w| *w == Wrong::Late),
+            first,
+        }
+    }
+
+    /// Parts the records that were sent twice from the rest. Either copy may have won, so their rows tell neither offset nor order.
+    pub(crate) fn apart(self, repeated: &BTreeSet<i64>) -> [Self; 2] {
+        let (records, other_records) = self.records.iter().partition(|(_, seq)| repeated.contains(seq));
+        let (rows, other_rows) = self.rows.iter().partition(|row| repeated.contains(&row.seq));
+        let twice = Self { records, rows, ordered: false, aborted: self.aborted.clone(), ..self };
+        [twice.by_numbers(), Self { records: other_records, rows: other_rows, ..self }]
+    }
+
+    /// Gives each row the offset of the record with its number.
+    pub(crate) fn by_numbers(mut self) -> Self {
+        let offsets: BTreeMap<i64, i64> = self.records.iter().map(|(offset, seq)| (*seq, *offset)).collect();
+        for row in &mut self.rows {
+            row.offset = offsets.get(&row.seq).copied().unwrap_or(-1);
+        }
+        self
     }
 
     /// Rows too many.
@@ -140,7 +166,7 @@ mod tests {
     use super::*;
 
     /// Records at offsets 0, 1, 3 and 4; number 9 was aborted at 2.
-    fn judged(rows: &[(i64, i64)]) -> Verdict {
+    fn books(rows: &[(i64, i64)]) -> Books {
         let rows = rows.iter().map(|&(offset, seq)| Row { offset, seq, times: 1 }).collect();
         let records = vec![(0, 0), (1, 1), (3, 2), (4, 3)];
         Books {
@@ -152,7 +178,10 @@ mod tests {
             rows,
             ordered: true,
         }
-        .judge()
+    }
+
+    fn judged(rows: &[(i64, i64)]) -> Verdict {
+        books(rows).judge()
     }
 
     #[test]
@@ -194,6 +223,18 @@ mod tests {
             let (_, first) = verdict.first.expect("a first one");
             assert!(first.starts_with(words), "{first}");
         }
+    }
+
+    #[test]
+    fn of_a_record_that_was_sent_twice_either_copy_may_have_a_row_but_not_both() {
+        let wrong = |rows: &[(i64, i64)]| {
+            books(rows)
+                .apart(&BTreeSet::from([1]))
+                .map(|books| books.judge())
+                .map(|of| [of.lost, of.doubled, of.others])
+        };
+        assert_eq!(wrong(&[(77, 1), (0, 0), (3, 2), (4, 3)]), [[0; 3]; 2]);
+        assert_eq!(wrong(&[(77, 1), (0, 0), (1, 1), (4, 3)]), [[0, 1, 0], [1, 0, 0]]);
     }
 
     #[test]

@@ -7,13 +7,13 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use oncesink_test_support::database::Database;
 use oncesink_test_support::kafka::Kafka;
 use rdkafka::consumer::{BaseConsumer, Consumer};
 use tokio::task::JoinHandle;
 
-use crate::database;
 use crate::ledger::Ledger;
+use crate::positions::Positions;
+use crate::run::Direction;
 
 /// Longer than any takeover: the session timeout, five seconds for a frozen holder, and several times that for a busy machine.
 pub(crate) const BOUND: Duration = Duration::from_secs(45);
@@ -72,7 +72,7 @@ impl Clock {
 
 impl Watch {
     /// Looks at the topics of these ledgers.
-    pub(crate) fn start(kafka: &Kafka, database: &Database, ledgers: &[&Arc<Ledger>]) -> Self {
+    pub(crate) fn start(kafka: &Kafka, positions: &Positions, ledgers: &[&Arc<Ledger>]) -> Self {
         let state = Arc::<State>::default();
         let mut config = kafka.client_config();
         let consumer: BaseConsumer =
@@ -82,7 +82,7 @@ impl Watch {
             tokio::spawn(look(
                 Arc::clone(&state),
                 Arc::clone(&consumer),
-                database.clone(),
+                positions.clone(),
                 Arc::clone(ledger),
             ))
         };
@@ -96,17 +96,17 @@ impl Watch {
     }
 
     /// Looks no more; gives what was seen.
-    pub(crate) async fn end(self) -> Found {
+    pub(crate) async fn end(&mut self) -> Found {
         self.state.ended.store(true, Ordering::SeqCst);
-        for task in self.tasks {
+        for task in self.tasks.drain(..) {
             task.await.expect("the watch");
         }
         self.state.found.lock().expect("the watch's lock").clone()
     }
 }
 
-async fn look(state: Arc<State>, consumer: Arc<BaseConsumer>, database: Database, ledger: Arc<Ledger>) {
-    let (topic, stored) = (ledger.topic, database::stored(ledger.topic));
+async fn look(state: Arc<State>, consumer: Arc<BaseConsumer>, positions: Positions, ledger: Arc<Ledger>) {
+    let topic = ledger.topic;
     let (mut clocks, mut stable) = (Vec::new(), Vec::new());
     let mut last = Instant::now();
     while !state.ended.load(Ordering::SeqCst) {
@@ -118,12 +118,14 @@ async fn look(state: Arc<State>, consumer: Arc<BaseConsumer>, database: Database
         stable.resize(clocks.len(), 0);
         stable = stable_ends(Arc::clone(&consumer), topic, stable).await;
         // A database that does not answer is looked at again.
-        let Ok(stored) = database.try_table::<2>(&stored).await else { continue };
+        let Some(stored) = positions.of(&ledger).await else { continue };
         let (passed, excused) = (last.elapsed(), excused || state.excuses.load(Ordering::SeqCst) > 0);
         last = Instant::now();
         for [partition, stored] in stored {
             let Some(clock) = clocks.get_mut(partition as usize) else { continue };
-            let waits = ledger.has(partition as i32, stored..stable[partition as usize]);
+            // An application writes all the time.
+            let waits = ledger.direction == Direction::Outbox
+                || ledger.has(partition as i32, stored..stable[partition as usize]);
             let before = clock.still;
             let still = clock.tick(stored, waits, passed, excused);
             let mut found = state.found.lock().expect("the watch's lock");

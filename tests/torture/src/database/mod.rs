@@ -8,8 +8,6 @@ use crate::run::{Mode, Target};
 
 /// The SQL of one kind of database.
 pub(crate) struct Dialect {
-    /// The command's `kind`.
-    pub(crate) kind: &'static str,
     /// A topic's table, for which `@topic@` stands: no key protects it in insert mode; `times` tells how often a row was written, `place` the offset of its record.
     table: fn(Mode) -> &'static str,
     /// Notes in `rewinds` each stored offset that goes back. It refuses nothing: what comes of it must show in the rows.
@@ -29,11 +27,12 @@ impl Dialect {
     }
 }
 
-pub(crate) fn dialect(target: Target) -> &'static Dialect {
+pub(crate) fn dialect(target: Target) -> Option<&'static Dialect> {
     match target {
-        Target::Postgres => &postgres::DIALECT,
-        Target::Mysql => &mysql::DIALECT,
-        Target::Sqlite => &sqlite::DIALECT,
+        Target::Postgres => Some(&postgres::DIALECT),
+        Target::Mysql => Some(&mysql::DIALECT),
+        Target::Sqlite => Some(&sqlite::DIALECT),
+        Target::Kafka => None,
     }
 }
 

@@ -4,10 +4,9 @@ use super::Dialect;
 use crate::run::Mode;
 
 pub(crate) const DIALECT: Dialect = Dialect {
-    kind: "mysql",
     table,
     witness: "
-        CREATE TABLE rewinds (topic varchar(20), partition_id bigint, was bigint, became bigint);
+        CREATE TABLE rewinds (topic varchar(249), partition_id bigint, was bigint, became bigint);
         CREATE TRIGGER witness AFTER UPDATE ON kafka_offsets FOR EACH ROW
         BEGIN
             IF NEW.last_offset < OLD.last_offset THEN

@@ -4,10 +4,9 @@ use super::Dialect;
 use crate::run::Mode;
 
 pub(crate) const DIALECT: Dialect = Dialect {
-    kind: "postgres",
     table,
     witness: "
-        CREATE TABLE rewinds (topic varchar(20), partition_id bigint, was bigint, became bigint);
+        CREATE TABLE rewinds (topic varchar(249), partition_id bigint, was bigint, became bigint);
         CREATE FUNCTION witness() RETURNS trigger LANGUAGE plpgsql AS
             'BEGIN INSERT INTO rewinds VALUES (NEW.topic, NEW.partition_id, OLD.last_offset, NEW.last_offset); RETURN NULL; END';
         CREATE TRIGGER witness AFTER UPDATE ON kafka_offsets FOR EACH ROW

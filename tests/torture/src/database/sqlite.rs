@@ -4,7 +4,6 @@ use super::Dialect;
 use crate::run::Mode;
 
 pub(crate) const DIALECT: Dialect = Dialect {
-    kind: "sqlite",
     table,
     witness: "
         CREATE TABLE rewinds (topic TEXT, partition_id INTEGER, was INTEGER, became INTEGER);

@@ -4,7 +4,7 @@
 use async_trait::async_trait;
 
 use super::{Fault, Kind, Missed};
-use crate::arena::{Arena, TOPIC};
+use crate::arena::Arena;
 use crate::dice::Dice;
 
 pub(crate) const KILLED: Kind =
@@ -47,7 +47,12 @@ impl Fault for Away {
         // One that leads something, or nobody would notice.
         let id = match self.how {
             How::Coordinator => arena.kafka.leader(GROUPS, 0).await,
-            _ => arena.kafka.leader(TOPIC, self.dice.place(arena.ledger.partitions() as usize) as i32).await,
+            _ => {
+                arena
+                    .kafka
+                    .leader(arena.ledger.topic, self.dice.place(arena.ledger.partitions() as usize) as i32)
+                    .await
+            }
         };
         arena.say(&format!("broker {id}: {:?}", self.how));
         self.broker = Some(id);
@@ -64,7 +69,7 @@ impl Fault for Away {
         let Some(id) = self.broker else { return Ok(()) };
         let moved = async || {
             for partition in 0..arena.ledger.partitions() {
-                if arena.kafka.leader(TOPIC, partition).await == id {
+                if arena.kafka.leader(arena.ledger.topic, partition).await == id {
                     return false;
                 }
             }

@@ -1,6 +1,7 @@
 //! The wall clock of an instance jumps by hours, forward and then back behind the true time, while it writes.
 //!
 //! What was already being waited for then does not get longer, as it would where somebody waits by the wall clock.
+//! Not where Kafka is written to: libfaketime does not reach the timed waits of librdkafka, which all end at once under a clock that is behind.
 
 use std::cell::Cell;
 
@@ -11,9 +12,11 @@ use oncesink_test_support::scrape::Http;
 use super::{Fault, Kind, Missed};
 use crate::arena::Arena;
 use crate::dice::Dice;
+use crate::run::Direction;
 
-pub(crate) const KIND: Kind =
-    Kind::new("clock_jumps", 10, |dice| Box::new(Clock { dice, place: None })).at_least_minutes(10);
+pub(crate) const KIND: Kind = Kind::new("clock_jumps", 10, |dice| Box::new(Clock { dice, place: None }))
+    .at_least_minutes(10)
+    .going(Direction::TO_TABLES);
 
 const HOUR: f64 = 3_600.0;
 

@@ -28,7 +28,7 @@ impl Fault for CommitCut {
         let action = self.dice.of(&[Action::CutBefore, Action::CutAfter]);
         self.said = instance.process.lines().len();
         let before = proxy.seen();
-        proxy.arm(Point::CommitOf(arena.dialect.writing.into()), action);
+        proxy.arm(Point::CommitOf(arena.writing().into()), action);
         arena.until("a COMMIT was cut", async || proxy.seen().cuts > before.cuts).await?;
         arena.say(&format!("{action:?} at a COMMIT of instance {}", self.place));
         Ok(())

@@ -10,13 +10,14 @@ use oncesink_test_support::proxy::Proxy;
 
 use super::{Fault, Kind, Missed};
 use crate::arena::{Arena, Server};
-use crate::run::Target;
+use crate::run::{Direction, Target};
 use crate::watch::Excuse;
 
 pub(crate) const KIND: Kind = Kind::new("commits_lost", 20, |_| {
     Box::new(CommitsLost { excuse: None, lost: Vec::new(), owners: BTreeMap::new() })
 })
 .at_least_minutes(10)
+.going(Direction::TO_TABLES)
 .on(&[Target::Postgres]);
 
 /// A claim that comes late takes all commits before it along to the disk: then nothing is lost, and it has to be done once more.
@@ -69,7 +70,7 @@ impl Fault for CommitsLost {
     }
 
     async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
-        arena.told(&arena.database, &self.lost, &self.owners).await
+        arena.told(arena.database(), &self.lost, &self.owners).await
     }
 
     async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {

@@ -10,10 +10,12 @@ use super::{Fault, Kind, Missed};
 use crate::arena::{Arena, PATIENCE, SECOND};
 use crate::dice::Dice;
 use crate::producers;
+use crate::run::Direction;
 
 pub(crate) const KIND: Kind =
     Kind::new("damaged_batch", 8, |dice| Box::new(Damaged { dice, flipped: None, place: (0, 0), said: 0 }))
-        .at_least_minutes(10);
+        .at_least_minutes(10)
+        .going(Direction::FROM_KAFKA);
 
 struct Damaged {
     dice: Dice,

@@ -8,10 +8,11 @@ use async_trait::async_trait;
 
 use super::{Fault, Kind, Missed};
 use crate::arena::{Arena, PATIENCE, SECOND};
-use crate::run::Target;
+use crate::run::{Direction, Target};
 
 pub(crate) const KIND: Kind = Kind::new("deadlock", 8, |_| Box::new(Deadlock { before: 0 }))
     .at_least_minutes(10)
+    .going(Direction::TO_TABLES)
     .on(&[Target::Postgres, Target::Mysql]);
 
 /// InnoDB's list of transactions is renewed only when nobody has asked for it for a tenth of a second.
@@ -41,7 +42,7 @@ fn words(target: Target) -> Words {
                  BEGIN; INSERT INTO ballast VALUES {heavy}; SELECT id FROM {SECOND} WHERE id > 1000000000 FOR UPDATE"
             ),
             waits: "SELECT count(*) FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT'",
-            count: "SELECT CAST(variable_value AS SIGNED) FROM information_schema.global_status WHERE variable_name = 'INNODB_DEADLOCKS'",
+            count: "SELECT `count` FROM information_schema.innodb_metrics WHERE name = 'lock_deadlocks'",
         }
     } else {
         // Whoever looks for a deadlock first is ended: ours is in no hurry.
@@ -55,7 +56,7 @@ fn words(target: Target) -> Words {
 
 impl Deadlock {
     async fn count(arena: &Arena, words: &Words) -> i64 {
-        arena.database.integers(words.count).await.first().copied().unwrap_or(0)
+        arena.database().integers(words.count).await.first().copied().unwrap_or(0)
     }
 }
 
@@ -70,7 +71,7 @@ impl Fault for Deadlock {
         while begin.elapsed() < PATIENCE {
             let mut session = arena.foreign().await?;
             session.execute(&words.hold).await.map_err(|error| failed("holding the table", error))?;
-            while arena.database.integers(words.waits).await == [0] && begin.elapsed() < PATIENCE {
+            while arena.database().integers(words.waits).await == [0] && begin.elapsed() < PATIENCE {
                 tokio::time::sleep(LOOK_EVERY).await;
             }
             let went_on = session.execute(&offsets).await.is_ok();

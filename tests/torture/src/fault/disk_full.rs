@@ -4,11 +4,12 @@ use async_trait::async_trait;
 
 use super::{Fault, Kind, Missed};
 use crate::arena::Arena;
-use crate::run::Target;
+use crate::run::{Direction, Target};
 use crate::watch::Excuse;
 
 pub(crate) const KIND: Kind = Kind::new("disk_full", 12, |_| Box::new(DiskFull { excuse: None, before: 0 }))
     .at_least_minutes(10)
+    .going(Direction::TO_TABLES)
     .on(&[Target::Postgres, Target::Sqlite]);
 
 struct DiskFull {

@@ -10,13 +10,14 @@ use oncesink_test_support::postgres::{PostgresServer, with_address};
 
 use super::{Fault, Kind, Missed};
 use crate::arena::{Arena, Server};
-use crate::run::Target;
+use crate::run::{Direction, Target};
 use crate::watch::Excuse;
 
 pub(crate) const KIND: Kind = Kind::new("failover", 30, |_| {
     Box::new(Failover { excuse: None, standby: None, lost: Vec::new(), owners: BTreeMap::new() })
 })
 .at_least_minutes(10)
+.going(Direction::TO_TABLES)
 .on(&[Target::Postgres]);
 
 struct Failover {

@@ -4,8 +4,10 @@ use async_trait::async_trait;
 
 use super::{Fault, Kind, Missed};
 use crate::arena::{Arena, SECOND};
+use crate::run::Direction;
 
-pub(crate) const KIND: Kind = Kind::new("topic_grown", 15, |_| Box::new(Grown)).at_least_minutes(10);
+pub(crate) const KIND: Kind =
+    Kind::new("topic_grown", 15, |_| Box::new(Grown)).at_least_minutes(10).going(Direction::FROM_KAFKA);
 
 struct Grown;
 

@@ -7,7 +7,7 @@ use crate::arena::Arena;
 use crate::run::Target;
 
 pub(crate) const KIND: Kind = Kind::new("join_and_leave", 12, |_| Box::new(Join { guest: None }))
-    .on(&[Target::Postgres, Target::Mysql])
+    .on(&[Target::Postgres, Target::Mysql, Target::Kafka])
     .brief();
 
 struct Join {

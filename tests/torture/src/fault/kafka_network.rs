@@ -53,8 +53,9 @@ impl Weather {
 impl Fault for Weather {
     async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
         let places = match self.how {
-            How::Cut | How::Slow => (0..arena.crew.running.len()).collect(),
-            How::BlackHole | How::HalfOpen => vec![arena.pick(&mut self.dice).await?],
+            // Relays that stand by say too little.
+            How::Cut | How::Slow if arena.outbox.is_none() => (0..arena.crew.running.len()).collect(),
+            _ => vec![arena.pick(&mut self.dice).await?],
         };
         self.before = arena.holding(places[0]).await;
         let network = arena.kafka.network();

@@ -6,9 +6,9 @@ use async_trait::async_trait;
 use oncesink_test_support::database::Session;
 
 use super::{Fault, Kind, Missed};
-use crate::arena::{Arena, SECOND, TOPIC};
+use crate::arena::{Arena, SECOND};
 use crate::dice::Dice;
-use crate::run::Target;
+use crate::run::{Direction, Target};
 
 pub(crate) const ROW: Kind = Kind::new("row_locked", 10, |dice| Box::new(Locked::new(What::Row, dice)))
     .at_least_minutes(10)
@@ -16,6 +16,7 @@ pub(crate) const ROW: Kind = Kind::new("row_locked", 10, |dice| Box::new(Locked:
 
 pub(crate) const TABLE: Kind = Kind::new("table_locked", 10, |dice| Box::new(Locked::new(What::Table, dice)))
     .at_least_minutes(10)
+    .going(Direction::TO_TABLES)
     .on(&[Target::Postgres, Target::Mysql]);
 
 pub(crate) const FILE: Kind = Kind::new("file_locked", 10, |dice| Box::new(Locked::new(What::File, dice)))
@@ -53,9 +54,10 @@ impl Fault for Locked {
     async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
         self.before = (arena.crew.said(CONTENDED), arena.crew.retries("sick_object").await);
         let partition = self.dice.place(arena.ledger.partitions() as usize);
+        let topic = arena.ledger.topic;
         let lock = match (self.what, arena.run.target) {
             (What::Row, _) => format!(
-                "BEGIN; SELECT last_offset FROM kafka_offsets WHERE topic = '{TOPIC}' AND partition_id = {partition} FOR UPDATE"
+                "BEGIN; SELECT last_offset FROM kafka_offsets WHERE topic = '{topic}' AND partition_id = {partition} FOR UPDATE"
             ),
             (What::Table, Target::Mysql) => format!("LOCK TABLES {SECOND} WRITE"),
             (What::Table, _) => format!("BEGIN; LOCK TABLE {SECOND} IN ACCESS EXCLUSIVE MODE"),

@@ -4,7 +4,7 @@
 //!
 //! - `pub(crate) const KIND: Kind = Kind::new("name", seconds, |dice| Box::new(..))`: its name in `schedule:` and `faults:`; how many seconds it takes on a busy
 //!   machine from its blow until records flow again; how one is made. Where it does not fit every run, that follows: `.at_least_minutes(10)` (all kinds but the
-//!   common ones: a short run has no room for them), `.on(&[Target::Postgres])`, `.by(&[Protocol::Cooperative])`.
+//!   common ones: a short run has no room for them), `.going(&[Direction::Outbox])`, `.on(&[Target::Postgres])`, `.by(&[Protocol::Cooperative])`.
 //! - a struct that keeps what one fault has to remember between its steps, and the steps themselves, [`Fault`]: the blow, how it is *seen* to have happened (in the
 //!   database, in Kafka, in what an instance says or how it ended; never only by having called something), and how it is taken back.
 //!
@@ -27,10 +27,12 @@ mod commits_lost;
 mod damaged;
 mod deadlock;
 mod disk_full;
+mod end_txn;
 mod failover;
 mod grown;
 mod join;
 mod kafka_network;
+mod left_open;
 mod locked;
 mod network;
 mod outage;
@@ -51,7 +53,7 @@ use async_trait::async_trait;
 
 use crate::arena::Arena;
 use crate::dice::Dice;
-use crate::run::{Protocol, Run, Target};
+use crate::run::{Direction, Protocol, Run, Target};
 
 /// All kinds.
 #[rustfmt::skip]
@@ -67,6 +69,8 @@ pub(crate) const KINDS: &[&Kind] = &[
     &damaged::KIND,
     &deadlock::KIND,
     &disk_full::KIND,
+    &end_txn::CUT,
+    &end_txn::DELAYED,
     &failover::KIND,
     &grown::KIND,
     &join::KIND,
@@ -74,6 +78,8 @@ pub(crate) const KINDS: &[&Kind] = &[
     &kafka_network::CUT,
     &kafka_network::HALF_OPEN,
     &kafka_network::SLOW,
+    &left_open::COMMIT_LATE,
+    &left_open::OLD_SNAPSHOT,
     &locked::FILE,
     &locked::ROW,
     &locked::TABLE,
@@ -91,6 +97,7 @@ pub(crate) const KINDS: &[&Kind] = &[
     &sessions_ended::KIND,
     &sigkill::KIND,
     &sigstop::KIND,
+    &sigstop::RELAY,
     &twin::KIND,
 ];
 
@@ -122,6 +129,7 @@ pub(crate) struct Kind {
     name: &'static str,
     room: Duration,
     minutes: u32,
+    directions: &'static [Direction],
     targets: &'static [Target],
     protocols: &'static [Protocol],
     lasts: bool,
@@ -136,7 +144,8 @@ impl Kind {
             name,
             room: Duration::from_secs(seconds),
             minutes: 0,
-            targets: &[Target::Postgres, Target::Mysql, Target::Sqlite],
+            directions: Direction::ALL,
+            targets: &[Target::Postgres, Target::Mysql, Target::Sqlite, Target::Kafka],
             protocols: &[Protocol::Cooperative, Protocol::Consumer],
             lasts: false,
             is_brief: false,
@@ -147,6 +156,12 @@ impl Kind {
     /// Only in runs of at least so many minutes.
     pub(crate) const fn at_least_minutes(mut self, minutes: u32) -> Self {
         self.minutes = minutes;
+        self
+    }
+
+    /// Only in these directions.
+    pub(crate) const fn going(mut self, directions: &'static [Direction]) -> Self {
+        self.directions = directions;
         self
     }
 
@@ -201,7 +216,9 @@ impl Kind {
 
     /// Whether it can strike there at all.
     pub(crate) fn is_possible(&self, run: Run) -> bool {
-        self.targets.contains(&run.target) && self.protocols.contains(&run.protocol)
+        self.directions.contains(&run.direction)
+            && self.targets.contains(&run.target)
+            && self.protocols.contains(&run.protocol)
     }
 
     pub(crate) fn make(&self, dice: Dice) -> Box<dyn Fault> {

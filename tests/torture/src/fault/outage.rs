@@ -35,7 +35,7 @@ impl Fault for Outage {
             (Server::Postgres(server), false) => server.stop_fast().await,
             (Server::Mysql(server), true) => server.kill9(),
             (Server::Mysql(server), false) => server.stop().await,
-            (Server::Sqlite(_), _) => return Err(Missed("a file has no server".into())),
+            (Server::Sqlite(_) | Server::None, _) => return Err(Missed("there is no server".into())),
         }
         Ok(())
     }
@@ -49,7 +49,7 @@ impl Fault for Outage {
         match &arena.server {
             Server::Postgres(server) => server.restart().await,
             Server::Mysql(server) => server.restart().await,
-            Server::Sqlite(_) => {}
+            Server::Sqlite(_) | Server::None => {}
         }
         arena.say("the database is back");
         self.excuse = None;

@@ -4,12 +4,13 @@ use async_trait::async_trait;
 
 use super::{Fault, Kind, Missed};
 use crate::arena::Arena;
-use crate::run::Target;
+use crate::run::{Direction, Target};
 use crate::watch::Excuse;
 
 pub(crate) const KIND: Kind =
     Kind::new("read_only", 10, |_| Box::new(ReadOnly { excuse: None, before: 0.0 }))
         .at_least_minutes(10)
+        .going(Direction::TO_TABLES)
         .on(&[Target::Postgres, Target::Mysql]);
 
 struct ReadOnly {

@@ -4,11 +4,14 @@ use async_trait::async_trait;
 
 use super::{Fault, Kind, Missed};
 use crate::arena::{Arena, PATIENCE, SECOND};
+use crate::run::Direction;
 
-pub(crate) const RUNNING: Kind =
-    Kind::new("topic_recreated", 20, |_| Recreated::of(false)).at_least_minutes(10);
-pub(crate) const STOPPED: Kind =
-    Kind::new("topic_recreated_while_stopped", 25, |_| Recreated::of(true)).at_least_minutes(10);
+pub(crate) const RUNNING: Kind = Kind::new("topic_recreated", 20, |_| Recreated::of(false))
+    .at_least_minutes(10)
+    .going(Direction::TO_TABLES);
+pub(crate) const STOPPED: Kind = Kind::new("topic_recreated_while_stopped", 25, |_| Recreated::of(true))
+    .at_least_minutes(10)
+    .going(Direction::TO_TABLES);
 
 /// What is said to whoever has to decide.
 const ASKS: &str = "oncesink reset orders refunds";

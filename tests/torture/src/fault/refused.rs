@@ -6,7 +6,7 @@ use async_trait::async_trait;
 
 use super::{Fault, Kind, Missed};
 use crate::arena::{Arena, TOPIC};
-use crate::run::Target;
+use crate::run::{Direction, Target};
 
 pub(crate) const SERIALIZATION: Kind = Kind::new("serialization_failure", 8, |_| {
     Box::new(Refused {
@@ -17,6 +17,7 @@ pub(crate) const SERIALIZATION: Kind = Kind::new("serialization_failure", 8, |_|
     })
 })
 .at_least_minutes(10)
+.going(Direction::TO_TABLES)
 .on(&[Target::Postgres]);
 
 /// The command gives a statement ten seconds.
@@ -24,6 +25,7 @@ pub(crate) const TIMEOUT: Kind = Kind::new("statement_timeout", 20, |_| {
     Box::new(Refused { class: "timeout", times: 1, does: "PERFORM pg_sleep(15);", before: 0.0 })
 })
 .at_least_minutes(10)
+.going(Direction::TO_TABLES)
 .on(&[Target::Postgres]);
 
 struct Refused {
@@ -45,7 +47,7 @@ impl Fault for Refused {
                  'BEGIN IF nextval(''refusals'') <= {times} THEN {does} END IF; RETURN NULL; END';
              CREATE TRIGGER refuse AFTER INSERT ON {TOPIC} FOR EACH STATEMENT EXECUTE FUNCTION refuse()"
         );
-        arena.database.execute(&trigger).await;
+        arena.database().execute(&trigger).await;
         arena.say(&format!("{} for {times} statements", self.class));
         Ok(())
     }
@@ -58,7 +60,7 @@ impl Fault for Refused {
 
     async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
         arena
-            .database
+            .database()
             .execute("DROP FUNCTION IF EXISTS refuse CASCADE; DROP SEQUENCE IF EXISTS refusals")
             .await;
         Ok(())

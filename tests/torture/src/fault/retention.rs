@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 
 use super::{Fault, Kind, Missed};
-use crate::arena::{Arena, TOPIC};
+use crate::arena::Arena;
 
 pub(crate) const KIND: Kind =
     Kind::new("records_deleted", 8, |_| Box::new(Retention { before: Vec::new() })).at_least_minutes(10);
@@ -16,19 +16,21 @@ struct Retention {
 #[async_trait(?Send)]
 impl Fault for Retention {
     async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+        let topic = arena.ledger.topic;
         self.before = arena.stored().await;
         for (partition, stored) in (0..).zip(&self.before) {
-            arena.kafka.delete_records(TOPIC, partition, *stored).await;
+            arena.kafka.delete_records(topic, partition, *stored).await;
         }
-        arena.say(&format!("{TOPIC} begins at {:?}", self.before));
+        arena.say(&format!("{topic} begins at {:?}", self.before));
         Ok(())
     }
 
     async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+        let topic = arena.ledger.topic;
         for (partition, stored) in (0..).zip(&self.before) {
-            let start = arena.kafka.watermarks(TOPIC, partition).await.start;
+            let start = arena.kafka.watermarks(topic, partition).await.start;
             if start < *stored {
-                return Err(Missed(format!("{TOPIC}/{partition} begins at {start}, not at {stored}")));
+                return Err(Missed(format!("{topic}/{partition} begins at {start}, not at {stored}")));
             }
         }
         Ok(())

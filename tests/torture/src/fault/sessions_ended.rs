@@ -25,12 +25,12 @@ fn opened(arena: &Arena) -> Vec<u64> {
 impl Fault for SessionsEnded {
     async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
         self.opened = opened(arena);
-        let database = &arena.database;
+        let database = arena.database();
         let ended = if arena.run.target == Target::Mysql {
             // The accounts of the controls and ours have other databases, or more rights.
             let sessions = database
                 .integers(
-                    "SELECT id FROM information_schema.processlist WHERE db = DATABASE() AND user <> 'root'",
+                    "SELECT CAST(id AS SIGNED) FROM information_schema.processlist WHERE db = DATABASE() AND user <> 'root'",
                 )
                 .await;
             for session in &sessions {
@@ -47,8 +47,12 @@ impl Fault for SessionsEnded {
     }
 
     async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
-        let others = async || opened(arena).iter().zip(&self.opened).all(|(now, before)| now > before);
-        arena.until("every instance has opened another session", others).await
+        // A relay that stands by needs none.
+        let working = if arena.outbox.is_some() { 1 } else { self.opened.len() };
+        let others = async || {
+            opened(arena).iter().zip(&self.opened).filter(|(now, before)| now > before).count() >= working
+        };
+        arena.until("every instance at work has opened another session", others).await
     }
 
     async fn heal(&mut self, _: &mut Arena) -> Result<(), Missed> {

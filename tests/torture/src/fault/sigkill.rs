@@ -25,7 +25,7 @@ impl Fault for Sigkill {
         arena.say(&format!("killing instance {place} at {moment:?}"));
         self.hit = Some((place, moment));
         arena.crew.running[place].process.kill9();
-        arena.rivals.each(place, |process| process.kill9());
+        arena.rivals.kill(place).await;
         Ok(())
     }
 

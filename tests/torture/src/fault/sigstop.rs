@@ -8,30 +8,41 @@ use super::{Fault, Kind, Missed};
 use crate::arena::{Arena, Holding};
 use crate::dice::Dice;
 use crate::moment::Moment;
-use crate::run::Target;
+use crate::run::{Direction, Target};
 
-pub(crate) const KIND: Kind =
-    Kind::new("sigstop", 25, |dice| Box::new(Sigstop { dice, hit: None, before: Holding::default() }))
-        .brief();
+pub(crate) const KIND: Kind = Kind::new("sigstop", 25, |dice| Sigstop::at(Moment::choose, dice)).brief();
+/// Always within its Kafka transaction.
+pub(crate) const RELAY: Kind =
+    Kind::new("relay_frozen", 20, |dice| Sigstop::at(|_, dice| dice.of(Moment::OF_RELAY), dice))
+        .at_least_minutes(3)
+        .going(&[Direction::Outbox]);
 
 struct Sigstop {
+    choose: fn(&Arena, &mut Dice) -> Moment,
     dice: Dice,
     hit: Option<(usize, Moment)>,
     before: Holding,
+}
+
+impl Sigstop {
+    fn at(choose: fn(&Arena, &mut Dice) -> Moment, dice: Dice) -> Box<dyn Fault> {
+        Box::new(Self { choose, dice, hit: None, before: Holding::default() })
+    }
 }
 
 #[async_trait(?Send)]
 impl Fault for Sigstop {
     async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
         let place = arena.pick(&mut self.dice).await?;
-        let moment = Moment::choose(arena, &mut self.dice);
+        let moment = (self.choose)(arena, &mut self.dice);
         self.hit = Some((place, moment));
         // First, since that takes its time.
         arena.rivals.freeze(place).await;
+        let had = arena.holding(place).await.partitions;
         moment.reached(arena, place).await?;
         arena.crew.running[place].process.freeze();
         self.before = arena.holding(place).await;
-        arena.say(&format!("froze instance {place} with {:?} at {moment:?}", self.before.partitions));
+        arena.say(&format!("froze instance {place} with {had:?} at {moment:?}"));
         Ok(())
     }
 

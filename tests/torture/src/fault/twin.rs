@@ -11,7 +11,7 @@ use crate::run::{Protocol, Target};
 
 /// Under KIP-848 the group refuses the newcomer instead.
 pub(crate) const KIND: Kind = Kind::new("twin", 12, |dice| Box::new(Twin { dice, twins: None }))
-    .on(&[Target::Postgres, Target::Mysql])
+    .on(&[Target::Postgres, Target::Mysql, Target::Kafka])
     .by(&[Protocol::Cooperative]);
 
 struct Twin {

@@ -1,0 +1,41 @@
+//! Both ends of a relay: the application that fills the outbox, and a reader that follows the events' topic.
+
+use std::sync::Arc;
+
+use oncesink_test_support::events::{Application, Follower, Quota, usual};
+use oncesink_test_support::kafka::Kafka;
+
+/// The relay's table.
+pub(crate) const TABLE: &str = "oncesink_outbox";
+/// Where the events go.
+pub(crate) const EVENTS: &str = "order.events";
+/// The topic whose one partition the instances share out: who has it publishes.
+pub(crate) const RELAY_LEDGER: &str = "oncesink.relay.orders";
+/// Events of a burst: several batches.
+const BURST: i64 = 1_500;
+
+pub(crate) struct Outbox {
+    pub(crate) application: Application,
+    pub(crate) follower: Follower,
+    quota: Arc<Quota>,
+}
+
+impl Outbox {
+    /// The relay's table and the control's must be there.
+    pub(crate) async fn start(kafka: &Kafka, url: &str) -> Self {
+        let quota = Arc::new(Quota::new(i64::MAX));
+        let application = Application::start(url, &[TABLE, usual::OUTBOX], &quota).await;
+        Self { application, follower: Follower::start(kafka, EVENTS), quota }
+    }
+
+    /// Many events at once.
+    pub(crate) fn burst(&self) {
+        self.quota.rush_to(self.quota.taken() + BURST);
+    }
+
+    /// Ends the application.
+    pub(crate) async fn close(&mut self) {
+        self.quota.close();
+        self.application.ended().await;
+    }
+}
