@@ -1,5 +1,6 @@
 //! `million [--mode insert|upsert|add] [--target postgres|mysql|sqlite] [--bad] [--keep]`: a million orders from a real broker into a real database, by instances of the real command that are killed, frozen, joined and sent
 //! away meanwhile; and by two programs of the usual kind under the same damage, which must fail, or the run proves nothing.
+//! With `--direction outbox|kafka` they are events that go to a topic: see [`events`].
 //!
 //! Exits 0 only if every row is in the table once, with `--bad` every bad order once among the dead letters, the damage was real, and both controls showed what they must.
 
@@ -8,6 +9,7 @@ mod books;
 mod contender;
 mod damage;
 mod database;
+mod events;
 mod file;
 mod instances;
 mod letters;
@@ -18,6 +20,7 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 use oncesink_test_support::control;
+use oncesink_test_support::events::usual;
 use oncesink_test_support::kafka::{KafkaCluster, KafkaOptions};
 use oncesink_test_support::mysql::MysqlServer;
 use oncesink_test_support::postgres::PostgresServer;
@@ -31,13 +34,16 @@ use crate::orders::Mode;
 
 #[derive(Parser)]
 struct Arguments {
+    /// Events into a topic, instead of rows into a table.
+    #[arg(long, value_enum, conflicts_with_all = ["keep", "mode", "bad"])]
+    direction: Option<Direction>,
     /// Leave the database running, and print where it is.
     #[arg(long)]
     keep: bool,
     /// How rows are written.
     #[arg(long, value_enum, default_value_t)]
     mode: Mode,
-    /// Where they are written.
+    /// Where they are written, or the outbox is.
     #[arg(long, value_enum, default_value_t)]
     target: Target,
     /// One order in a hundred is bad, and has to be found once among the dead letters.
@@ -61,6 +67,14 @@ enum Target {
     Sqlite,
 }
 
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum Direction {
+    /// From an application's outbox table.
+    Outbox,
+    /// From another topic.
+    Kafka,
+}
+
 #[derive(Subcommand)]
 enum Role {
     /// One of the control programs, as a process of its own.
@@ -71,6 +85,9 @@ enum Role {
         #[arg(long)]
         sums: bool,
     },
+    /// One of those that write to Kafka.
+    #[command(hide = true)]
+    Usual(usual::Arguments),
 }
 
 fn main() -> ExitCode {
@@ -78,12 +95,18 @@ fn main() -> ExitCode {
     if let Some(Role::Control { arguments, sums }) = &arguments.role {
         return if *sums { control::run_sums(arguments) } else { control::run(arguments) };
     }
+    if let Some(Role::Usual(usual)) = &arguments.role {
+        return usual.run();
+    }
     if arguments.bad && arguments.target == Target::Sqlite {
         eprintln!("--bad goes with --target postgres and mysql");
         return ExitCode::from(2);
     }
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
-    runtime.block_on(run(&arguments))
+    match arguments.direction {
+        Some(direction) => runtime.block_on(run_events(direction, &arguments)),
+        None => runtime.block_on(run(&arguments)),
+    }
 }
 
 /// A broker's heap for a topic of 300 MB.
@@ -120,6 +143,21 @@ async fn run(arguments: &Arguments) -> ExitCode {
         println!("kept: {}", arena.server.keep().await);
     }
     if faults.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
+
+async fn run_events(direction: Direction, arguments: &Arguments) -> ExitCode {
+    let server = match (direction, arguments.target) {
+        (Direction::Outbox, Target::Postgres | Target::Mysql) => Some(start(arguments.target).await),
+        (Direction::Kafka, Target::Postgres) => None,
+        _ => {
+            eprintln!(
+                "--direction outbox goes with --target postgres and mysql, --direction kafka with none"
+            );
+            return ExitCode::from(2);
+        }
+    };
+    let kafka = KafkaCluster::start(KafkaOptions::one().heap_mb(HEAP_MB).network()).await;
+    events::run(&kafka, server.as_ref(), arguments.rows).await
 }
 
 /// The server that all contenders write to.

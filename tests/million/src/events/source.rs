@@ -1,0 +1,95 @@
+//! Where the events come from while the damage is done: an application with an outbox, or a producer. Each blow gets its share of them.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use oncesink_test_support::events::{AGGREGATES, Application, Follower, Quota, value};
+use oncesink_test_support::eventually;
+use oncesink_test_support::kafka::{Kafka, Record};
+use tokio::task::JoinHandle;
+
+use crate::instances::PATIENCE;
+
+pub(super) const PARTITIONS: i32 = 4;
+/// Records that the producer sends at once, at most.
+const MOST: i64 = 9_999;
+
+pub(super) struct Source {
+    events: i64,
+    quota: Arc<Quota>,
+    writer: Writer,
+}
+
+enum Writer {
+    Application(Application),
+    /// Ends with the number of events of each aggregate.
+    Producer(JoinHandle<Vec<i64>>),
+}
+
+impl Source {
+    pub(super) async fn application(url: &str, outbox: &'static [&'static str], events: i64) -> Self {
+        let quota = Arc::new(Quota::new(events));
+        Self { events, writer: Writer::Application(Application::start(url, outbox, &quota).await), quota }
+    }
+
+    pub(super) fn producer(kafka: &Kafka, topic: &'static str, events: i64) -> Self {
+        let quota = Arc::new(Quota::new(events));
+        let (producer, shared) = (kafka.producer(PATIENCE), Arc::clone(&quota));
+        let produce = move || {
+            let (mut versions, mut turns) = (vec![0; AGGREGATES as usize], (0..AGGREGATES as usize).cycle());
+            while let Some((count, pause)) = shared.take(MOST) {
+                let records = turns.by_ref().take(count as usize).map(|id| {
+                    versions[id] += 1;
+                    Record::to(id as i32 % PARTITIONS).key(id.to_string()).value(value(id, versions[id]))
+                });
+                for offset in producer.send(topic, &records.collect::<Vec<_>>()) {
+                    offset.expect("writing an event");
+                }
+                std::thread::sleep(pause);
+            }
+            versions
+        };
+        Self { events, quota, writer: Writer::Producer(tokio::task::spawn_blocking(produce)) }
+    }
+
+    /// Events so far.
+    pub(super) fn written(&self) -> usize {
+        self.quota.taken() as usize
+    }
+
+    /// Lets the share of one of so many blows be written; returns in its midst. Two shares are kept for the trickle behind the last.
+    pub(super) async fn rush(&self, blow: usize, blows: usize) {
+        let share = self.events / (blows as i64 + 2);
+        let end = share * (blow as i64 + 1);
+        assert!(self.quota.taken() < self.events, "too few events for all the damage: raise --rows");
+        self.quota.rush_to(end);
+        eventually(PATIENCE, async || (self.quota.taken() >= end - share / 2).then_some(())).await;
+    }
+
+    /// Writes the rest and waits for it, as long as anything arrives. Gives the number of events of each aggregate.
+    pub(super) async fn finish(mut self, follower: &Follower) -> Vec<i64> {
+        self.quota.rush_to(self.events);
+        let versions = match &mut self.writer {
+            Writer::Application(application) => {
+                application.ended().await;
+                application.versions().await
+            }
+            Writer::Producer(task) => task.await.expect("the producer"),
+        };
+        let (mut records, mut since) = (0, Instant::now());
+        while !follower.has_reached(&versions) && since.elapsed() < PATIENCE {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+            if follower.records() > records {
+                (records, since) = (follower.records(), Instant::now());
+            }
+        }
+        versions
+    }
+}
+
+impl Drop for Source {
+    /// A run that has failed does not wait for the producer's trickle.
+    fn drop(&mut self) {
+        self.quota.close();
+    }
+}
