@@ -7,6 +7,7 @@ mod bookings;
 mod cost;
 mod data;
 mod encode;
+mod events;
 mod insert;
 mod loads;
 mod pairs;
@@ -128,6 +129,7 @@ async fn measure(asked: &Asked) -> Vec<Figure> {
     for pair in pairs::ASKED.iter().filter(|pair| asked.wants(pair.name)) {
         figures.push(pair.measure(kafka().await, &postgres, rows, asked.rounds()).await);
     }
+    figures.extend(events::measure(asked, async || &**kafka().await, &postgres).await);
     cost::print_load();
     figures
 }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use oncesink_test_support::process::{Launch, Process};
+use oncesink_test_support::scrape::Http;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::cost::{self, Sample};
@@ -33,6 +34,13 @@ fn command(binary: &Path, config: &str, args: &[&str]) -> Launch {
     let mut all = vec!["--config", "oncesink.toml"];
     all.extend(args);
     Launch::new(binary).file("oncesink.toml", config).args(all)
+}
+
+/// Starts the built command, which runs until the value is dropped.
+pub(crate) async fn start(config: &str) -> Process {
+    let process = command(&built(), config, &["run"]).start();
+    Http::of(&process).await;
+    process
 }
 
 /// Runs the command to its end, which must be a good one.

@@ -10,7 +10,15 @@ pub(crate) fn dump(url: &str, file: &Path) {
 
 /// Reads the file into the table; gives the seconds that psql itself says that the command took, commit included, start and connection not.
 pub(crate) fn load(url: &str, file: &Path) -> f64 {
-    let said = run(url, &format!("\\copy orders FROM '{}' (FORMAT binary)", file.display()));
+    seconds(&run(url, &format!("\\copy orders FROM '{}' (FORMAT binary)", file.display())))
+}
+
+/// The seconds that it takes to read a table by `COPY TO STDOUT`.
+pub(crate) fn read(url: &str, table: &str) -> f64 {
+    seconds(&run(url, &format!("\\copy {table} TO '/dev/null'")))
+}
+
+fn seconds(said: &str) -> f64 {
     let time = said.lines().find_map(|line| line.strip_prefix("Time: ")).expect("psql tells the time");
     let milliseconds = time.split(' ').next().expect("a number in front of the unit");
     milliseconds.parse::<f64>().expect("a number of milliseconds") / 1000.0

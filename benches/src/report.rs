@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 /// All names, in the order in which they are measured.
-pub(crate) const NAMES: [&str; 15] = [
+pub(crate) const NAMES: [&str; 22] = [
     "encode",
     "copy_100_rows_guard",
     "guarantee_cost_10000",
@@ -19,6 +19,13 @@ pub(crate) const NAMES: [&str; 15] = [
     "mysql_sums",
     "sqlite_sums",
     "events_with_schema",
+    "kafka_copy",
+    "kafka_p99",
+    "relay_backlog",
+    "relay_cpu",
+    "relay_p50",
+    "relay_p99",
+    "inbox",
 ];
 
 /// One ratio, and what it is to be.
