@@ -237,8 +237,12 @@ impl Rivals {
         self.all.iter().filter(|rival| rival.names.len() > 1)
     }
 
-    /// Freezes one process of each pair that has just begun to write much that it had fetched.
+    /// Freezes one process of each pair that has just begun to write much that it had fetched. One that writes to Kafka has nobody to take over,
+    /// and is killed and replaced instead.
     pub(crate) async fn freeze(&self, place: usize) {
+        if self.all.iter().all(|rival| rival.database.is_none()) {
+            return self.kill(place).await;
+        }
         for rival in self.pairs() {
             rival.at_work(place, WORTH_FREEZING, FREEZE_WITHIN).await;
             let pid = rival.with(place, |process| {
