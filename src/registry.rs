@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use oncesink::config::{Config, ConfigError, Environment, KafkaSection, Kind, SinkSection};
+use oncesink::inbox::{self, SeenIds};
 use oncesink::letters::{self, Letters, Permissions, Report, Selection};
 use oncesink::plan::{Account, Outlook, Preview};
 use oncesink::relay::{OutboxStore, Published};
@@ -179,7 +180,7 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
     }
 
     fn store(&self, sink: &SinkSection, group: &str, who: &str) -> Result<Box<dyn AnyStore>, Failure> {
-        Ok(Box::new(Erased(S::of(sink, group, who)?)))
+        Ok(Box::new(Erased(S::of(sink, group, who)?, sink.dedupe.is_some())))
     }
 
     fn task(
@@ -193,7 +194,7 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
         let mut settings = SinkSettings::new(kafka, sink);
         settings.until_end = until_end;
         let task = SinkTask::new::<S, K>(settings, store, config_of::<S, K>(sink));
-        Ok(task.bad_records_max(sink.bad_records_max))
+        Ok(task.bad_records_max(sink.bad_records_max).dedupe(sink.dedupe.clone()))
     }
 
     async fn replay(
@@ -206,8 +207,8 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
     ) -> Result<Report, VerbError> {
         let store = Arc::new(S::of(sink, &sink.group, who)?);
         let (settings, config) = (SinkSettings::new(kafka, sink), config_of::<S, K>(sink));
-        let kept = store.letters()?;
-        Ok(letters::replay::<S, K>(&settings, &store, &*kept, &config, selection, permissions).await)
+        let (kept, dedupe) = (store.letters()?, sink.dedupe.as_ref());
+        Ok(letters::replay::<S, K>(&settings, dedupe, &store, &*kept, &config, selection, permissions).await)
     }
 
     async fn rehearse(&self, kafka: &KafkaSection, sink: &SinkSection, who: &str) -> Result<(), Failure> {
@@ -262,7 +263,11 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
         store.rollback(tx).await;
         let opened = opened?;
         let fields: Vec<&str> = sampled.fields.iter().map(String::as_str).collect();
-        let becomes = sampled.records.iter().map(|record| match opened.previews(record) {
+        let previews = |record| match sink.dedupe.as_ref().and_then(|dedupe| dedupe.refuses(record)) {
+            Some(bad) => Err(bad.into()),
+            None => opened.previews(record),
+        };
+        let becomes = sampled.records.iter().map(|record| match previews(record) {
             Ok(becomes) => Ok(Ok(becomes)),
             Err(SinkError::Bad(bad)) => match bad.into_iter().next() {
                 Some(bad) => Ok(Err(bad)),
@@ -305,20 +310,37 @@ pub(crate) trait AnyStore: Send + Sync {
     ) -> Result<Vec<Moved>, VerbError>;
 }
 
-struct Erased<S>(S);
+/// A store, and whether its sink has `dedupe`.
+struct Erased<S>(S, bool);
+
+impl<S: Operated> Erased<S> {
+    fn seen_ids(&self) -> Result<Option<Box<dyn SeenIds<S::Tx> + '_>>, Failure> {
+        self.1.then(|| inbox::of(&self.0)).transpose()
+    }
+}
 
 #[async_trait]
 impl<S: Operated> AnyStore for Erased<S> {
     async fn preflight(&self) -> Result<Preflight, Failure> {
-        self.0.preflight().await
+        let (ids, mut found) = (self.seen_ids()?, self.0.preflight().await?);
+        if let Some(ids) = ids.filter(|_| found.problems.is_empty()) {
+            found.problems.extend(ids.problem().await?);
+        }
+        Ok(found)
     }
 
     async fn migrate(&self, adopt: Option<Meaning>) -> Result<Vec<String>, VerbError> {
-        self.0.migrate(adopt).await
+        let (ids, mut done) = (self.seen_ids()?, self.0.migrate(adopt).await?);
+        if let Some(ids) = ids {
+            done.extend(ids.migrate().await?);
+        }
+        Ok(done)
     }
 
     async fn migration_text(&self) -> Result<String, VerbError> {
-        self.0.migration_text().await
+        let text = self.0.migration_text().await?;
+        let Some(ids) = self.seen_ids()? else { return Ok(text) };
+        Ok(format!("{text}\n{}", ids.migration_text().await?))
     }
 
     async fn status(&self, group: &str) -> Result<Vec<StatusRow>, VerbError> {

@@ -95,14 +95,14 @@ pub use oncesink_engine::Sink;
 #[doc(hidden)]
 pub use oncesink_engine::command_hints as remedy;
 #[doc(inline)]
-pub use oncesink_engine::letters;
-#[doc(inline)]
 pub use oncesink_engine::{
     BadRecord, Batch, BatchLimits, Checked, Class, CommitFailure, ConfigSource, Counts, DataError,
     DeadLetter, Encoded, Ended, Failure, Headers, LiveSink, Part, Pattern, Promise, Reason, Record, Records,
     SinkError, SinkSettings, SinkTask, Slice, SliceBuilder, SliceEnd, Statements, TopicIds, TopicPartition,
     Topics, Touches, Uuid, Written, check, command_hints, kafka, metrics, position, run,
 };
+#[doc(inline)]
+pub use oncesink_engine::{inbox, letters};
 #[doc(hidden)]
 pub use oncesink_sql::offsets;
 #[doc(inline)]

@@ -19,7 +19,7 @@ const SAMPLED: usize = 20;
 
 #[derive(Debug, Serialize)]
 pub(crate) struct Finding {
-    /// `kafka`, `target`, `mapping` or `offsets`.
+    /// `kafka`, `target`, `mapping`, `dedupe` or `offsets`.
     what: &'static str,
     /// Brokers, database or table.
     place: String,
@@ -252,6 +252,7 @@ async fn database(
     if promised.is_some() && targets.is_ok() {
         for topic in topics {
             findings.checks.extend(mapping(context, sink, topic).await);
+            findings.checks.extend(event_ids(context, sink, topic).await);
         }
     }
     let offsets = preflight.offsets.clone();
@@ -279,6 +280,20 @@ async fn database(
         findings.promises.push(promise.to_string());
     }
     Ok(())
+}
+
+/// Whether the first records of a topic have the id that `dedupe` names; also for connectors that cannot show a mapping.
+async fn event_ids(context: &Context, sink: &SinkSection, topic: &str) -> Option<Finding> {
+    let (dedupe, kafka) = (sink.dedupe.as_ref()?, &context.config.kafka);
+    // Why they cannot be read is said of the mapping.
+    let parts =
+        sample::first_records(&cluster::monitor(kafka).ok()?, kafka, sink, topic, SAMPLED).await.ok()??;
+    let records = sample::in_turn(&parts, SAMPLED);
+    let bad: Vec<BadRecord> = records.iter().filter_map(|record| dedupe.refuses(record)).collect();
+    let (all, good) = (records.len(), records.len() - bad.len());
+    let first = bad.first().map(|first| format!("; first without {first}")).unwrap_or_default();
+    let said = format!("{dedupe}; {good} of {all} sampled records have an id{first}");
+    Some(Finding::new("dedupe", topic, if good == 0 && all > 0 { Err(said) } else { Ok(said) }))
 }
 
 /// What the first records of a topic would become; none without records, or where the sink cannot say.

@@ -75,15 +75,17 @@ fn nothing_to_do(database: &str) -> String {
     format!("{database}: nothing to do")
 }
 
-/// One sink for each database and offsets table.
+/// One sink for each database and offsets table; one with `dedupe` if there is any, since that needs a table more.
 fn databases(sinks: &[SinkSection]) -> Vec<&SinkSection> {
     let mut chosen: Vec<&SinkSection> = Vec::new();
     for sink in sinks {
         let same = |other: &&SinkSection| {
             other.target.url == sink.target.url && other.target.offsets == sink.target.offsets
         };
-        if !chosen.iter().any(same) {
-            chosen.push(sink);
+        match chosen.iter().position(same) {
+            None => chosen.push(sink),
+            Some(other) if sink.dedupe.is_some() => chosen[other] = sink,
+            Some(_) => {}
         }
     }
     chosen

@@ -24,6 +24,9 @@ pub(crate) async fn of(context: &Context, sink: &SinkSection, silent: Option<Str
         }
     };
     found.extend(target(context, sink, &names).await);
+    if let (Some(_), Ok(store)) = (&sink.dedupe, context.store(sink)) {
+        found.extend(store.preflight().await.map(|found| found.problems).unwrap_or_default());
+    }
     found
 }
 

@@ -16,6 +16,7 @@ mod documents;
 mod example;
 mod faults;
 mod harness;
+mod inbox;
 mod logs;
 mod metrics;
 mod mysql;

@@ -3,7 +3,7 @@
 //! The sink accounts for the records that it was given, the framework for those that it set aside.
 //!
 //! Invariant: a batch is committed only when its books balance for every topic, so that over time read = written + collapsed + deleted + skipped +
-//! dead-lettered holds for each series.
+//! dead-lettered + duplicate holds for each series.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -66,6 +66,7 @@ pub struct TopicBooks {
     pub(crate) read: usize,
     pub(crate) counts: Counts,
     pub(crate) rows: usize,
+    pub(crate) duplicates: usize,
     /// Records kept as dead letters, by what is wrong with them.
     pub(crate) dead_lettered: BTreeMap<&'static str, usize>,
 }
@@ -76,6 +77,7 @@ impl TopicBooks {
             topic: Arc::clone(topic),
             read: 0,
             rows: 0,
+            duplicates: 0,
             counts: Counts::default(),
             dead_lettered: BTreeMap::new(),
         }
@@ -83,7 +85,7 @@ impl TopicBooks {
 
     /// Number of records accounted for.
     fn total(&self) -> usize {
-        self.counts.total() + self.dead_lettered.values().sum::<usize>()
+        self.counts.total() + self.duplicates + self.dead_lettered.values().sum::<usize>()
     }
 }
 
@@ -94,6 +96,7 @@ fn opened(batch: &Batch, policy: OnBadRecord) -> BTreeMap<Arc<str>, TopicBooks> 
         let topic = &part.topic_partition().topic;
         let books = opened.entry(Arc::clone(topic)).or_insert_with(|| TopicBooks::new(topic));
         books.read += part.read();
+        books.duplicates += part.duplicates();
         match policy {
             // Nothing is set aside under it; if it were, the books would not balance.
             OnBadRecord::Stop => {}

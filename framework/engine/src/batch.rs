@@ -7,6 +7,7 @@ mod part;
 pub use part::{Part, Records};
 
 use std::any::Any;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
@@ -280,7 +281,7 @@ impl Batch {
         &self.parts
     }
 
-    /// The records that are to be written: partition by partition, in offset order within each. Those that were found bad are not among them.
+    /// The records that are to be written: partition by partition, in offset order within each. Bad ones and duplicates are not among them.
     pub fn records(&self) -> impl Iterator<Item = Record<'_>> {
         self.parts.iter().flat_map(Part::records)
     }
@@ -290,7 +291,7 @@ impl Batch {
         self.parts.iter().map(Part::len).sum()
     }
 
-    /// Number of records read: those to be written, and the bad ones.
+    /// Number of records read: those to be written, the bad ones and the duplicates.
     pub fn read(&self) -> usize {
         self.parts.iter().map(Part::read).sum()
     }
@@ -316,6 +317,17 @@ impl Batch {
     /// for by halves, each in a transaction.
     pub fn is_suspected(&self) -> bool {
         self.suspected && self.parts.len() == 1
+    }
+
+    /// Says which records are duplicates, in place of what was said before. What was encoded for other records is dropped.
+    pub(crate) fn leave_out(&mut self, duplicates: &BTreeMap<TopicPartition, Vec<i64>>) {
+        for part in &mut self.parts {
+            let offsets = duplicates.get(part.topic_partition()).cloned().unwrap_or_default();
+            if part.duplicates != offsets {
+                part.duplicates = offsets;
+                (self.encoded, self.encoded_by) = (Encoded::default(), None);
+            }
+        }
     }
 
     /// Says that some of its records were refused before; for the framework, and for tests of a sink.

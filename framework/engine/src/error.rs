@@ -298,7 +298,11 @@ pub struct BadRecord {
 impl BadRecord {
     /// Codes beside those of [`Reason`], which programs match whole and which therefore cannot grow. A record with one of them has the reason beside it, and its
     /// message begins with the code.
-    const FINER: [(&'static str, Reason); 1] = [(Self::UNKNOWN_RECORD, Reason::UnknownField)];
+    const FINER: [(&'static str, Reason); 2] =
+        [(Self::UNKNOWN_RECORD, Reason::UnknownField), (Self::NO_ID, Reason::NoKey)];
+
+    /// The code of a record without the event id that `dedupe` names.
+    pub const NO_ID: &'static str = "no_id";
 
     /// The code of a record that no section of the file takes.
     pub const UNKNOWN_RECORD: &'static str = "unknown_record";

@@ -10,6 +10,8 @@ pub mod position;
 
 #[doc(hidden)]
 pub mod names;
+#[doc(hidden)]
+pub mod path;
 mod topics;
 pub use topics::{Pattern, Topics};
 mod back_off;
@@ -33,6 +35,7 @@ pub use accounting::{Counts, Written};
 
 #[doc(hidden)]
 pub mod diagnose;
+pub mod inbox;
 pub mod letters;
 pub mod relay;
 pub mod store;
@@ -42,7 +45,7 @@ pub use writer::{BatchLimits, ConfigSource};
 /// What a writer runs, for the conformance kit.
 #[doc(hidden)]
 pub mod attempt {
-    pub use crate::writer::{Attempt, Connection, EndedAttempt, Gate, Outcome, Took, open_on};
+    pub use crate::writer::{Attempt, Connection, EndedAttempt, Gate, Inbox, Outcome, Took, open_on};
 }
 mod supervisor;
 pub use supervisor::{Checked, Ended, LiveSink, Promise, SinkSettings, SinkTask, TopicIds, check, run};

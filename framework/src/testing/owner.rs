@@ -138,6 +138,7 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
             next_number: self.flights,
             sink: None,
             took: Took::default(),
+            inbox: None,
         };
         Box::pin(flight.run(self.connection.take()))
     }
@@ -293,6 +294,7 @@ pub(crate) fn told(outcome: &Outcome) -> String {
             format!("bad records: {}", bad.join("; "))
         }
         Outcome::RolledBack(failure) => format!("rolled back: {failure} (class {})", failure.class.label()),
+        Outcome::Seen => "an event id is stored already".to_owned(),
         Outcome::Withdrawn => "withdrawn".to_owned(),
         Outcome::InDoubt(failure, _) => format!("in doubt: {failure}"),
     }

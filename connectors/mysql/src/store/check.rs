@@ -101,7 +101,7 @@ pub(super) fn quoted(account: &str) -> String {
 }
 
 /// Privileges of ours that are not there: asked of the server by statements that touch no row, since they may come by many ways, roles among them.
-async fn lacking(
+pub(super) async fn lacking(
     connection: &mut MySqlConnection,
     table: &str,
     needed: &[&'static str],
@@ -111,6 +111,7 @@ async fn lacking(
         let question = match *privilege {
             "SELECT" => format!("SELECT 1 FROM {table} LIMIT 0"),
             "INSERT" => format!("INSERT INTO {table} (consumer_group) SELECT '' FROM DUAL WHERE 1 = 0"),
+            "DELETE" => format!("DELETE FROM {table} WHERE 1 = 0"),
             _ => format!("UPDATE {table} SET consumer_group = consumer_group WHERE 1 = 0"),
         };
         match connection.execute(&*question).await {

@@ -31,6 +31,8 @@ mod dead_letters;
 mod frozen_sessions;
 pub(crate) mod ignored;
 mod places;
+mod seen;
+
 mod settle;
 mod tables;
 
@@ -46,6 +48,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use async_trait::async_trait;
+use oncesink_engine::inbox::SeenIds;
 use oncesink_engine::store::{
     Claim, EventRow, Fence, Identity, LetterRoom, Mark, Row, Settled, Starts, Step, Store, Wanted,
     translate_errors_of,
@@ -270,6 +273,10 @@ impl Store for Mysql {
 
     async fn dead_letters(&self, tx: &mut Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
         dead_letters::keep(tx, &self.group, letters).await
+    }
+
+    fn seen_ids(&self) -> Option<Box<dyn SeenIds<Tx> + '_>> {
+        Some(Box::new(offsets::seen::SqlSeen(self)))
     }
 
     fn letter_room(&self, tx: &Tx) -> Option<LetterRoom> {

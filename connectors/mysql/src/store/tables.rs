@@ -60,7 +60,16 @@ impl Mysql {
     /// # Errors
     /// A URL that cannot be read any more.
     pub async fn print_with_grants(&self) -> Result<String, Failure> {
-        let account = match self.control().await {
+        let account = self.grantee().await?;
+        let text = self.print();
+        Ok(format!(
+            "{text}-- The account as SELECT CURRENT_USER() tells it.\n{}",
+            check::grants(&self.names, &account)
+        ))
+    }
+
+    pub(super) async fn grantee(&self) -> Result<String, Failure> {
+        Ok(match self.control().await {
             Ok(control) => {
                 let account = control.session().server().account.clone();
                 control.rollback().await?.close().await;
@@ -70,12 +79,7 @@ impl Mysql {
                 let servers = url::servers(&self.config)?;
                 format!("{}@%", servers.first().map(MySqlConnectOptions::get_username).unwrap_or_default())
             }
-        };
-        let text = self.print();
-        Ok(format!(
-            "{text}-- The account as SELECT CURRENT_USER() tells it.\n{}",
-            check::grants(&self.names, &account)
-        ))
+        })
     }
 }
 

@@ -95,7 +95,7 @@ async fn look(
 }
 
 /// Privileges of ours that are not there.
-async fn lacking(
+pub(super) async fn lacking(
     connection: &mut PgConnection,
     schema: &str,
     table: &str,

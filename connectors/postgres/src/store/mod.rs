@@ -30,6 +30,8 @@ pub use tx::Tx;
 
 mod dead_letters;
 
+mod seen;
+
 mod settle;
 
 mod tables;
@@ -45,6 +47,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use async_trait::async_trait;
+use oncesink_engine::inbox::SeenIds;
 use oncesink_engine::store::{
     Claim, EventRow, Fence, Identity, LetterRoom, Mark, Row, Settled, Starts, Step, Store, Wanted,
     translate_errors_of,
@@ -251,6 +254,10 @@ impl Store for Postgres {
 
     async fn dead_letters(&self, tx: &mut Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
         dead_letters::keep(tx, &self.group, letters).await
+    }
+
+    fn seen_ids(&self) -> Option<Box<dyn SeenIds<Tx> + '_>> {
+        Some(Box::new(offsets::seen::SqlSeen(self)))
     }
 
     fn letter_room(&self, _: &Tx) -> Option<LetterRoom> {

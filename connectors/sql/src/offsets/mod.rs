@@ -16,6 +16,7 @@ mod topics;
 
 mod letters;
 mod operator;
+pub mod seen;
 
 pub mod extra;
 mod migrate;

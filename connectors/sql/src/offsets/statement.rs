@@ -61,6 +61,7 @@ pub struct Names {
     adopted: String,
     completeness: String,
     complete_until: String,
+    seen: String,
     is_shown: bool,
 }
 
@@ -80,6 +81,7 @@ impl Names {
             adopted: qualified(&before),
             completeness: qualified(bookkeeping::COMPLETENESS),
             complete_until: qualified(bookkeeping::COMPLETE_UNTIL),
+            seen: qualified(super::seen::TABLE),
             before: Some(before).filter(|name| (dialect.fits)(name)),
             is_shown: !dialect.one_schema,
         }
@@ -105,6 +107,7 @@ impl Names {
             "completeness" => &self.completeness,
             "complete_until" => &self.complete_until,
             "adopted" => &self.adopted,
+            "seen" => &self.seen,
             _ => return None,
         })
     }

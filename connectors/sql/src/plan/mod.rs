@@ -9,7 +9,7 @@ mod config;
 pub use config::{ColumnConfig, ColumnFrom, Config, Delete, KeyFrom, Mode, TableConfig, UnknownFields};
 pub(crate) mod keys;
 pub use keys::{Keys, Section, TableKeys};
-mod path;
+use oncesink_engine::path;
 pub use path::Path;
 mod template;
 pub use template::{TableName, expand};

@@ -25,6 +25,8 @@ mod lock_owner;
 mod tx;
 pub use tx::Tx;
 
+mod seen;
+
 mod settle;
 
 mod tables;
@@ -41,6 +43,7 @@ use std::time::{Duration, Instant};
 use async_trait::async_trait;
 use classify::is_busy;
 use oncesink_engine::config::Durability;
+use oncesink_engine::inbox::SeenIds;
 use oncesink_engine::store::{
     Claim, EventRow, Fence, Identity, LetterRoom, Mark, Row, Settled, Starts, Step, Store, Wanted,
     translate_errors_of,
@@ -279,6 +282,10 @@ impl Store for Sqlite {
 
     async fn dead_letters(&self, tx: &mut Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
         dead_letters::keep(tx, &self.group, letters).await
+    }
+
+    fn seen_ids(&self) -> Option<Box<dyn SeenIds<Tx> + '_>> {
+        Some(Box::new(offsets::seen::SqlSeen(self)))
     }
 
     fn letter_room(&self, _: &Tx) -> Option<LetterRoom> {

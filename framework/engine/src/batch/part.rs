@@ -23,13 +23,15 @@ pub struct Part {
     interval: Interval,
     /// The records of this run that were found bad, by offset.
     bad: Arc<BTreeMap<i64, BadRecord>>,
+    /// Offsets of its other records that one transaction leaves out as duplicates, in order.
+    pub(super) duplicates: Vec<i64>,
 }
 
 impl Part {
     /// All of a slice.
     pub fn whole(slice: Arc<Slice>) -> Self {
         let (last, interval) = (slice.len(), slice.interval());
-        Self { slice, first: 0, last, interval, bad: Arc::default() }
+        Self { slice, first: 0, last, interval, bad: Arc::default(), duplicates: Vec::new() }
     }
 
     /// The partition.
@@ -42,9 +44,9 @@ impl Part {
         self.interval
     }
 
-    /// Number of records to be written: those that were not found bad.
+    /// Number of records to be written: those that are neither bad nor duplicates.
     pub fn len(&self) -> usize {
-        self.read() - self.bad.len()
+        self.read() - self.bad.len() - self.duplicates.len()
     }
 
     /// Whether nothing is to be written.
@@ -52,7 +54,7 @@ impl Part {
         self.len() == 0
     }
 
-    /// Number of records passed over: those to be written, and the bad ones.
+    /// Number of records passed over: those to be written, the bad ones and the duplicates.
     pub fn read(&self) -> usize {
         self.last - self.first
     }
@@ -92,6 +94,7 @@ impl Part {
             slice: &self.slice,
             entries: self.entries().iter(),
             bad: self.bad.keys().peekable(),
+            duplicates: &self.duplicates,
             left: self.len(),
         }
     }
@@ -116,6 +119,11 @@ impl Part {
         self.bad.len()
     }
 
+    /// Number of records left out by `dedupe`.
+    pub(crate) fn duplicates(&self) -> usize {
+        self.duplicates.len()
+    }
+
     /// Timestamp of the first record, whether it is bad or not; none without a record.
     pub(crate) fn first_timestamp(&self) -> Option<Option<i64>> {
         self.entries().first().map(|entry| entry.timestamp)
@@ -123,7 +131,9 @@ impl Part {
 
     /// Whether the record at `offset` is one of those to be written.
     pub(crate) fn holds(&self, offset: i64) -> bool {
-        self.index_of(offset).is_some() && !self.bad.contains_key(&offset)
+        self.index_of(offset).is_some()
+            && !self.bad.contains_key(&offset)
+            && self.duplicates.binary_search(&offset).is_err()
     }
 
     /// The leader epoch under which the record at `offset` was written, if it is in this run.
@@ -183,6 +193,7 @@ impl Part {
         left.interval.to = boundary;
         right.first = index;
         right.interval.from = boundary;
+        right.duplicates = left.duplicates.split_off(self.duplicates.partition_point(|at| *at < boundary));
         if !self.bad.is_empty() {
             let mut bad = BTreeMap::clone(&self.bad);
             right.bad = Arc::new(bad.split_off(&boundary));
@@ -211,6 +222,7 @@ pub struct Records<'p> {
     slice: &'p Slice,
     entries: std::slice::Iter<'p, Entry>,
     bad: Peekable<btree_map::Keys<'p, i64, BadRecord>>,
+    duplicates: &'p [i64],
     left: usize,
 }
 
@@ -219,7 +231,9 @@ impl<'p> Iterator for Records<'p> {
 
     fn next(&mut self) -> Option<Record<'p>> {
         for entry in self.entries.by_ref() {
-            if self.bad.next_if_eq(&&entry.offset).is_none() {
+            if self.duplicates.first() == Some(&entry.offset) {
+                self.duplicates = &self.duplicates[1..];
+            } else if self.bad.next_if_eq(&&entry.offset).is_none() {
                 self.left -= 1;
                 return Some(self.slice.view(entry));
             }

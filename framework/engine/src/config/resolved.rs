@@ -139,6 +139,9 @@ fn defaults(mut reference: Dict, config: &Config) -> Dict {
         let mut keys = example.clone();
         keys.retain(|key, _| !["topics", "table", "tables"].contains(&key.as_str()));
         keys.insert("group".to_owned(), sink.group.as_str().into());
+        if let Some(dedupe) = &sink.dedupe {
+            keys.insert("dedupe_for".to_owned(), super::show_duration(dedupe.window).into());
+        }
         keys.insert("writers".to_owned(), i64::try_from(sink.writers).unwrap_or(i64::MAX).into());
         if let Some(figment::value::Value::Dict(_, batch)) = keys.get_mut("batch") {
             batch.insert("bytes".to_owned(), show_bytes(sink.batch.bytes).into());

@@ -11,6 +11,7 @@ use super::relay::RelaySection;
 use super::section::{self, Section};
 use super::target::{self, Kind, TargetSection};
 use super::tree::{Node, Table, Value};
+use crate::inbox::Dedupe;
 use crate::position::StartPolicy;
 use crate::topics::Topics;
 
@@ -58,6 +59,8 @@ pub struct SinkSection {
     pub foreign_key_wait: Duration,
     /// `into_rows = "accept"`: the first claim may begin although the table holds rows.
     pub into_rows: bool,
+    /// `dedupe` and `dedupe_for`.
+    pub dedupe: Option<Dedupe>,
     /// `[sinks.<name>.target]`.
     pub target: TargetSection,
     /// `table` and `tables`, for sinks that read them.
@@ -194,6 +197,7 @@ pub(crate) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
         .optional("foreign_key_wait", |node| section::duration(node, Duration::ZERO, HOUR))
         .unwrap_or(FOREIGN_KEY_WAIT);
     let into_rows = section.optional("into_rows", |node| section::word(node, &["accept"])).is_some();
+    let dedupe = dedupe(&mut section);
     let mut tables = Table::new();
     for key in ["table", "tables"] {
         if let Some(node) = section.take(key) {
@@ -239,6 +243,7 @@ pub(crate) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
         bad_records_max,
         foreign_key_wait,
         into_rows,
+        dedupe,
         target,
         tables,
         places: Places { group: group_at, memory: memory_at, batch_bytes: bytes_at },
@@ -323,6 +328,25 @@ fn check_tables(tables: &Table, topics: &Topics, path: &str, problems: &mut Prob
             ),
         );
     }
+}
+
+fn dedupe(section: &mut Section<'_>) -> Option<Dedupe> {
+    let mut is_given = false;
+    let dedupe = section.optional("dedupe", |node| {
+        is_given = true;
+        Dedupe::by(section::text(node)?)
+    });
+    let window = section.optional("dedupe_for", |node| match is_given {
+        true => section::duration(node, SECOND, HOUR * 24 * 3650),
+        false => {
+            Err("does nothing alone; say where the event id is, as in dedupe = \"header:id\"".to_owned())
+        }
+    });
+    let dedupe = dedupe?;
+    Some(match window {
+        Some(window) => dedupe.within(window),
+        None => dedupe,
+    })
 }
 
 fn group(text: &str) -> Result<String, String> {

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-const DURATIONS: [(&str, u64); 4] = [("ms", 1), ("s", 1_000), ("min", 60_000), ("h", 3_600_000)];
+const DURATIONS: [(&str, u64); 6] =
+    [("ms", 1), ("s", 1_000), ("min", 60_000), ("h", 3_600_000), ("day", 86_400_000), ("days", 86_400_000)];
 const SIZES: [(&str, u64); 7] = [
     ("B", 1),
     ("kB", 1_000),
@@ -13,11 +14,11 @@ const SIZES: [(&str, u64); 7] = [
     ("GiB", 1 << 30),
 ];
 
-/// `"20 s"`: a whole number and ms, s, min or h.
+/// `"20 s"`: a whole number and ms, s, min, h or days.
 pub(crate) fn duration(text: &str) -> Result<Duration, String> {
-    scaled(text, &DURATIONS)
-        .map(Duration::from_millis)
-        .ok_or_else(|| format!("{text:?} is no duration; write a whole number and ms, s, min or h: \"20 s\""))
+    scaled(text, &DURATIONS).map(Duration::from_millis).ok_or_else(|| {
+        format!("{text:?} is no duration; write a whole number and ms, s, min, h or days: \"20 s\"")
+    })
 }
 
 /// `"4 MiB"`: a whole number and B, kB, KiB, MB, MiB, GB or GiB.
@@ -41,6 +42,7 @@ pub(crate) fn show_duration(duration: Duration) -> String {
     DURATIONS
         .into_iter()
         .rev()
+        .filter(|(name, unit)| *name != "days" || ms != *unit)
         .find(|(_, unit)| ms >= *unit && ms.is_multiple_of(*unit))
         .map_or_else(|| format!("{ms} ms"), |(name, unit)| format!("{} {name}", ms / unit))
 }

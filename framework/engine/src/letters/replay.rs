@@ -12,6 +12,7 @@ use super::{EVERY_OFFSET, History, Letter, NEW, Obstacle, REPLAYED, Replayable, 
 use crate::back_off::back_off;
 use crate::batch::Part;
 use crate::error::{Class, Failure};
+use crate::inbox::Dedupe;
 use crate::kafka::{LogReader, Monitor, TopicState};
 use crate::position::{Interval, after};
 use crate::record::TopicPartition;
@@ -41,6 +42,7 @@ pub struct Permissions {
 /// Writes the new letters of a selection through the sink as it is configured now. Safe to end at any moment, and to run again.
 pub async fn replay<S: Store, K: Sink<S>>(
     settings: &SinkSettings,
+    dedupe: Option<&Dedupe>,
     store: &Arc<S>,
     letters: &dyn Replayable<S::Tx>,
     config: &ConfigSource<K::Config>,
@@ -49,6 +51,7 @@ pub async fn replay<S: Store, K: Sink<S>>(
 ) -> Report {
     let mut replay = Replay::<S, K> {
         settings,
+        dedupe,
         store,
         letters,
         config,
@@ -64,6 +67,7 @@ pub async fn replay<S: Store, K: Sink<S>>(
 
 pub(super) struct Replay<'r, S: Store, K: Sink<S>> {
     pub(super) settings: &'r SinkSettings,
+    pub(super) dedupe: Option<&'r Dedupe>,
     pub(super) store: &'r Arc<S>,
     pub(super) letters: &'r dyn Replayable<S::Tx>,
     config: &'r ConfigSource<K::Config>,

@@ -35,6 +35,8 @@ pub enum Obstacle {
     ReadAgain,
     /// The sink of the file has no stored offset of its partition.
     OtherSink,
+    /// Another record with its event id was written.
+    Duplicate,
 }
 
 impl Obstacle {
@@ -47,6 +49,7 @@ impl Obstacle {
             Self::Ahead(_) => "ahead",
             Self::ReadAgain => "read_again",
             Self::OtherSink => "other_sink",
+            Self::Duplicate => "duplicate",
         }
     }
 }
@@ -72,6 +75,7 @@ impl fmt::Display for Obstacle {
                 "the partition was put back before it since, so the sink may have written it. Discard it if its row is there, \
                  else write it by --write-again",
             ),
+            Self::Duplicate => f.write_str("another record with its event id was written. Discard it"),
             Self::OtherSink => write!(
                 f,
                 "its topic is not read by this sink, or the stored offset is missing or belongs to another sink or table. See: {}",

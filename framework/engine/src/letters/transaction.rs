@@ -1,4 +1,4 @@
-//! The transactions of a replay: lock the offset's row, look at what was applied up to it, mark the letters, write the rows, guard, commit.
+//! The transactions of a replay: lock the offset's row, look at what was applied up to it, mark the letters, store their event ids, write the rows, guard, commit.
 //!
 //! Invariants: rows are written only when every one of their letters went from new to replayed in the same transaction; COMMIT is sent once, and where it has no
 //! answer the letters tell what became of it.
@@ -10,6 +10,7 @@ use super::{Content, Obstacle, REPLAYED, Selection, records};
 use crate::batch::Batch;
 use crate::config::OnBadRecord;
 use crate::error::{BadRecord, Class, CommitFailure, DataError, Failure, Reason, SinkError};
+use crate::inbox::{self, Ids, Sifted};
 use crate::position::{Interval, after};
 use crate::record::TopicPartition;
 use crate::sink::{Sink, Statements};
@@ -70,15 +71,43 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         letters: &[Content],
         suspected: bool,
     ) -> Result<bool, SinkError> {
-        let offsets: Vec<i64> = letters.iter().map(|letter| letter.offset).collect();
         let mut batch = Batch::new(vec![records(&pass.place, letters)?]);
         if suspected {
             batch.suspect();
         }
+        let sifted = self.sift(&batch).await?;
+        batch.leave_out(&sifted.duplicates);
+        let committed = batch.is_empty() || self.apply(pass, batch, &sifted).await?;
+        // Until then the first of their id may have turned out bad.
+        if committed {
+            for offset in sifted.duplicates.values().flatten() {
+                self.leave(&pass.place, *offset, Obstacle::Duplicate);
+            }
+        }
+        Ok(committed)
+    }
+
+    async fn sift(&mut self, batch: &Batch) -> Result<Sifted, SinkError> {
+        let Some(dedupe) = self.dedupe else { return Ok(Sifted::default()) };
+        let ids = Ids::of(batch, dedupe, &self.settings.group).map_err(SinkError::Bad)?;
+        let mut tx = self.begin(Statements::Known).await?;
+        let known =
+            self.timed(inbox::of(&**self.store)?.look(&mut tx, &ids.0)).await.map_err(inbox::of_the_table)?;
+        self.roll_back(tx).await?;
+        Ok(ids.sift(&known))
+    }
+
+    async fn apply(
+        &mut self,
+        pass: &mut Pass<K>,
+        mut batch: Batch,
+        sifted: &Sifted,
+    ) -> Result<bool, SinkError> {
+        let offsets: Vec<i64> = batch.records().map(|letter| letter.offset()).collect();
         batch.set_encoded(pass.sink.encode(&batch)?);
         let mut tx = self.begin(pass.sink.statements()).await?;
         let written = match self.take(pass, &mut tx, &offsets).await.map_err(of_our_tables)? {
-            true => self.rows(&pass.sink, &mut tx, &batch).await.map(|()| true),
+            true => self.rows(&pass.sink, &mut tx, &batch, sifted).await.map(|()| true),
             false => Ok(false),
         };
         match &written {
@@ -120,8 +149,17 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         format!("{} of the dead letters in {}{force}{again}", offsets.len(), span(offsets))
     }
 
-    async fn rows(&self, sink: &K, tx: &mut S::Tx, batch: &Batch) -> Result<(), SinkError> {
-        let written = self.timed(sink.write(tx, batch)).await?;
+    async fn rows(&self, sink: &K, tx: &mut S::Tx, batch: &Batch, sifted: &Sifted) -> Result<(), SinkError> {
+        if !sifted.new.is_empty() {
+            let noted = self.timed(inbox::of(&**self.store)?.note(tx, &sifted.new)).await;
+            if !noted.map_err(inbox::of_the_table)? {
+                return Err(inbox::overtaken().into());
+            }
+        }
+        let written = self.timed(sink.write(tx, batch)).await.map_err(|error| match error {
+            SinkError::Bad(refused) => SinkError::Bad(sifted.certain(refused)),
+            failed => failed,
+        })?;
         self.timed(self.store.guard(tx)).await?;
         written.books(batch, OnBadRecord::Stop).map(drop).map_err(|difference| {
             Failure::fatal(format!("the books do not balance: the connector {:?} {difference}", K::KIND))

@@ -32,6 +32,7 @@ pub(crate) struct TopicMeter {
     collapsed: Counter,
     deleted: Counter,
     skipped: Counter,
+    duplicate: Counter,
     labels: (Arc<str>, Arc<str>),
     gaps: [Counter; 3],
     latency: Histogram,
@@ -56,6 +57,7 @@ impl TopicMeter {
             collapsed: count(names::RECORDS_COLLAPSED),
             deleted: count(names::RECORDS_DELETED),
             skipped: count(names::RECORDS_SKIPPED),
+            duplicate: count(names::RECORDS_DUPLICATE),
             labels: (Arc::clone(group), Arc::clone(topic)),
             gaps: [gap("missing"), gap("below"), gap("unwanted")],
             latency: histogram!(names::COMMIT_LATENCY_SECONDS, "group" => Arc::clone(group), "topic" => Arc::clone(topic)),
@@ -82,6 +84,7 @@ impl TopicMeter {
         self.collapsed.increment(counts.collapsed as u64);
         self.deleted.increment(counts.deleted as u64);
         self.skipped.increment(counts.skipped as u64);
+        self.duplicate.increment(books.duplicates as u64);
         let (group, topic) = &self.labels;
         for (reason, records) in dead_lettered {
             self::dead_lettered(group, topic, reason).increment(*records as u64);

@@ -19,6 +19,8 @@ pub mod names {
     /// See [`super::LIST`].
     pub const RECORDS_SKIPPED: &str = "oncesink_records_skipped_total";
     /// See [`super::LIST`].
+    pub const RECORDS_DUPLICATE: &str = "oncesink_records_duplicate_total";
+    /// See [`super::LIST`].
     pub const RECORDS_DEAD_LETTERED: &str = "oncesink_records_dead_lettered_total";
     /// See [`super::LIST`].
     pub const TRANSACTIONS: &str = "oncesink_transactions_total";
@@ -112,7 +114,7 @@ pub const LIST: &[Metric] = &[
     counter(
         names::RECORDS_READ,
         &["group", "topic"],
-        "Records of committed transactions; read = written + collapsed + deleted + skipped + dead-lettered.",
+        "Records of committed transactions; read = written + collapsed + deleted + skipped + dead-lettered + duplicate.",
     ),
     counter(names::RECORDS_WRITTEN, &["group", "topic"], "Records that became rows."),
     counter(
@@ -126,6 +128,7 @@ pub const LIST: &[Metric] = &[
         "Records folded into a later one of the same key.",
     ),
     counter(names::RECORDS_DELETED, &["group", "topic"], "Records that deleted a row."),
+    counter(names::RECORDS_DUPLICATE, &["group", "topic"], "Records left out by dedupe."),
     counter(
         names::RECORDS_SKIPPED,
         &["group", "topic"],

@@ -12,6 +12,7 @@ use uuid::Uuid;
 use crate::batch::SliceEnd;
 use crate::dead_letter::DeadLetter;
 use crate::error::{CommitFailure, Failure};
+use crate::inbox::SeenIds;
 use crate::position::{Interval, StartPolicy};
 use crate::record::TopicPartition;
 use crate::sink::Statements;
@@ -293,6 +294,11 @@ pub trait Store: Send + Sync + 'static {
     /// How large a dead letter may be to be kept by this transaction; none where there is no limit. A larger one is never given to
     /// [`dead_letters`](Store::dead_letters): waiting would not help it, so that its partition stops before it.
     fn letter_room(&self, _tx: &Self::Tx) -> Option<LetterRoom> {
+        None
+    }
+
+    /// The event ids of sinks with `dedupe`. Over a store without them such a sink does not start.
+    fn seen_ids(&self) -> Option<Box<dyn SeenIds<Self::Tx> + '_>> {
         None
     }
 

@@ -5,6 +5,7 @@
 
 mod claimer;
 mod completeness;
+mod expiry;
 mod live;
 mod log_lines;
 mod new_topics;

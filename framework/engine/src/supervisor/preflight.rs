@@ -8,8 +8,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::back_off::back_off;
-use crate::config::{BadRecordsMax, Secret, defaults};
+use crate::config::Secret;
 use crate::error::{Class, Failure, SinkError};
+use crate::inbox;
 use crate::kafka::{Monitor, TopicFacts, TopicState};
 use crate::position::StartPolicy;
 use crate::record::TopicPartition;
@@ -19,7 +20,7 @@ use crate::supervisor::claimer::{AGAIN_AFTER, TopicSet};
 use crate::supervisor::completeness::Completeness;
 use crate::supervisor::live::LiveSink;
 use crate::supervisor::samples;
-use crate::supervisor::settings::SinkSettings;
+use crate::supervisor::settings::{Options, SinkSettings};
 use crate::supervisor::standstill::{ABSENT, Cause, Scope};
 use crate::supervisor::starts;
 use crate::supervisor::startup_line::{Promise, TopicIds};
@@ -64,17 +65,18 @@ pub async fn check<S: Store, K: Sink<S>>(
     wait: bool,
 ) -> Result<Checked, Failure> {
     let live = wait.then(|| LiveSink::new(Arc::clone(&settings.name), Arc::clone(&settings.group)));
-    check_for::<S, K>(settings, Some(defaults::BAD_RECORDS_MAX), store, config, live.as_ref()).await
+    check_for::<S, K>(settings, &Options::default(), store, config, live.as_ref()).await
 }
 
 /// The same; what is waited for is told there, and without it nothing is.
 pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     settings: &SinkSettings,
-    bad_records_max: Option<BadRecordsMax>,
+    options: &Options,
     store: &Arc<S>,
     config: &ConfigSource<K::Config>,
     live: Option<&LiveSink>,
 ) -> Result<Checked, Failure> {
+    let seen_ids = options.dedupe.as_ref().map(|_| inbox::of(&**store)).transpose()?;
     let wait = live.is_some();
     let patience = Patience { live, until_end: settings.until_end };
     let topics = settings.selection()?;
@@ -94,6 +96,10 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     let opened = patience.wait(Peer::Database, || opened::<S, K>(settings, store, config, &names)).await?;
     let offsets =
         patience.wait(Peer::Database, || async { store.verify().await.map_err(of_our_tables) }).await?;
+    if let Some(ids) = &seen_ids {
+        let sick = |problem| Err(Failure::new(Class::SickObject, problem));
+        patience.wait(Peer::Database, || async { ids.problem().await?.map_or(Ok(()), sick) }).await?;
+    }
     patience.wait(Peer::Database, || tell_of_absent(settings, store, &monitor, &unknown, live)).await?;
     if wait {
         patience.wait(Peer::Database, || store.take_possession()).await?;
@@ -115,6 +121,9 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
             ids,
         };
         tracing::info!("{promise}");
+        if let Some(dedupe) = &options.dedupe {
+            tracing::info!("{}: {dedupe}", settings.name);
+        }
     }
     patience
         .wait(Peer::Database, || async {
@@ -123,7 +132,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         })
         .await?;
     if let (true, Some(sink)) = (wait, &opened.sink) {
-        samples::look::<S, K>(settings, bad_records_max, store, &monitor, sink, &partitions).await?;
+        samples::look::<S, K>(settings, options, store, &monitor, sink, &partitions).await?;
     }
     let targets: BTreeMap<Arc<str>, Arc<str>> =
         opened.tables.into_iter().map(|(topic, table)| (topic, settings.with_name(&table))).collect();

@@ -18,7 +18,6 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::watch::Receiver;
 
 use crate::back_off::back_off;
-use crate::config::BadRecordsMax;
 use crate::error::{BadRecord, Failure};
 use crate::kafka::{self, ClaimNumber, Command, ConsumerHandle, FatalKind, TopicState};
 use crate::metrics::emit;
@@ -26,11 +25,12 @@ use crate::record::TopicPartition;
 use crate::sink::Sink;
 use crate::store::{Claimed, EventRow, Fence, Row, Store};
 use crate::supervisor::claimer::{AGAIN_AFTER, ClaimResult, Claimer, Current, Waiting};
+use crate::supervisor::expiry::Expiry;
 use crate::supervisor::live::{ESTRANGED, Held, LiveSink, Shown};
 use crate::supervisor::log_lines::LogLines;
 use crate::supervisor::new_topics::{NewTopic, NewTopics};
 use crate::supervisor::preflight::{Checked, check_for};
-use crate::supervisor::settings::SinkSettings;
+use crate::supervisor::settings::{Options, SinkSettings};
 use crate::supervisor::sinks::Ended;
 use crate::supervisor::standstill::{Cause, Scope};
 use crate::supervisor::state::{Effect, Event, Halt, Life, Partition, Partitions, Start};
@@ -58,7 +58,7 @@ const TICK: Duration = Duration::from_millis(250);
 /// Runs a sink to its end: a client that dies is replaced, with back-off.
 pub(crate) async fn supervise<S: Store, K: Sink<S>>(
     settings: SinkSettings,
-    bad_records_max: Option<BadRecordsMax>,
+    options: Options,
     store: Arc<S>,
     config: ConfigSource<K::Config>,
     live: Arc<LiveSink>,
@@ -66,7 +66,7 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
 ) -> Ended {
     emit::begin(&settings.group, &settings.owner);
     let checked = tokio::select! {
-        checked = check_for::<S, K>(&settings, bad_records_max, &store, &config, Some(&live)) => checked,
+        checked = check_for::<S, K>(&settings, &options, &store, &config, Some(&live)) => checked,
         () = told(&mut shutdown) => return before_it_began(&live),
     };
     let checked = match checked {
@@ -78,7 +78,7 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
         let began = Instant::now();
         let session = Supervisor::<S>::start::<K>(
             &settings,
-            bad_records_max,
+            &options,
             &store,
             &config,
             &live,
@@ -97,6 +97,12 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
         match over {
             Over::Ended(ended @ (Ended::Reached | Ended::Short(_))) => {
                 ending::note_complete(&*store, &checked).await;
+                if let Some(dedupe) = &options.dedupe {
+                    tokio::select! {
+                        () = Expiry::new(dedupe, &store, &checked).finish() => {}
+                        () = told(&mut shutdown) => {}
+                    }
+                }
                 return ended;
             }
             Over::Ended(ended) => return ended,

@@ -8,14 +8,14 @@ use std::time::Duration;
 
 use crate::batch::Part;
 use crate::command_hints;
-use crate::config::{BadRecordsMax, OnBadRecord};
+use crate::config::OnBadRecord;
 use crate::error::{BadRecord, Failure, SinkError};
 use crate::kafka::{Ends, Monitor};
 use crate::position::StartPolicy;
 use crate::record::{Record, TopicPartition};
 use crate::sink::Sink;
 use crate::store::Store;
-use crate::supervisor::settings::SinkSettings;
+use crate::supervisor::settings::{Options, SinkSettings};
 use crate::supervisor::starts;
 
 /// Records of each partition that are looked at, and how many have to be bad, all of them, to speak for those behind them.
@@ -28,7 +28,7 @@ const READ_MAX: Duration = Duration::from_secs(5);
 /// Where nothing of a topic was read before, and all that was looked at would be set aside.
 pub(crate) async fn look<S: Store, K: Sink<S>>(
     settings: &SinkSettings,
-    bad_records_max: Option<BadRecordsMax>,
+    options: &Options,
     store: &Arc<S>,
     monitor: &Monitor,
     sink: &K,
@@ -43,13 +43,15 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
         let looked = async {
             let next = next(settings, store, monitor, places).await?;
             let first = records(settings, monitor, &next.logs).await?;
-            let Some(bad) = judge::<S, K>(sink, topic, &first) else { return Ok(None) };
+            let Some(bad) = judge::<S, K>(sink, options, topic, &first) else { return Ok(None) };
             // An old topic may begin with records of another kind.
             let last = records(settings, monitor, &next.tails()).await?;
-            Ok::<_, Failure>((next.is_new && all_bad::<S, K>(sink, &last).is_some()).then_some(bad))
+            Ok::<_, Failure>((next.is_new && all_bad::<S, K>(sink, options, &last).is_some()).then_some(bad))
         };
         match tokio::time::timeout(READ_MAX, looked).await {
-            Ok(Ok(Some((count, bad)))) if bad_records_max.is_some() => refuse(settings, topic, count, &bad)?,
+            Ok(Ok(Some((count, bad)))) if options.bad_records_max.is_some() => {
+                refuse(settings, topic, count, &bad)?
+            }
             Ok(Ok(_)) => {}
             Ok(Err(failure)) => tracing::debug!("{topic}: no look at its first records: {failure}"),
             Err(_) => tracing::debug!("{topic}: its first records did not come in time"),
@@ -107,7 +109,12 @@ async fn records(
 }
 
 /// Tells what was seen; where all are bad, how many they are and the first of them.
-fn judge<S: Store, K: Sink<S>>(sink: &K, topic: &str, first: &[Part]) -> Option<(usize, BadRecord)> {
+fn judge<S: Store, K: Sink<S>>(
+    sink: &K,
+    options: &Options,
+    topic: &str,
+    first: &[Part],
+) -> Option<(usize, BadRecord)> {
     let records: Vec<Record<'_>> = first.iter().flat_map(Part::records).collect();
     if records.is_empty() {
         return None;
@@ -119,7 +126,7 @@ fn judge<S: Store, K: Sink<S>>(sink: &K, topic: &str, first: &[Part]) -> Option<
         tracing::info!("{topic}: of its next records, {}", there.join(", "));
     }
     account.remarks().iter().for_each(|(_, text)| tracing::warn!("{topic}: {text}"));
-    let bad = all_bad::<S, K>(sink, first)?;
+    let bad = all_bad::<S, K>(sink, options, first)?;
     tracing::warn!("{topic}: all of its next {} records are bad; first {bad}", records.len());
     Some((records.len(), bad))
 }
@@ -138,10 +145,11 @@ fn refuse(settings: &SinkSettings, topic: &str, count: usize, bad: &BadRecord) -
 }
 
 /// The first bad record, where there is no other kind.
-fn all_bad<S: Store, K: Sink<S>>(sink: &K, parts: &[Part]) -> Option<BadRecord> {
+fn all_bad<S: Store, K: Sink<S>>(sink: &K, options: &Options, parts: &[Part]) -> Option<BadRecord> {
     let mut first = None;
     for record in parts.iter().flat_map(Part::records) {
-        match sink.preview(&record) {
+        let without_id = options.dedupe.as_ref().and_then(|dedupe| dedupe.refuses(&record));
+        match without_id.map_or_else(|| sink.preview(&record), |bad| Err(bad.into())) {
             Err(SinkError::Bad(bad)) => {
                 first = first.or(bad.into_iter().next());
             }

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::config::{KafkaSection, OnBadRecord, OnExpired, Secret, SinkSection, defaults};
+use crate::config::{BadRecordsMax, KafkaSection, OnBadRecord, OnExpired, Secret, SinkSection, defaults};
 use crate::error::Failure;
+use crate::inbox::Dedupe;
 use crate::kafka;
 use crate::position::StartPolicy;
 use crate::topics::Topics;
@@ -169,6 +170,19 @@ impl SinkSettings {
 
     pub(crate) fn call_max(&self) -> Duration {
         self.timeout + Duration::from_secs(5)
+    }
+}
+
+/// What is set on the [`SinkTask`](crate::SinkTask).
+#[derive(Clone, Debug)]
+pub(crate) struct Options {
+    pub(crate) bad_records_max: Option<BadRecordsMax>,
+    pub(crate) dedupe: Option<Dedupe>,
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self { bad_records_max: Some(defaults::BAD_RECORDS_MAX), dedupe: None }
     }
 }
 

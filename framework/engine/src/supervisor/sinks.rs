@@ -6,14 +6,15 @@ use std::sync::Arc;
 
 use tokio::sync::watch;
 
-use crate::config::{BadRecordsMax, defaults};
+use crate::config::BadRecordsMax;
 use crate::error::Failure;
+use crate::inbox::Dedupe;
 use crate::record::TopicPartition;
 use crate::sink::Sink;
 use crate::store::Store;
 use crate::supervisor::live::LiveSink;
 use crate::supervisor::run::supervise;
-use crate::supervisor::settings::SinkSettings;
+use crate::supervisor::settings::{Options, SinkSettings};
 use crate::writer::ConfigSource;
 
 type Running = Pin<Box<dyn Future<Output = Ended> + Send>>;
@@ -39,8 +40,8 @@ pub enum Ended {
 pub struct SinkTask {
     name: Arc<str>,
     live: Arc<LiveSink>,
-    bad_records_max: Option<BadRecordsMax>,
-    start: Box<dyn FnOnce(Option<BadRecordsMax>, watch::Receiver<bool>) -> Running + Send>,
+    options: Options,
+    start: Box<dyn FnOnce(Options, watch::Receiver<bool>) -> Running + Send>,
 }
 
 impl SinkTask {
@@ -53,16 +54,23 @@ impl SinkTask {
         let live = Arc::new(LiveSink::new(Arc::clone(&settings.name), Arc::clone(&settings.group)));
         let name = Arc::clone(&settings.name);
         let shared = Arc::clone(&live);
-        let start = Box::new(move |bad_records_max, shutdown| -> Running {
-            Box::pin(supervise::<S, K>(settings, bad_records_max, store, config, shared, shutdown))
+        let start = Box::new(move |options, shutdown| -> Running {
+            Box::pin(supervise::<S, K>(settings, options, store, config, shared, shutdown))
         });
-        Self { name, live, bad_records_max: Some(defaults::BAD_RECORDS_MAX), start }
+        Self { name, live, options: Options::default(), start }
     }
 
     /// From when on bad records are an outage and no data; none: never. Without this, the default of the file holds.
     #[must_use]
     pub fn bad_records_max(self, bad_records_max: Option<BadRecordsMax>) -> Self {
-        Self { bad_records_max, ..self }
+        Self { options: Options { bad_records_max, ..self.options }, ..self }
+    }
+
+    /// Of all records with one event id, one is given to the sink to write. The store must [keep ids](Store::seen_ids), in a table that
+    /// [`SeenIds::migrate`](crate::inbox::SeenIds::migrate) or the command's `migrate` has made.
+    #[must_use]
+    pub fn dedupe(self, dedupe: impl Into<Option<Dedupe>>) -> Self {
+        Self { options: Options { dedupe: dedupe.into(), ..self.options }, ..self }
     }
 
     /// The same within another task, which is given the sink, the switch that stops it, and the signal to stop.
@@ -113,7 +121,7 @@ pub async fn run(sinks: Vec<SinkTask>, shutdown: impl Future<Output = ()>) -> Ve
     let mut running = tokio::task::JoinSet::new();
     for sink in sinks {
         let (name, live) = (Arc::clone(&sink.name), Arc::clone(&sink.live));
-        let ended = (sink.start)(sink.bad_records_max, stopped.clone());
+        let ended = (sink.start)(sink.options, stopped.clone());
         running.spawn(async move {
             let ended = ended.await;
             live.end(&ended);

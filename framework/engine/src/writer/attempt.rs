@@ -8,9 +8,11 @@ use std::time::Duration;
 use crate::batch::Batch;
 use crate::config::OnBadRecord;
 use crate::error::{Class, Failure, SinkError};
+use crate::inbox::Sifted;
 use crate::sink::Sink;
 use crate::store::{Step, Store};
 use crate::writer::gate::Gate;
+use crate::writer::inbox::Inbox;
 use crate::writer::transaction::{Outcome, Took, transaction};
 
 /// Makes a sink's configuration anew for every connection: secrets are read again.
@@ -73,6 +75,8 @@ pub struct Attempt<S: Store, K: Sink<S>> {
     pub steps: Vec<Step>,
     pub gate: Arc<Gate>,
     pub policy: OnBadRecord,
+    /// With `dedupe`.
+    pub inbox: Option<Arc<Inbox>>,
     /// The sink of the connection at hand is not to be used again.
     pub reread: bool,
     /// Our own timer for every call, above the server's statement timeout.
@@ -102,19 +106,31 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
             Err(outcome) => return (self, None, outcome),
         };
         self.sink = Some(sink.clone());
+        let (outcome, session) = match self.inbox.clone() {
+            None => self.encode_and_write(&sink, session, &Sifted::default()).await,
+            Some(inbox) => self.without_duplicates(&inbox, &sink, session).await,
+        };
+        (self, session.map(|session| Connection { session, sink }), outcome)
+    }
+
+    pub(super) async fn encode_and_write(
+        &mut self,
+        sink: &Opened<K>,
+        session: S::Session,
+        sifted: &Sifted,
+    ) -> (Outcome, Option<S::Session>) {
         match sink.encode::<S>(&mut self.batch) {
             Ok(()) => {}
-            Err(SinkError::Bad(records)) => {
-                return (self, Some(Connection { session, sink }), Outcome::Bad(records));
-            }
-            Err(SinkError::Failed(failure)) => {
-                return (self, None, Outcome::RolledBack(failure.context("encode")));
-            }
+            Err(SinkError::Bad(records)) => return (Outcome::Bad(records), Some(session)),
+            Err(SinkError::Failed(failure)) => return (Outcome::RolledBack(failure.context("encode")), None),
         }
         let mut took = Took::default();
-        let (outcome, session) = transaction(&self, &*sink.sink, session, &mut took).await;
+        let ended = transaction(self, &*sink.sink, session, &sifted.new, &mut took).await;
         self.took = took;
-        (self, session.map(|session| Connection { session, sink }), outcome)
+        match ended {
+            (Outcome::Bad(refused), session) => (Outcome::Bad(sifted.certain(refused)), session),
+            ended => ended,
+        }
     }
 
     fn topics(&self) -> BTreeSet<String> {

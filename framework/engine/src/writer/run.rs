@@ -31,6 +31,7 @@ use crate::writer::bad_record_log::BadRecordLog;
 use crate::writer::batch_builder::{BatchBuilder, BatchLimits};
 use crate::writer::buffered::{Buffered, BufferedCounts};
 use crate::writer::gate::Gate;
+use crate::writer::inbox::Inbox;
 use crate::writer::state::{BadDescription, Break, Effect, Event, Gone, Report, Taken, Verdict, WriterState};
 use crate::writer::transaction::{Outcome, Took};
 
@@ -92,6 +93,8 @@ pub(crate) struct WriterSettings {
     pub(crate) told: Arc<BadRecordLog>,
     /// Whether somebody waits for the ends of partitions.
     pub(crate) tells_ends: bool,
+    /// With `dedupe`.
+    pub(crate) inbox: Option<Arc<Inbox>>,
 }
 
 /// The supervisor's end.
@@ -542,6 +545,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             steps,
             gate: Arc::clone(&self.gate),
             policy: self.settings.policy,
+            inbox: self.settings.inbox.clone(),
             reread: std::mem::take(&mut self.reread),
             call_max: self.settings.call_max,
             next_number: self.sinks_opened,

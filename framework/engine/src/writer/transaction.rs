@@ -1,4 +1,4 @@
-//! The one function that owns the transaction: begin, advance the offsets, write the rows, keep the dead letters, guard, commit.
+//! The one function that owns the transaction: begin, advance the offsets, store the event ids, write the rows, keep the dead letters, guard, commit.
 //!
 //! Invariants: the offsets are advanced first, so that a stale owner stops before it writes and a claim waits for the outcome; COMMIT is sent once and never
 //! again; whatever ends otherwise is rolled back, or its connection is closed. A dropped statement ends its session.
@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use crate::accounting::{TopicBooks, Written};
 use crate::config::OnBadRecord;
 use crate::error::{BadRecord, Class, CommitFailure, Failure, SinkError};
+use crate::inbox::{self, Sighting};
 use crate::record::TopicPartition;
 use crate::sink::Sink;
 use crate::store::Store;
@@ -26,6 +27,8 @@ pub enum Outcome {
     NotMine(Vec<bool>),
     /// Rolled back at the advance: these rows are locked by others.
     Contended(Vec<TopicPartition>),
+    /// Rolled back: one of the event ids is stored already.
+    Seen,
     /// Rolled back: these records are bad.
     Bad(Vec<BadRecord>),
     /// Rolled back: these are bad, and too large to be kept as dead letters.
@@ -74,6 +77,7 @@ pub(crate) async fn transaction<S: Store, K: Sink<S>>(
     attempt: &Attempt<S, K>,
     sink: &K,
     session: S::Session,
+    ids: &[Sighting],
     took: &mut Took,
 ) -> (Outcome, Option<S::Session>) {
     let store = &attempt.store;
@@ -83,7 +87,7 @@ pub(crate) async fn transaction<S: Store, K: Sink<S>>(
         Ok(Err(failure)) => return (Outcome::RolledBack(failure.context("BEGIN")), None),
         Err(outcome) => return (outcome, abandon(store, id)),
     };
-    let books = match attempt.body(sink, &mut tx, took).await {
+    let books = match attempt.body(sink, &mut tx, ids, took).await {
         Ok(books) => books,
         Err(Stop::Outcome(outcome)) => {
             let session = roll_back(store, tx).await;
@@ -121,7 +125,13 @@ pub(crate) async fn transaction<S: Store, K: Sink<S>>(
 }
 
 impl<S: Store, K: Sink<S>> Attempt<S, K> {
-    async fn body(&self, sink: &K, tx: &mut S::Tx, took: &mut Took) -> Result<Vec<TopicBooks>, Stop> {
+    async fn body(
+        &self,
+        sink: &K,
+        tx: &mut S::Tx,
+        ids: &[Sighting],
+        took: &mut Took,
+    ) -> Result<Vec<TopicBooks>, Stop> {
         let began = Instant::now();
         let matched =
             self.call("advance", self.store.advance(tx, &self.steps)).await.map_err(Stop::Dropped)?;
@@ -141,6 +151,7 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         }
 
         let began = Instant::now();
+        self.note_ids(tx, ids).await?;
         let written = match self.call("write", sink.write(tx, &self.batch)).await.map_err(Stop::Dropped)? {
             Ok(written) => written,
             Err(SinkError::Bad(records)) => return Err(Stop::Write(Outcome::Bad(records))),
@@ -156,6 +167,19 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         took.guard = began.elapsed();
         guarded.map_err(|failure| Stop::Write(Outcome::RolledBack(Self::during("guard", failure))))?;
         self.balance(&written)
+    }
+
+    /// Before the rows: a duplicate is then never refused by their table, and who waits for an id holds no row.
+    async fn note_ids(&self, tx: &mut S::Tx, ids: &[Sighting]) -> Result<(), Stop> {
+        if ids.is_empty() {
+            return Ok(());
+        }
+        let noting = async { inbox::of(&*self.store)?.note(tx, ids).await };
+        match self.call("event ids", noting).await.map_err(Stop::Dropped)? {
+            Ok(true) => Ok(()),
+            Ok(false) => Err(Stop::Outcome(Outcome::Seen)),
+            Err(failure) => Err(Stop::Write(Outcome::RolledBack(inbox::of_the_table(failure)))),
+        }
     }
 
     /// What is fatal while the connector has its turn, or right after it, is its doing: it is named.
@@ -213,7 +237,11 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
     }
 
     /// Races a call against our timer and a withdrawal. Either drops the call, and with it the session.
-    async fn call<T>(&self, name: &'static str, call: impl Future<Output = T>) -> Result<T, Outcome> {
+    pub(super) async fn call<T>(
+        &self,
+        name: &'static str,
+        call: impl Future<Output = T>,
+    ) -> Result<T, Outcome> {
         tokio::select! {
             biased;
             answer = tokio::time::timeout(self.call_max, call) => {
@@ -242,7 +270,7 @@ async fn roll_back<S: Store>(store: &Arc<S>, tx: S::Tx) -> Option<S::Session> {
 }
 
 /// A session dropped in mid-statement may go on in the server and hold its locks: it is ended from another one, beside our way.
-fn abandon<S: Store>(store: &Arc<S>, id: S::SessionId) -> Option<S::Session> {
+pub(super) fn abandon<S: Store>(store: &Arc<S>, id: S::SessionId) -> Option<S::Session> {
     let store = Arc::clone(store);
     tokio::spawn(async move {
         let ended = tokio::time::timeout(Duration::from_secs(10), store.end_session(id)).await;

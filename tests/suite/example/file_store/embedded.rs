@@ -38,3 +38,16 @@ async fn a_run_that_is_cut_is_gone_on_with_in_this_process() {
     assert_eq!(found.len(), 2);
     assert!(found.values().all(|offsets| offsets.iter().copied().eq(0..EACH)), "{found:?}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn dedupe_is_refused_over_a_store_that_keeps_no_ids() {
+    let (kafka, folder) = (MockCluster::start().unwrap(), tempfile::tempdir().unwrap());
+    let store = Arc::new(FileStore::new(folder.path(), "g", "test", Disk::default()));
+    let settings = SinkSettings::of("archive", kafka.brokers(), &["t"]);
+    let task =
+        SinkTask::new::<FileStore, Lines>(settings, store, Arc::new(|| Ok(Config { largest_line: 1 })));
+    let task = task.dedupe(oncesink::inbox::Dedupe::by("key").unwrap());
+    let ended = oncesink::run(vec![task], tokio::time::sleep(PATIENCE)).await;
+    let [(_, oncesink::Ended::Refused(why))] = &ended[..] else { panic!("{ended:?}") };
+    assert!(why.message.contains("keeps no event ids"), "{why}");
+}

@@ -10,7 +10,7 @@ impl<S: Store> Supervisor<S> {
     /// When a client or a writer cannot be made, as with a secret that cannot be read.
     pub(super) fn start<K: Sink<S>>(
         settings: &SinkSettings,
-        bad_records_max: Option<BadRecordsMax>,
+        options: &Options,
         store: &Arc<S>,
         config: &ConfigSource<K::Config>,
         live: &Arc<LiveSink>,
@@ -35,7 +35,8 @@ impl<S: Store> Supervisor<S> {
             call_max: settings.call_max(),
             group: Arc::clone(&settings.group),
             policy: settings.on_bad_record,
-            bad_records_max,
+            bad_records_max: options.bad_records_max,
+            inbox: options.dedupe.as_ref().map(|dedupe| writer::Inbox::new(dedupe, &settings.group)),
             told: Arc::default(),
             tells_ends: settings.until_end,
         };
@@ -90,6 +91,10 @@ impl<S: Store> Supervisor<S> {
             vec![tokio::spawn(watcher).abort_handle(), tokio::spawn(strangers.watch()).abort_handle()];
         let completeness = Arc::clone(&checked.completeness).watch(Arc::clone(store), looked.clone());
         watchers.push(tokio::spawn(completeness).abort_handle());
+        if let Some(dedupe) = &options.dedupe {
+            let expiry = Expiry::new(dedupe, store, checked).watch(looked.clone());
+            watchers.push(tokio::spawn(expiry).abort_handle());
+        }
         if !claimer.topics.patterns().is_empty() {
             let arrivals = NewTopics::<S, K> {
                 settings: settings.clone(),

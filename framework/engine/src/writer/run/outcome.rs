@@ -143,6 +143,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             Outcome::Bad(records) => Event::Bad { records },
             Outcome::Unkept(records) => Event::Unkept { records },
             Outcome::Withdrawn => Event::Withdrawn,
+            Outcome::Seen => self.rolled_back(crate::inbox::overtaken()),
             // Taken care of by the caller, which has the batch.
             Outcome::InDoubt(..) => Event::InDoubt,
             Outcome::RolledBack(failure) => self.rolled_back(failure),

@@ -78,7 +78,7 @@ impl Script {
         let batch = Batch::new((0..2).map(|partition| part(partition, self.bad)).collect());
         let steps: Vec<Step> = batch.parts().iter().map(step).collect();
         let attempt = self.attempt(batch, steps);
-        let (outcome, session) = transaction(&attempt, self, (), &mut Took::default()).await;
+        let (outcome, session) = transaction(&attempt, self, (), &[], &mut Took::default()).await;
         assert!(session.is_none() || !matches!(outcome, Outcome::InDoubt(..)), "its session is used again");
         outcome
     }
@@ -91,6 +91,7 @@ impl Script {
             steps,
             gate: Arc::clone(&self.gate),
             policy: self.policy,
+            inbox: None,
             reread: false,
             call_max: Duration::from_millis(200),
             next_number: 1,

@@ -1,0 +1,85 @@
+//! The table of event ids as MySQL and MariaDB take it, see [`oncesink_sql::offsets::seen`].
+
+use async_trait::async_trait;
+use oncesink_engine::Failure;
+use oncesink_engine::inbox::Sighting;
+use oncesink_sql::offsets::Names;
+use oncesink_sql::offsets::extra::Extra;
+use oncesink_sql::offsets::seen::{COLUMNS, PRIVILEGES, SeenTable, TABLE};
+use sqlx::Executor;
+
+use super::names::literal;
+use super::own_transaction::OwnTransaction;
+use super::storage::{Storage, storage};
+use super::tables::DIALECT;
+use super::tx::Tx;
+use super::{Mysql, check};
+
+/// Bytes of a row in a statement beside its group, at most.
+const ROW_MAX: usize = 600;
+/// Rows in one statement, where the server takes so large a packet.
+const CHUNK: usize = 5_000;
+
+#[async_trait]
+impl SeenTable for Mysql {
+    const SEEN: Extra = Extra { table: TABLE, template: include_str!("../../migrations/seen.sql") };
+    const HEX: &'static str = "HEX(seen)";
+    const LITERAL: &'static str = "X";
+    const KEY: &'static str = "
+        SELECT LOWER(COLUMN_NAME) FROM information_schema.STATISTICS
+        WHERE TABLE_SCHEMA = _utf8mb4 $1 AND TABLE_NAME = _utf8mb4 $2 AND INDEX_NAME = 'PRIMARY'";
+    const FORGET: &'static str = "
+        DELETE FROM @seen@
+        WHERE consumer_group = $1 AND seen_at < CAST('1970-01-01' AS DATETIME(6)) + INTERVAL ($2 * 1000) MICROSECOND
+        ORDER BY seen_at
+        LIMIT $3";
+
+    async fn insert(&self, tx: &mut Tx, rows: &[(&Sighting, &str)]) -> Result<u64, Failure> {
+        let (table, group) = (Self::SEEN.qualified(&DIALECT, &self.names), literal(&self.group));
+        let fit = tx.server().max_allowed_packet / 2 / (ROW_MAX + group.len());
+        let mut took = 0;
+        for rows in rows.chunks(fit.clamp(1, CHUNK)) {
+            let values = rows.iter().map(|(Sighting { id, place, offset, .. }, topic)| {
+                format!("(X'{}',{group},{},{},{offset})", id.simple(), literal(topic), place.partition)
+            });
+            let insert =
+                format!("INSERT INTO {table} ({COLUMNS}) VALUES {}", Vec::from_iter(values).join(","));
+            took += tx.connection().execute(&*insert).await?.rows_affected();
+        }
+        Ok(took)
+    }
+
+    async fn unfit(control: &mut OwnTransaction) -> Result<Option<String>, Failure> {
+        let names = control.names();
+        let stored = storage(control.sql(), &names.schema, TABLE).await?;
+        if let Storage::Unfit(_) = stored {
+            return Ok(stored.problem(&names.schema, TABLE));
+        }
+        let lacking =
+            check::lacking(control.sql(), &Self::SEEN.qualified(&DIALECT, &names), PRIVILEGES).await?;
+        if lacking.is_empty() {
+            return Ok(None);
+        }
+        let account = &control.session().server().account;
+        // What an account has no privilege on it does not see either.
+        Ok(Some(if stored == Storage::Missing {
+            let print = oncesink_engine::command_hints::command("migrate --print");
+            format!(
+                "account {account} sees no table {}. Let a DBA apply what this shows: {print}",
+                names.shown(TABLE)
+            )
+        } else {
+            format!("account {account} lacks a privilege. Run: {}", grant(&names, &lacking, account))
+        }))
+    }
+
+    async fn text(&self) -> Result<String, Failure> {
+        let grant = grant(&self.names, PRIVILEGES, &self.grantee().await?);
+        Ok(format!("{}\n{grant};\n", Self::SEEN.text(&DIALECT, &self.names)))
+    }
+}
+
+fn grant(names: &Names, privileges: &[&str], account: &str) -> String {
+    let table = Mysql::SEEN.qualified(&DIALECT, names);
+    format!("GRANT {} ON {table} TO {}", privileges.join(", "), check::quoted(account))
+}

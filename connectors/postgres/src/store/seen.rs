@@ -1,0 +1,72 @@
+//! The table of event ids as Postgres takes it, see [`oncesink_sql::offsets::seen`].
+
+use async_trait::async_trait;
+use oncesink_engine::Failure;
+use oncesink_engine::inbox::Sighting;
+use oncesink_sql::offsets::Names;
+use oncesink_sql::offsets::extra::Extra;
+use oncesink_sql::offsets::seen::{COLUMNS, PRIVILEGES, SeenTable, TABLE};
+
+use super::names::quote;
+use super::own_transaction::OwnTransaction;
+use super::storage::{Storage, storage};
+use super::tables::DIALECT;
+use super::tx::Tx;
+use super::{Postgres, ask, check, url};
+
+#[async_trait]
+impl SeenTable for Postgres {
+    const SEEN: Extra = Extra { table: TABLE, template: include_str!("../../migrations/seen.sql") };
+    const HEX: &'static str = "seen";
+    const LITERAL: &'static str = "";
+    const KEY: &'static str = "
+        SELECT a.attname::text
+        FROM pg_catalog.pg_index AS i
+        JOIN pg_catalog.pg_attribute AS a ON a.attrelid = i.indrelid AND a.attnum = ANY (i.indkey)
+        WHERE i.indisprimary AND i.indrelid = format('%I.%I', $1, $2)::regclass";
+    const FORGET: &'static str = "
+        DELETE FROM @seen@ WHERE seen = ANY (ARRAY(
+            SELECT seen FROM @seen@
+            WHERE consumer_group = $1 AND seen_at < TIMESTAMPTZ 'epoch' + $2 * INTERVAL '1 millisecond'
+            ORDER BY seen_at
+            LIMIT $3))";
+
+    async fn insert(&self, tx: &mut Tx, rows: &[(&Sighting, &str)]) -> Result<u64, Failure> {
+        let statement = format!(
+            "INSERT INTO {} ({COLUMNS})
+             SELECT unnest($1::uuid[]), $2, unnest($3::text[]), unnest($4::integer[]), unnest($5::bigint[])",
+            Self::SEEN.qualified(&DIALECT, &tx.names())
+        );
+        let insert = sqlx::query(&statement)
+            .persistent(!tx.is_pooled())
+            .bind(rows.iter().map(|(record, _)| record.id).collect::<Vec<_>>())
+            .bind(self.group())
+            .bind(rows.iter().map(|(_, topic)| *topic).collect::<Vec<_>>())
+            .bind(rows.iter().map(|(record, _)| record.place.partition).collect::<Vec<_>>())
+            .bind(rows.iter().map(|(record, _)| record.offset).collect::<Vec<_>>());
+        Ok(insert.execute(tx.sql()).await?.rows_affected())
+    }
+
+    async fn unfit(control: &mut OwnTransaction) -> Result<Option<String>, Failure> {
+        let names = control.names();
+        if let unfit @ Storage::Unfit { .. } = storage(control.sql(), &names.schema, TABLE).await? {
+            return Ok(unfit.problem(&names.schema, TABLE));
+        }
+        let lacking = check::lacking(control.sql(), &names.schema, TABLE, PRIVILEGES).await?;
+        let role: String = ask::query_scalar("SELECT current_user::text").fetch_one(control.sql()).await?;
+        let grant = grant(&names, &lacking, &role);
+        Ok((!lacking.is_empty()).then(|| format!("role {role} lacks a privilege. Run: {grant}")))
+    }
+
+    async fn text(&self) -> Result<String, Failure> {
+        let names = self.resolved().await?;
+        let servers = url::servers(&self.config, self.group())?;
+        let role = servers.first().map(|server| server.get_username()).unwrap_or_default();
+        Ok(format!("{}\n{};\n", Self::SEEN.text(&DIALECT, &names), grant(&names, PRIVILEGES, role)))
+    }
+}
+
+fn grant(names: &Names, privileges: &[&str], role: &str) -> String {
+    let table = Postgres::SEEN.qualified(&DIALECT, names);
+    format!("GRANT {} ON {table} TO {}", privileges.join(", "), quote(role))
+}

@@ -1,0 +1,193 @@
+//! The table of event ids: see [`oncesink_engine::inbox`].
+//!
+//! Invariant: the primary key alone decides between two writers of an id. Must not: delete an id of another group, which has a window of its own.
+
+use std::collections::{BTreeSet, HashMap};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use oncesink_engine::inbox::{Known, SeenIds, Sighting};
+use oncesink_engine::{Class, Failure, Reason, TopicPartition};
+use uuid::Uuid;
+
+use super::extra::Extra;
+use super::rows::list;
+use super::{BesideRows, SqlTransaction, Value};
+use crate::bookkeeping;
+
+/// The bare name of the table.
+pub const TABLE: &str = "oncesink_seen";
+/// Those that an INSERT names.
+pub const COLUMNS: &str = "seen, consumer_group, topic_id, partition_id, record_offset";
+/// What a sink needs on it.
+pub const PRIVILEGES: &[&str] = &["SELECT", "INSERT", "DELETE"];
+
+/// Ids in one question: of 1,000 and more MariaDB makes a temporary table.
+const ASKED_MAX: usize = 999;
+
+/// What a database does in its own way.
+#[async_trait]
+pub trait SeenTable: BesideRows {
+    /// Makes the table.
+    const SEEN: Extra;
+    /// The column `seen` as hexadecimal text.
+    const HEX: &'static str;
+    /// What stands before such a text in quotes to make a value of that column.
+    const LITERAL: &'static str;
+    /// Asks for the columns of the primary key of table `$2` in schema `$1`.
+    const KEY: &'static str;
+    /// Deletes at most `$3` ids of group `$1` from before `$2`, in milliseconds since the epoch.
+    const FORGET: &'static str;
+
+    /// A plain INSERT of records with the ids of their topics, in this order. Answers how many rows it made.
+    async fn insert(&self, tx: &mut Self::Tx, rows: &[(&Sighting, &str)]) -> Result<u64, Failure>;
+
+    /// A privilege that is missing, or a storage that does not commit with the offsets.
+    async fn unfit(transaction: &mut Self::Transaction) -> Result<Option<String>, Failure>;
+
+    /// The table and its grant, for a DBA.
+    async fn text(&self) -> Result<String, Failure>;
+}
+
+/// The event ids of such a store.
+pub struct SqlSeen<'s, S>(pub &'s S);
+
+impl<S: SeenTable> SqlSeen<'_, S> {
+    /// The topic ids beside the stored offsets of these records, where the brokers told any.
+    async fn topic_ids(&self, tx: &mut S::Tx, records: &[Sighting]) -> Result<TopicIds, Failure> {
+        let (mut topics, mut partitions) = (BTreeSet::new(), BTreeSet::new());
+        for Sighting { place, .. } in records {
+            topics.insert(&*place.topic);
+            partitions.insert(place.partition);
+        }
+        let values: Vec<Value<'_>> = [self.0.group()].into_iter().chain(topics).map(Value::from).collect();
+        let question = format!(
+            "SELECT topic, partition_id, topic_id FROM @offsets@
+             WHERE consumer_group = $1 AND topic IN ({}) AND partition_id IN ({}) AND topic_id IS NOT NULL",
+            (2..=values.len()).map(|nth| format!("${nth}")).collect::<Vec<_>>().join(", "),
+            list(&Vec::from_iter(partitions))
+        );
+        let rows = S::fetch(tx, &question, &values).await?;
+        rows.iter().map(|row| Ok((row.partition(0)?, row.text(2)?))).collect::<Result<_, _>>().map(TopicIds)
+    }
+
+    /// Until when all these topics are complete; no later than now, whatever the clock of a sink said.
+    async fn complete_until(
+        &self,
+        transaction: &mut S::Transaction,
+        topics: &[&str],
+    ) -> Result<Option<i64>, Failure> {
+        let now = (S::Transaction::DIALECT.milliseconds)("@now@");
+        let question = format!(
+            "SELECT topic, until_ms, {now} FROM @completeness@ WHERE consumer_group = $1 AND until_ms IS NOT NULL"
+        );
+        let mut times = HashMap::new();
+        for row in transaction.fetch(&question, &[self.0.group().into()]).await? {
+            times.insert(row.text(0)?, row.int(1)?.min(row.int(2)?));
+        }
+        // None is the least of all.
+        Ok(topics.iter().map(|topic| times.get(*topic).copied()).min().flatten())
+    }
+}
+
+struct TopicIds(HashMap<TopicPartition, String>);
+
+impl TopicIds {
+    /// The name stands in for an id that is not known.
+    fn of<'t>(&'t self, place: &'t TopicPartition) -> &'t str {
+        self.0.get(place).map_or(&place.topic, String::as_str)
+    }
+}
+
+#[async_trait]
+impl<S: SeenTable> SeenIds<S::Tx> for SqlSeen<'_, S> {
+    async fn migrate(&self) -> Result<Option<String>, Failure> {
+        S::SEEN.make(self.0).await
+    }
+
+    async fn migration_text(&self) -> Result<String, Failure> {
+        self.0.text().await
+    }
+
+    async fn problem(&self) -> Result<Option<String>, Failure> {
+        let mut transaction = self.0.reading().await?;
+        let problem = match S::unfit(&mut transaction).await? {
+            None => not_ours::<S>(&mut transaction).await?,
+            unfit => unfit,
+        };
+        self.0.finish(transaction).await?;
+        Ok(problem.map(|problem| format!("dedupe: {problem}")))
+    }
+
+    async fn note(&self, tx: &mut S::Tx, new: &[Sighting]) -> Result<bool, Failure> {
+        let topics = self.topic_ids(tx, new).await?;
+        let rows: Vec<_> = new.iter().map(|record| (record, topics.of(&record.place))).collect();
+        match self.0.insert(tx, &rows).await {
+            Ok(took) if took == new.len() as u64 => Ok(true),
+            Ok(took) => Err(Failure::new(
+                Class::SickObject,
+                format!("{TABLE} took {took} of {} ids; does a trigger of it drop rows?", new.len()),
+            )),
+            Err(failure) if failure.data.as_ref().is_some_and(|data| data.reason == Reason::Unique) => {
+                Ok(false)
+            }
+            Err(failure) => Err(failure.context(TABLE)),
+        }
+    }
+
+    async fn look(&self, tx: &mut S::Tx, asked: &[Sighting]) -> Result<Known, Failure> {
+        let topics = self.topic_ids(tx, asked).await?;
+        let mut ids: Vec<Uuid> = asked.iter().map(|record| record.id).collect();
+        ids.dedup();
+        let mut known = Known::new();
+        for ids in ids.chunks(ASKED_MAX) {
+            let ids: Vec<String> = ids.iter().map(|id| format!("{}'{}'", S::LITERAL, id.simple())).collect();
+            let question = format!(
+                "SELECT {}, topic_id, partition_id, record_offset FROM @seen@ WHERE seen IN ({})",
+                S::HEX,
+                ids.join(",")
+            );
+            for row in S::fetch(tx, &question, &[]).await.map_err(|failure| failure.context(TABLE))? {
+                let (id, topic, at) = (row.token(0)?, row.text(1)?, (row.small(2)?, row.int(3)?));
+                let from = asked.partition_point(|record| record.id < id);
+                let mut same = asked[from..].iter().take_while(|record| record.id == id);
+                let itself = same.find(|Sighting { place, offset, .. }| {
+                    (place.partition, *offset) == at && [topics.of(place), &place.topic].contains(&&*topic)
+                });
+                known.insert(id, itself.cloned());
+            }
+        }
+        Ok(known)
+    }
+
+    async fn forget(&self, topics: &[&str], window: Duration, most: u64) -> Result<u64, Failure> {
+        let number = |number: u128| i64::try_from(number).unwrap_or(i64::MAX);
+        let (mut transaction, mut gone) = (self.0.writing().await?, 0);
+        if let Some(complete) = self.complete_until(&mut transaction, topics).await? {
+            let before = complete.saturating_sub(number(window.as_millis())).max(0);
+            let values = [self.0.group().into(), before.into(), number(most.into()).into()];
+            gone = transaction.execute(S::FORGET, &values).await.map_err(|failure| failure.context(TABLE))?;
+        }
+        self.0.finish(transaction).await?;
+        Ok(gone)
+    }
+}
+
+/// Without its key the table would take every duplicate in silence.
+async fn not_ours<S: SeenTable>(transaction: &mut S::Transaction) -> Result<Option<String>, Failure> {
+    let names = transaction.names();
+    let (shown, columns) = (names.shown(TABLE), transaction.columns(TABLE).await?);
+    if columns.is_empty() {
+        return Ok(Some(bookkeeping::no_table(&shown)));
+    }
+    let key = transaction.fetch(S::KEY, &[names.schema.as_str().into(), TABLE.into()]).await?;
+    let key = key.iter().map(|row| row.text(0)).collect::<Result<Vec<_>, _>>()?;
+    let lacks = match COLUMNS.split(", ").chain(["seen_at"]).find(|name| !columns.iter().any(|is| is == name))
+    {
+        Some(column) => format!("the column {column}"),
+        None if key != ["seen"] => "PRIMARY KEY (seen)".to_owned(),
+        None => return Ok(None),
+    };
+    let print = oncesink_engine::command_hints::command("migrate --print");
+    Ok(Some(format!("{shown} lacks {lacks}. Make it as this shows: {print}")))
+}

@@ -1,0 +1,53 @@
+//! The table of event ids as SQLite takes it, see [`oncesink_sql::offsets::seen`].
+
+use async_trait::async_trait;
+use oncesink_engine::Failure;
+use oncesink_engine::inbox::Sighting;
+use oncesink_sql::offsets::extra::Extra;
+use oncesink_sql::offsets::seen::{COLUMNS, SeenTable, TABLE};
+
+use super::Sqlite;
+use super::own_transaction::OwnTransaction;
+use super::tables::DIALECT;
+use super::tx::Tx;
+
+/// Rows in one statement: few enough for the lowest limit on variables, 999.
+const CHUNK: usize = 199;
+
+#[async_trait]
+impl SeenTable for Sqlite {
+    const SEEN: Extra = Extra { table: TABLE, template: include_str!("../../migrations/seen.sql") };
+    const HEX: &'static str = "hex(seen)";
+    const LITERAL: &'static str = "X";
+    const KEY: &'static str = "SELECT lower(name) FROM pragma_table_info($2, $1) WHERE pk > 0";
+    const FORGET: &'static str = "
+        DELETE FROM @seen@ WHERE rowid IN (
+            SELECT rowid FROM @seen@
+            WHERE consumer_group = $1 AND seen_at < strftime('%Y-%m-%dT%H:%M:%fZ', $2 / 1000.0, 'unixepoch')
+            LIMIT $3)";
+
+    async fn insert(&self, tx: &mut Tx, rows: &[(&Sighting, &str)]) -> Result<u64, Failure> {
+        let (table, mut took) = (Self::SEEN.qualified(&DIALECT, &self.names), 0);
+        for rows in rows.chunks(CHUNK) {
+            let values = vec!["(?,?,?,?,?)"; rows.len()].join(",");
+            let statement = format!("INSERT INTO {table} ({COLUMNS}) VALUES {values}");
+            // Rests of every length would push the statements of the rows out of the cache.
+            let mut insert = sqlx::query(&statement).persistent(rows.len() == CHUNK);
+            for (Sighting { id, place, offset, .. }, topic) in rows {
+                insert = insert.bind(&id.as_bytes()[..]).bind(&*self.group);
+                insert = insert.bind(*topic).bind(place.partition).bind(offset);
+            }
+            took += insert.execute(tx.sql()).await?.rows_affected();
+        }
+        Ok(took)
+    }
+
+    /// A file has no privileges, and one kind of storage.
+    async fn unfit(_: &mut OwnTransaction) -> Result<Option<String>, Failure> {
+        Ok(None)
+    }
+
+    async fn text(&self) -> Result<String, Failure> {
+        Ok(Self::SEEN.text(&DIALECT, &self.names))
+    }
+}

@@ -1,0 +1,172 @@
+//! Where a record has its event id, and the 16 bytes that stand for it.
+//!
+//! Must not: change what is hashed, since stored ids would no longer be met; or quote an id.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+use openssl::sha::Sha256;
+use serde::Deserialize;
+use serde_json::value::RawValue;
+use uuid::Uuid;
+
+use crate::config::show_duration;
+use crate::error::{BadRecord, Reason};
+use crate::path::Path;
+use crate::record::Record;
+
+const MISSING: &str = "is missing or empty";
+
+/// `dedupe` and `dedupe_for` of a sink.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Dedupe {
+    path: Path,
+    pub(crate) window: Duration,
+}
+
+impl Dedupe {
+    /// By the id at `header:NAME`, `key`, `key.FIELD` or `value.FIELD`, for 7 days.
+    ///
+    /// # Errors
+    /// No such place, for people.
+    pub fn by(place: &str) -> Result<Self, String> {
+        let path = match place.strip_prefix("header:") {
+            Some(name) => Some(Path::Header(name.trim().to_owned())),
+            None => Path::parse(place).ok(),
+        };
+        let path = path.filter(|path| match path {
+            Path::Header(name) => !name.is_empty(),
+            Path::Value(names) => !names.is_empty(),
+            other => matches!(other, Path::Key(_)),
+        });
+        let path = path.ok_or_else(|| {
+            format!(
+                "{place:?} is no place of an event id; write \"header:id\", \"key\", or a field outside of arrays such as \"value.event_id\""
+            )
+        })?;
+        Ok(Self { path, window: Duration::from_secs(7 * 24 * 3600) })
+    }
+
+    /// The same for copies that reach Kafka at most so long after the first.
+    #[must_use]
+    pub fn within(self, window: Duration) -> Self {
+        Self { window, ..self }
+    }
+
+    /// Why a record is bad for lack of an id, if it is.
+    pub fn refuses(&self, record: &Record<'_>) -> Option<BadRecord> {
+        self.id("", record).err().map(|bad| *bad)
+    }
+
+    /// SHA-256, since whoever could make two ids collide could suppress another's event.
+    pub(super) fn id(&self, group: &str, record: &Record<'_>) -> Result<Uuid, Box<BadRecord>> {
+        let id = self.read(record).map_err(|flaw| {
+            let message =
+                format!("{}: {}, the event id that dedupe names, {flaw}", BadRecord::NO_ID, self.path);
+            Box::new(record.bad_record(Reason::NoKey, message))
+        })?;
+        let mut hash = Sha256::new();
+        hash.update(&(group.len() as u64).to_be_bytes());
+        hash.update(group.as_bytes());
+        // A tombstone has the key, and often the headers, of what it deletes; it is no copy of that.
+        hash.update(&[u8::from(record.value().is_none())]);
+        hash.update(&id);
+        let hash = hash.finish();
+        Ok(Uuid::from_bytes(std::array::from_fn(|nth| hash[nth])))
+    }
+
+    fn read<'r>(&self, record: &Record<'r>) -> Result<Cow<'r, [u8]>, &'static str> {
+        let id = match &self.path {
+            Path::Header(name) => record.headers().last(name).ok_or(MISSING)?.into(),
+            Path::Value(names) => {
+                field(record.value().ok_or("is missing: a tombstone has no value")?, names)?
+            }
+            Path::Key(names) if !names.is_empty() => field(record.key().ok_or(MISSING)?, names)?,
+            _ => record.key().ok_or(MISSING)?.into(),
+        };
+        if id.is_empty() { Err(MISSING) } else { Ok(id) }
+    }
+}
+
+impl fmt::Display for Dedupe {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "one record for each {} within {}", self.path, show_duration(self.window))
+    }
+}
+
+/// A string of JSON, borrowed unless it has escapes.
+#[derive(Deserialize, PartialEq, Eq, PartialOrd, Ord)]
+struct Text<'j>(#[serde(borrow)] Cow<'j, str>);
+
+/// A string's characters, or a number as it is written: by way of a float, long ones would fall together.
+fn field<'j>(mut json: &'j [u8], names: &[String]) -> Result<Cow<'j, [u8]>, &'static str> {
+    for name in names {
+        let object: BTreeMap<Text<'j>, &'j RawValue> =
+            serde_json::from_slice(json).map_err(|_| "stands in no object of valid JSON")?;
+        let (_, inner) = object.into_iter().find(|(key, _)| key.0 == *name).ok_or(MISSING)?;
+        json = inner.get().as_bytes();
+    }
+    if matches!(json.first(), Some(b'-' | b'0'..=b'9')) {
+        return Ok(json.into());
+    }
+    match serde_json::from_slice(json) {
+        Ok(Text(Cow::Borrowed(text))) => Ok(text.as_bytes().into()),
+        Ok(Text(Cow::Owned(text))) => Ok(text.into_bytes().into()),
+        Err(_) => Err("is neither a string nor a number"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{SliceBuilder, TopicPartition};
+
+    fn id(place: &str, key: &str, value: Option<&str>) -> Result<Uuid, Box<BadRecord>> {
+        let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
+        let headers = [(&b"id"[..], Some(&b"7"[..])), (b"null", None)];
+        slice.push(0, None, None, Some(key.as_bytes()), value.map(str::as_bytes), headers);
+        Dedupe::by(place).unwrap().id("g", &slice.build().record(0).unwrap())
+    }
+
+    #[test]
+    fn an_id_is_the_same_wherever_it_stands_and_in_every_release() {
+        for (place, key, value) in [
+            ("header:id", "", ""),
+            ("header.id", "", ""),
+            ("key", "7", ""),
+            ("key.id", r#"{"id": 7 }"#, ""),
+            ("value.id", "", r#"{"other":{"id":8},"id":"7"}"#),
+            ("value.\"a.b\".id", "", r#"{"a.b":{"\u0069d":"\u0037"}}"#),
+        ] {
+            let id = id(place, key, Some(value)).unwrap();
+            assert_eq!(id.simple().to_string(), "70acf760c0f6d437dc90b814bf129425", "{place}");
+        }
+    }
+
+    #[test]
+    fn long_numbers_and_tombstones_are_told_apart() {
+        let long = |last| id("value.id", "", Some(&format!(r#"{{"id":1000000000000000000000{last}}}"#)));
+        assert_ne!(long(1).unwrap(), long(2).unwrap());
+        assert_ne!(id("key", "7", None).unwrap(), id("key", "7", Some("")).unwrap());
+    }
+
+    #[test]
+    fn a_record_without_an_id_is_bad_and_not_quoted() {
+        let values = ["secret", "[]", "{}", r#"{"id":null}"#, r#"{"id":""}"#, r#"{"id":["secret"]}"#];
+        let others =
+            ["value.id", "key", "key.id", "header:null", "header:ID"].map(|place| id(place, "", None));
+        for id in values.map(|value| id("value.id", "", Some(value))).into_iter().chain(others) {
+            let bad = id.unwrap_err();
+            assert!(bad.code() == "no_id" && !bad.message.contains("secret"), "{bad}");
+        }
+    }
+
+    #[test]
+    fn other_places_are_refused() {
+        for place in ["", "id", "header:", "value", "value.ids[0]", "offset", "topic"] {
+            assert!(Dedupe::by(place).is_err(), "{place}");
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! The attempt of a sink with `dedupe`: its transaction without the duplicates, and again when an id turns out to be stored.
+//!
+//! Must not: let the writer's state know of duplicates. It cuts and drops parts, which changes who is the first of an id.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use crate::inbox::{self, Dedupe, Ids, Known};
+use crate::metrics::emit;
+use crate::sink::{Sink, Statements};
+use crate::store::Store;
+use crate::writer::attempt::{Attempt, Opened};
+use crate::writer::transaction::{Outcome, abandon};
+use crate::{Class, Failure};
+
+/// Duplicates come in runs: for so many batches after one, a look first is cheaper than a transaction that fails.
+const WARY_BATCHES: u32 = 8;
+/// How often others may get ahead of a batch before it backs off.
+const ROUNDS: usize = 8;
+
+/// What the writers of such a sink share.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Inbox {
+    dedupe: Dedupe,
+    group: Arc<str>,
+    /// Batches that still begin with a look. Only speed depends on it.
+    wary: AtomicU32,
+}
+
+impl Inbox {
+    pub(crate) fn new(dedupe: &Dedupe, group: &Arc<str>) -> Arc<Self> {
+        Arc::new(Self { dedupe: dedupe.clone(), group: Arc::clone(group), wary: AtomicU32::new(0) })
+    }
+
+    fn looks_first(&self) -> bool {
+        let left = self.wary.load(Ordering::Relaxed);
+        self.wary.store(left.saturating_sub(1), Ordering::Relaxed);
+        left > 0
+    }
+}
+
+impl<S: Store, K: Sink<S>> Attempt<S, K> {
+    pub(super) async fn without_duplicates(
+        &mut self,
+        inbox: &Inbox,
+        sink: &Opened<K>,
+        mut session: S::Session,
+    ) -> (Outcome, Option<S::Session>) {
+        let ids = match Ids::of(&self.batch, &inbox.dedupe, &inbox.group) {
+            Ok(ids) => ids,
+            Err(without) => return (Outcome::Bad(without), Some(session)),
+        };
+        // What cannot be encoded never reaches the table of ids, and is not bad if it is a duplicate.
+        let mut looks = inbox.looks_first() || sink.encode::<S>(&mut self.batch).is_err();
+        for _ in 0..ROUNDS {
+            let mut known = Known::new();
+            if looks && !ids.0.is_empty() {
+                (known, session) = match self.look(session, &ids).await {
+                    Ok(looked) => looked,
+                    Err(outcome) => return (outcome, None),
+                };
+            }
+            if !known.is_empty() {
+                inbox.wary.store(WARY_BATCHES, Ordering::Relaxed);
+            }
+            let sifted = ids.sift(&known);
+            self.batch.leave_out(&sifted.duplicates);
+            match self.encode_and_write(sink, session, &sifted).await {
+                (Outcome::Seen, Some(again)) => (session, looks) = (again, true),
+                ended => return ended,
+            }
+            emit::transaction(&inbox.group, "rolled_back");
+        }
+        (Outcome::Seen, Some(session))
+    }
+
+    /// In a transaction of its own, so that the batch is encoded again while nothing is locked.
+    async fn look(&self, session: S::Session, ids: &Ids) -> Result<(Known, S::Session), Outcome> {
+        let id = S::session_id(&session);
+        let looking = async {
+            let mut tx = self.store.begin(session, Statements::Known).await?;
+            let known = inbox::of(&*self.store)?.look(&mut tx, &ids.0).await?;
+            let lost = || Failure::new(Class::Transient, "the connection was lost");
+            Ok((known, self.store.rollback(tx).await.ok_or_else(lost)?))
+        };
+        let looked = self.call("event ids", looking).await.inspect_err(|_| drop(abandon(&self.store, id)))?;
+        looked.map_err(|failure| Outcome::RolledBack(inbox::of_the_table(failure)))
+    }
+}

@@ -1,0 +1,11 @@
+-- For sinks with dedupe: the event ids that were written, each with its record. seen is a hash of group and id.
+CREATE TABLE IF NOT EXISTS @table@ (
+    seen BLOB NOT NULL PRIMARY KEY,
+    seen_at TEXT NOT NULL DEFAULT (strftime('%Y-%m-%dT%H:%M:%fZ', 'now')),
+    record_offset INTEGER NOT NULL,
+    partition_id INTEGER NOT NULL,
+    topic_id TEXT NOT NULL,
+    consumer_group TEXT NOT NULL
+) STRICT;
+
+CREATE INDEX IF NOT EXISTS main.oncesink_seen_by_age ON oncesink_seen (consumer_group, seen_at);

@@ -1,0 +1,53 @@
+//! A connector of one's own, in one's own program.
+
+use std::sync::Arc;
+
+use oncesink::inbox::{self, Dedupe};
+use oncesink::mysql::{Mysql, MysqlConfig, Tx};
+use oncesink::{Batch, Ended, Sink, SinkError, SinkSettings, SinkTask, Written, async_trait, sqlx};
+
+use super::event;
+use crate::harness::{self, Home, PATIENCE, Rig};
+
+struct Offsets;
+
+#[async_trait]
+impl Sink<Mysql> for Offsets {
+    const KIND: &'static str = "offsets";
+    type Config = ();
+
+    async fn open((): (), _: &[String], _: &mut Tx) -> Result<Self, SinkError> {
+        Ok(Self)
+    }
+
+    fn target(&self, _: &str) -> String {
+        "given".to_owned()
+    }
+
+    async fn write(&self, tx: &mut Tx, batch: &Batch) -> Result<Written, SinkError> {
+        for record in batch.records() {
+            sqlx::query("INSERT INTO given VALUES (?)").bind(record.offset()).execute(tx.sql()).await?;
+        }
+        Ok(Written::records(batch.len()))
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_of_two_groups_is_given_each_event_once() {
+    let rig = Rig::<harness::Mysql>::of("own", 1).await;
+    rig.schema.execute("CREATE TABLE given (n bigint)").await;
+    rig.kafka.produce(&rig.topic, [1, 1, 1, 2].map(|id| event(0, id, 1))).await;
+    let mut tasks = Vec::new();
+    for name in ["a", "b"] {
+        let mut settings = SinkSettings::of(&format!("{name}_{}", rig.topic), &rig.brokers, &[&rig.topic]);
+        (settings.until_end, settings.batch.rows) = (true, 2);
+        let store = Mysql::new(MysqlConfig::new(rig.url.clone()), &settings.group).unwrap();
+        inbox::of(&store).unwrap().migrate().await.unwrap();
+        let task = SinkTask::new::<Mysql, Offsets>(settings, Arc::new(store), Arc::new(|| Ok(())));
+        tasks.push(task.dedupe(Dedupe::by("header:id").unwrap()));
+    }
+    let ended = oncesink::run(tasks, tokio::time::sleep(PATIENCE)).await;
+    assert!(ended.iter().all(|(_, ended)| matches!(ended, Ended::Reached)), "{ended:?}");
+    assert_eq!(rig.schema.texts("SELECT n FROM given ORDER BY n").await, ["0", "0", "3", "3"]);
+    assert_eq!(rig.schema.count("oncesink_seen").await, 4);
+}
