@@ -44,7 +44,7 @@ async fn a_first_record_that_never_commits_does_not_take_its_copy_along() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_needs_the_row_of_such_a_copy_is_not_skipped() {
-    let lines = "on_bad_record = \"skip\"\nbatch.linger = \"200 ms\"";
+    let lines = "on_bad_record = \"skip\"\nbatch.linger = \"500 ms\"";
     let rig = rig::<Schema>("needs_copy", PLAIN, lines).await;
     let table = &rig.topic;
     let in_order = format!(
@@ -53,5 +53,7 @@ async fn what_needs_the_row_of_such_a_copy_is_not_skipped() {
          CREATE TRIGGER in_order BEFORE INSERT ON {table} FOR EACH ROW EXECUTE FUNCTION in_order()"
     );
     rig.schema.execute(&in_order).await;
-    assert_eq!(rows_after(&rig, [event(0, 0, -1), event(0, 0, 2), event(0, 1, 1)]).await, "0=2 1=1");
+    // Enough for a COPY, of which Postgres names all bad records at once.
+    let records = [event(0, 0, -1)].into_iter().chain((0..600).map(|id| event(0, id, 1)));
+    assert_eq!(rows_after(&rig, records).await.split(' ').count(), 600);
 }
