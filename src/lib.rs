@@ -18,6 +18,7 @@ mod demo;
 mod documented;
 mod logging;
 mod operated;
+mod operated_kafka;
 mod output;
 pub use operated::Operated;
 mod http;
@@ -56,6 +57,7 @@ impl Command {
             .with::<oncesink::postgres::Postgres, oncesink_postgres::TableSink<Keys>>()
             .with::<oncesink::mysql::Mysql, oncesink_mysql::TableSink<Keys>>()
             .with::<oncesink::sqlite::Sqlite, oncesink_sqlite::TableSink<Keys>>()
+            .with::<oncesink::kafka::Kafka, oncesink::kafka::TopicSink>()
     }
 
     /// Adds a sink kind; one of the same name takes the place of an earlier one.

@@ -241,7 +241,11 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
         let session = store.connect().await?;
         let mut tx = store.begin(session, K::STATEMENTS).await?;
         let holds = match K::open(config, &[topic.to_owned()], &mut tx).await {
-            Ok(opened) => opened.holds_rows(&mut tx, topic).await,
+            Ok(opened) => match store.may_begin(&opened.target(topic)).await {
+                Ok(()) => opened.holds_rows(&mut tx, topic).await,
+                Err(failure) if failure.class == oncesink::Class::Fatal => Ok(true),
+                Err(failure) => Err(failure.into()),
+            },
             Err(failed) => Err(failed),
         };
         store.rollback(tx).await;

@@ -265,8 +265,15 @@ async fn database(
             Err(told.collect::<Vec<_>>().join("; "))
         }
     };
-    let promised = promised.filter(|_| verdict.is_ok());
+    let checklist = match (promised, sink.target.cluster()) {
+        (Some(_), Some(kafka)) => {
+            super::transactions::of_sink(kafka, sink, targets.as_deref().unwrap_or_default()).await
+        }
+        _ => Vec::new(),
+    };
+    let promised = promised.filter(|_| verdict.is_ok() && checklist.iter().all(|finding| finding.ok));
     findings.checks.push(Finding::new("offsets", offsets.clone(), verdict));
+    findings.checks.extend(checklist);
     if let (Some(ids), Ok(targets)) = (promised.filter(|_| !topics.is_empty()), targets) {
         let tables: Vec<&str> = targets.iter().map(|(_, target)| target.as_str()).collect();
         let promise = Promise {

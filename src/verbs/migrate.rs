@@ -82,7 +82,8 @@ fn databases(sinks: &[SinkSection]) -> Vec<&SinkSection> {
         let same = |other: &&SinkSection| {
             other.target.url == sink.target.url && other.target.offsets == sink.target.offsets
         };
-        match chosen.iter().position(same) {
+        // In Kafka each sink has a topic of its own.
+        match chosen.iter().position(same).filter(|_| sink.target.cluster().is_none()) {
             None => chosen.push(sink),
             Some(other) if sink.dedupe.is_some() => chosen[other] = sink,
             Some(_) => {}

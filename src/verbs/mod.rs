@@ -17,6 +17,7 @@ pub(crate) mod run;
 pub(crate) mod sample;
 pub(crate) mod skip;
 pub(crate) mod status;
+pub(crate) mod transactions;
 
 use oncesink::TopicPartition;
 use oncesink::command_hints;

@@ -174,11 +174,15 @@ async fn refuse_doubles(
         }
         let table =
             order.topic.target.strip_prefix(&format!("{}: ", sink.name)).unwrap_or(&order.topic.target);
+        let (rows, first) = match sink.target.cluster() {
+            Some(_) => ("records", ""),
+            None => ("rows", "remove their rows first, and "),
+        };
         let stored =
             command_hints::command(format_args!("reset {} {topic} --to stored --reason \"...\"", sink.name));
         return Err(Failed::refused(format!(
-            "{}: {}: {table} holds rows, and up to {again} records that were written already would be written again; nothing was changed. To go on from the stored \
-             offsets, after a rename too: {stored}. To have them written again, remove their rows first, and add --write-again",
+            "{}: {}: {table} holds {rows}, and up to {again} records that were written already would be written again; nothing was changed. To go on from the stored \
+             offsets, after a rename too: {stored}. To have them written again, {first}add --write-again",
             sink.name, order.place
         )));
     }

@@ -18,10 +18,11 @@ pub(crate) async fn run(context: &Context, skip: &Skip) -> Result<Exit, Failed> 
     relay::refuse_skip(context, sink).await?;
     let store = context.store(sink)?;
     let moved = answer(sink, store.skip(&partition, skip.expect, &skip.reason).await)?;
-    let line = format!(
-        "{}: left out {partition}@{}; a running owner goes on within two seconds",
-        sink.name, skip.expect
-    );
+    let next = match sink.target.cluster() {
+        Some(_) => "start the sink again",
+        None => "a running owner goes on within two seconds",
+    };
+    let line = format!("{}: left out {partition}@{}; {next}", sink.name, skip.expect);
     context.output.print(&json!({ "sink": sink.name, "skipped": MovedRow::from(&moved) }), &line)?;
     Ok(Exit::Done)
 }

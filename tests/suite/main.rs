@@ -17,6 +17,7 @@ mod example;
 mod faults;
 mod harness;
 mod inbox;
+mod kafka;
 mod logs;
 mod metrics;
 mod mysql;

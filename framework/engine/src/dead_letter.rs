@@ -18,6 +18,10 @@ impl<'r> DeadLetter<'r> {
         Self { record, bad }
     }
 
+    pub(crate) fn record(&self) -> Record<'r> {
+        self.record
+    }
+
     /// The partition.
     pub fn topic_partition(&self) -> &'r TopicPartition {
         self.record.topic_partition()

@@ -195,6 +195,12 @@ impl<'a> Headers<'a> {
         Some(wire)
     }
 
+    /// All headers in order, with their names as they came.
+    pub fn bytes(&self) -> impl Iterator<Item = (&'a [u8], Option<&'a [u8]>)> + use<'a> {
+        let Self { arena, spans } = *self;
+        spans.iter().map(move |span| (span.name.of(arena), span.value.map(|value| value.of(arena))))
+    }
+
     /// The last value of a header.
     pub fn last(&self, name: &str) -> Option<&'a [u8]> {
         self.find(name).flatten()

@@ -61,6 +61,7 @@ impl<T: Target> Kit<T> {
     #[must_use]
     pub fn topic(mut self, topic: &str) -> Self {
         self.material.topic = topic.into();
+        self.target.set_topic(topic);
         self
     }
 
@@ -222,5 +223,27 @@ impl Kit<super::SqliteTarget> {
             Scenario::FrozenOwner,
             "one process has a file: a frozen one is named, and waited for until it ends",
         )
+    }
+}
+
+impl Kit<super::KafkaTarget> {
+    /// On Kafka: the cluster of [`brokers`](Kit::brokers), or of the variable `ONCESINK_TEST_KAFKA`. The kit creates its topics there and deletes them; the one
+    /// that is read has a name of its own, unless [`topic`](Kit::topic) gives it one.
+    pub fn kafka() -> Self {
+        Self::of(super::KafkaTarget::new()).topic(&super::target::unique())
+    }
+
+    /// Where the cluster is: `host:port`.
+    #[must_use]
+    pub fn brokers(mut self, brokers: &str) -> Self {
+        self.target.brokers = Some(brokers.to_owned());
+        self
+    }
+
+    /// A topic that the connector writes to, which must not exist; `${topic}` stands for the one that is read.
+    #[must_use]
+    pub fn output(mut self, topic: &str) -> Self {
+        self.target.outputs.push(topic.to_owned());
+        self
     }
 }

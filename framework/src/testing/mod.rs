@@ -51,7 +51,7 @@
 //!
 //! It stands behind the feature `testing`, for `[dev-dependencies]`: `oncesink = { version = "0.1", features = ["testing"] }`.
 //!
-//! The kit makes a target of its own for every scenario, a schema, a database or a file, and removes it. No Kafka is needed: records are made in memory, and written by the same code
+//! The kit makes a target of its own for every scenario, a schema, a database or a file, and removes it. No Kafka is needed unless it is the target: records are made in memory, and written by the same code
 //! that a writer runs in production. Each scenario has a name and a reason, [`Scenario`], and stands as a function in [`conformance`].
 //!
 //! A difference that is right for a connector is declared, with a reason: `.differs(Scenario::OneBadRecord, "any bytes are a row here")`. Nothing is skipped in silence, and a
@@ -79,4 +79,4 @@ pub use target::MysqlTarget;
 pub use target::PostgresTarget;
 #[cfg(feature = "sqlite")]
 pub use target::SqliteTarget;
-pub use target::{SqlTarget, Target};
+pub use target::{KafkaTarget, SqlTarget, Target};

@@ -4,6 +4,8 @@ use async_trait::async_trait;
 use oncesink_engine::store::Store;
 use oncesink_engine::{Failure, TopicPartition};
 
+mod kafka;
+pub use kafka::KafkaTarget;
 #[cfg(feature = "mysql")]
 mod mysql;
 #[cfg(feature = "mysql")]
@@ -17,7 +19,7 @@ mod sqlite;
 #[cfg(feature = "sqlite")]
 pub use sqlite::SqliteTarget;
 
-/// A target as the kit uses it. For a store of one's own; the bundled stores have theirs: `Kit::postgres()`, `Kit::mysql()`, `Kit::sqlite()`.
+/// A target as the kit uses it. For a store of one's own; the bundled stores have theirs: `Kit::postgres()`, `Kit::mysql()`, `Kit::sqlite()`, `Kit::kafka()`.
 ///
 /// The kit writes through the store and the connector only. What it learns, it reads by these methods, which must go another way than the transaction that is being
 /// looked at: on a connection, or by file handles, of their own.
@@ -28,6 +30,11 @@ pub use sqlite::SqliteTarget;
 pub trait Target: Send + Sync {
     /// The store under test.
     type Store: Store;
+
+    /// Told of another name than `kit` for the topic that is read.
+    fn set_topic(&mut self, topic: &str) {
+        let _ = topic;
+    }
 
     /// Makes a target in which nothing was ever written: tables, files or whatever rows go to, and the store's own, empty. Called before every scenario and
     /// also in the middle of some. Sessions of an earlier one may still be open: a new schema, database or folder each time is best.

@@ -10,8 +10,7 @@ const KEYS: &[(&str, &str)] = &[
 ];
 
 /// The key and its value.
-const VALUES: &[(&str, &str)] =
-    &[("kind", "kafka"), ("format", "csv"), ("format", "text"), ("format", "avro")];
+const VALUES: &[(&str, &str)] = &[("format", "csv"), ("format", "text"), ("format", "avro")];
 
 /// Whether a key of this section is planned.
 pub(crate) fn key(section: &str, key: &str) -> bool {

@@ -149,6 +149,9 @@ impl Config {
         if read.is_empty() && problems.is_empty() {
             problems.add(&Place::file(name), "there is no sink; write a table [sinks.<name>]");
         }
+        if let Some(kafka) = &kafka {
+            read.iter_mut().for_each(|sink| sink.target.set_cluster(kafka));
+        }
         rules::check(&read, &mut problems);
         let config = match (kafka, http) {
             (Some(kafka), Some(http)) => Some(Self { kafka, http, sinks: read }),

@@ -19,6 +19,8 @@ pub(crate) const WRITERS: i64 = 2;
 pub(crate) const BATCH_ROWS: i64 = 10_000;
 pub(crate) const BATCH_BYTES: u64 = 4 << 20;
 pub(crate) const BATCH_LINGER: Duration = Duration::from_millis(5);
+/// A commit costs the brokers the same whatever is in it.
+const KAFKA_LINGER: Duration = Duration::from_millis(100);
 pub(crate) const MEMORY: u64 = 64 << 20;
 pub(crate) const DRAIN: Duration = Duration::from_secs(20);
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
@@ -180,6 +182,7 @@ pub(crate) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
     let memory_at = section.place_of("memory");
     let topics = section.required("topics", "[\"orders\"]", |node| Ok(node.clone()));
     let group = section.optional("group", |node| group(section::filled(node)?));
+    let start_at = section.place_of("start");
     let start = section.optional("start", policy).unwrap_or_default();
     let writers_at = section.place_of("writers");
     let writers = section.optional("writers", |node| section::integer(node, 1, 64));
@@ -226,7 +229,12 @@ pub(crate) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
     };
     let limit = payload_limit(memory, writers);
     let bytes_at = batch_node.as_ref().and_then(bytes_place);
-    let batch = read_batch(batch_node, limit, BATCH_LINGER, &path, &sink_at, problems);
+    let to_kafka = kind.is_some_and(Kind::writes_to_kafka);
+    let linger = if to_kafka { KAFKA_LINGER } else { BATCH_LINGER };
+    let batch = read_batch(batch_node, limit, linger, &path, &sink_at, problems);
+    if to_kafka && start != StartPolicy::Earliest {
+        problems.add(&start_at, format!("{path}.start: {}", crate::kafka::ONLY_EARLIEST));
+    }
     let target = target?;
     Some(SinkSection {
         name: name.to_owned(),

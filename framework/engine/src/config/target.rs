@@ -5,6 +5,7 @@ use std::fmt;
 use super::address;
 use super::choice::Choice;
 use super::error::Place;
+use super::kafka::KafkaSection;
 use super::later;
 use super::secret::Secret;
 use super::section::{self, Section};
@@ -35,7 +36,7 @@ impl Durability {
 pub struct Kind {
     /// The `kind` in `[sinks.<name>.target]`.
     pub name: &'static str,
-    /// Schemes of the connection's URL, the usual one first.
+    /// Schemes of the connection's URL, the usual one first. None: it has no URL, and writes to the cluster of `[kafka]`.
     pub schemes: &'static [&'static str],
     /// A URL as people write it.
     pub example: &'static str,
@@ -48,6 +49,10 @@ pub struct Kind {
 }
 
 impl Kind {
+    pub(crate) fn writes_to_kafka(&self) -> bool {
+        self.schemes.is_empty()
+    }
+
     /// Whether its URLs of this scheme name a file, in which no secret can stand. A store that refuses every choice has not said so: what its URLs hold is not known.
     pub(crate) fn is_file(&self, scheme: &str) -> bool {
         let has_no_password =
@@ -73,6 +78,7 @@ pub struct TargetSection {
     pub pooler: bool,
     /// What the program knows of its kind.
     known: Option<Kind>,
+    cluster: Option<KafkaSection>,
     pub(crate) own: Table,
     pub(crate) at: Place,
 }
@@ -91,6 +97,18 @@ impl PartialEq for TargetSection {
 }
 
 impl TargetSection {
+    /// `[kafka]`, where that is the target.
+    pub fn cluster(&self) -> Option<&KafkaSection> {
+        self.cluster.as_ref()
+    }
+
+    pub(crate) fn set_cluster(&mut self, kafka: &KafkaSection) {
+        if self.known.is_some_and(|kind| kind.writes_to_kafka()) {
+            self.url = Secret::literal(format!("kafka://{}", kafka.brokers()));
+            self.cluster = Some(kafka.clone());
+        }
+    }
+
     /// The URL without a password and without parameters, for people.
     pub fn shown(&self) -> String {
         let url = self.url.expose();
@@ -128,6 +146,9 @@ pub(crate) fn read(mut section: Section<'_>, kinds: &[Kind]) -> Option<TargetSec
     let kind = section
         .required("kind", &format!("{example:?}"), |node| section::word(node, &names).map(ToOwned::to_owned));
     let known = kind.as_ref().and_then(|kind| kinds.iter().find(|known| known.name == kind));
+    if let Some(known) = known.filter(|known| known.writes_to_kafka()) {
+        return Some(to_kafka(section, known));
+    }
     let url = section.required("url", &format!("{url_example:?}"), |node| {
         let url = section::secret(node)?;
         if let Some(known) = known {
@@ -161,6 +182,7 @@ pub(crate) fn read(mut section: Section<'_>, kinds: &[Kind]) -> Option<TargetSec
     }
     Some(TargetSection {
         known: known.copied(),
+        cluster: None,
         kind: kind?,
         url: url?,
         password,
@@ -170,6 +192,32 @@ pub(crate) fn read(mut section: Section<'_>, kinds: &[Kind]) -> Option<TargetSec
         own,
         at: section.at.clone(),
     })
+}
+
+fn to_kafka(mut section: Section<'_>, kind: &Kind) -> TargetSection {
+    let one_cluster = "the target is always the cluster of [kafka]: a transaction cannot span two";
+    let of_databases = "this is for databases, and the target is the cluster of [kafka]";
+    let refused = [
+        (["brokers", "bootstrap", "bootstrap.servers", "url"], one_cluster),
+        (["password", "offsets", "durability", "pooler"], of_databases),
+    ];
+    for (keys, why) in refused {
+        for key in keys {
+            section.optional::<()>(key, |_| Err(format!("{why}. Leave the key out")));
+        }
+    }
+    TargetSection {
+        kind: kind.name.to_owned(),
+        url: Secret::literal(""),
+        password: None,
+        offsets: crate::kafka::GROUP_OFFSETS.to_owned(),
+        durability: Durability::default(),
+        pooler: false,
+        known: Some(*kind),
+        cluster: None,
+        own: section.rest(),
+        at: section.at.clone(),
+    }
 }
 
 /// Refuses what the store of this kind does not have.

@@ -16,8 +16,9 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::context::{Context, Note};
 use super::events::{Command, Event, FatalKind};
-use super::ffi::{ConsumerQueue, DrainQueue, EventFd, SharedClient, SharedQueue};
+use super::ffi::{self, ConsumerQueue, DrainQueue, EventFd, SharedClient, SharedQueue};
 use super::membership::{Action, Input, Membership};
+use super::seat::{Seat, Tenancy};
 use super::settings::ConsumerSettings;
 use super::{ErrorCode, Oversized, starts};
 use crate::record::TopicPartition;
@@ -101,6 +102,19 @@ pub fn start(
     writers: usize,
     events: UnboundedSender<Event>,
 ) -> Result<(ConsumerHandle, Vec<DrainQueue>), ClientError> {
+    start_seated(settings, writers, events, None)
+}
+
+/// The same for a store that sends offsets in the consumer's name: its seat is kept up to date.
+///
+/// # Errors
+/// As [`start`].
+pub fn start_seated(
+    settings: &ConsumerSettings,
+    writers: usize,
+    events: UnboundedSender<Event>,
+    seat: Option<Seat>,
+) -> Result<(ConsumerHandle, Vec<DrainQueue>), ClientError> {
     let client: BaseConsumer<Context> = settings
         .client_config()
         .create_with_context(Context::default())
@@ -127,6 +141,7 @@ pub fn start(
         wake: wakeup,
         clock: Arc::clone(&clock),
         membership,
+        seat,
         commands: received,
         events,
     };
@@ -161,6 +176,7 @@ pub(super) struct Turner {
     pub(super) wake: Arc<EventFd>,
     clock: Arc<Clock>,
     membership: Membership,
+    seat: Option<Seat>,
     pub(super) commands: mpsc::Receiver<Command>,
     pub(super) events: UnboundedSender<Event>,
 }
@@ -173,6 +189,9 @@ impl Turner {
             }
             self.sleep();
         };
+        if let Some(seat) = &self.seat {
+            seat.set(None);
+        }
         match end {
             End::Stop(deadline) => self.close(Instant::now() + deadline),
             // The writers see the fatal event and leave; a stop may shorten the wait for them.
@@ -190,7 +209,21 @@ impl Turner {
             self.serve()?;
         }
         self.step(Input::Tick);
+        self.tell_seat();
         Ok(())
+    }
+
+    /// At every turn, since a generation can change without an event. The group gives a partition of ours away only in a generation that we enter after this
+    /// thread has answered its revoke or its loss, and then it is not among our places any more.
+    fn tell_seat(&self) {
+        let Some(seat) = &self.seat else { return };
+        let member = ffi::member(&self.client);
+        // What has come meanwhile may be such a rebalance, and the next turn follows at once.
+        if self.queue.is_empty() {
+            seat.set(
+                member.map(|member| Tenancy { member, places: self.membership.places().cloned().collect() }),
+            );
+        }
     }
 
     fn next_command(&self) -> Result<Option<Command>, End> {

@@ -95,6 +95,11 @@ impl Membership {
         }
     }
 
+    /// What is ours: given by the group, and not yet given back.
+    pub(super) fn places(&self) -> impl Iterator<Item = &TopicPartition> {
+        self.owned.keys()
+    }
+
     /// When the next [`Input::Tick`] matters.
     pub(super) fn deadline(&self) -> Option<Instant> {
         self.waiting.as_ref().map(|waiting| waiting.deadline)

@@ -1,10 +1,10 @@
 //! Kafka by way of librdkafka: one consumer thread, one queue for each writer, and a monitor without a group.
 //!
-//! This is the framework's inner part; it is public for the command and for tests. Data flows in the order of the modules: settings make a client,
+//! But for [`Kafka`] and its [`Tx`], for sinks that write to topics, this is the framework's inner part; it is public for the command and for tests. Data flows in the order of the modules: settings make a client,
 //! its thread turns rebalances into [`Event`]s and carries out [`Command`]s, records reach a writer through its own [`DrainQueue`] and never through
 //! the thread. The [`Monitor`] asks about topics and offsets on a client of its own, since a consumer's connection answers only behind its fetches.
 //!
-//! Invariants: every start is an absolute offset, nothing is committed to the group, and unsafe code stands in one module.
+//! Invariants: every start is an absolute offset, only the store [`Kafka`] commits to the group, and unsafe code stands in one module.
 
 mod settings;
 pub(crate) use settings::{ANSWER_MAX, CLIENT_ID, METADATA_EVERY, METADATA_INTERVAL, QUEUE_KILOBYTES_MAX};
@@ -16,10 +16,13 @@ pub use events::{ClaimNumber, Command, Event, FatalKind, Start, Tenure};
 mod consumer;
 mod context;
 mod membership;
-pub use consumer::{ClientError, ConsumerHandle, start};
+pub use consumer::{ClientError, ConsumerHandle, start, start_seated};
+mod seat;
+pub use seat::Seat;
 mod close;
 mod ffi;
 pub(crate) mod refusal;
+pub use refusal::Right;
 mod starts;
 pub use ffi::{DrainQueue, Item, RawHeaders, RawRecord, WriterWake};
 mod mock;
@@ -31,9 +34,19 @@ mod monitor;
 #[doc(hidden)]
 pub mod offline;
 pub use monitor::{
-    ClusterFacts, Ends, Holder, Monitor, MonitorError, Oversized, PropertySource, TopicFacts, TopicState,
+    ClusterFacts, Ends, Holder, IdAnswer, Monitor, MonitorError, Output, Oversized, PropertySource,
+    TopicFacts, TopicState,
 };
 pub(crate) use monitor::{LogReader, is_login};
+mod store;
+pub use producer::Outgoing;
+#[cfg(feature = "testing")]
+#[doc(hidden)]
+pub use store::trial::Trial;
+pub(crate) use store::{GROUP_OFFSETS, ONLY_EARLIEST};
+pub use store::{
+    Kafka, Session, TopicConfig, TopicSink, Tx, dead_letter_topic, target_topics, transactional_prefix,
+};
 
 /// librdkafka's error codes.
 pub use rdkafka::types::RDKafkaErrorCode as ErrorCode;

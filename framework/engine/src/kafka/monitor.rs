@@ -6,13 +6,17 @@
 
 mod advertised;
 mod group;
+mod group_client;
 mod log_reader;
 mod oversized;
 mod sample;
+mod writing;
 
 pub use group::Holder;
+pub(super) use group_client::GroupClient;
 pub(crate) use log_reader::LogReader;
 pub use oversized::Oversized;
+pub use writing::{IdAnswer, Output};
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -187,7 +191,7 @@ impl Unknown {
     }
 }
 
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(super) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 

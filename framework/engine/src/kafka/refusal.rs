@@ -15,7 +15,7 @@ pub(crate) fn of_group(code: ErrorCode, group: &str, properties: &Properties) ->
     let get = |key: &str, default: &'static str| properties.get(key).map_or(default, String::as_str);
     let told = match code {
         ErrorCode::GroupAuthorizationFailed => {
-            let (user, grant) = grant(properties, "group", group);
+            let (user, grant) = grant(properties, "Read", "group", group);
             format!("the broker refuses {user}. Grant READ on the group: {grant}")
         }
         ErrorCode::InvalidSessionTimeout => format!(
@@ -53,12 +53,55 @@ pub(super) fn foreign_assignor(its: Option<&str>) -> String {
 
 /// Why a topic is not ours to read.
 pub(super) fn of_topic(topic: &str, properties: &Properties) -> String {
-    let (user, grant) = grant(properties, "topic", topic);
+    let (user, grant) = grant(properties, "Read", "topic", topic);
     format!("the broker refuses {user}. Grant READ on the topic: {grant}")
 }
 
-/// Whom the brokers take us for, and the command that lets him read.
-fn grant(properties: &Properties, kind: &str, name: &str) -> (String, String) {
+/// What a writer of transactions needs.
+#[derive(Clone, Copy, Debug)]
+pub enum Right<'n> {
+    /// To use this transactional.id.
+    Id(&'n str),
+    /// To use all that begin so.
+    IdsFrom(&'n str),
+    /// To be in this group.
+    Group(&'n str),
+    /// To write to this topic.
+    Topic(&'n str),
+}
+
+impl Right<'_> {
+    /// The command that gives it to whom these properties name.
+    pub fn grant(self, properties: &Properties) -> String {
+        self.granted(properties).1
+    }
+
+    /// That it is missing, what comes of that, and the command.
+    pub fn missing(self, properties: &Properties) -> String {
+        let (user, grant) = self.granted(properties);
+        let what = match self {
+            Self::Id(_) | Self::IdsFrom(_) => "no transaction can begin. Grant WRITE on the transactional.id",
+            Self::Group(_) => "nothing can be read. Grant READ on the group",
+            Self::Topic(_) => "no record can be written. Grant WRITE on the topic",
+        };
+        format!("the broker refuses {user}, so {what}: {grant}")
+    }
+
+    fn granted(self, properties: &Properties) -> (String, String) {
+        match self {
+            Self::Id(id) => grant(properties, "Write", "transactional-id", id),
+            Self::IdsFrom(prefix) => {
+                let (user, grant) = Self::Id(prefix).granted(properties);
+                (user, format!("{grant} --resource-pattern-type prefixed"))
+            }
+            Self::Group(group) => grant(properties, "Read", "group", group),
+            Self::Topic(topic) => grant(properties, "Write", "topic", topic),
+        }
+    }
+}
+
+/// Whom the brokers take us for, and the command that allows him this.
+fn grant(properties: &Properties, operation: &str, kind: &str, name: &str) -> (String, String) {
     let get = |key: &str| properties.get(key).map(String::as_str).unwrap_or_default();
     let protocol = get("security.protocol").to_ascii_lowercase();
     let (user, principal) = match (protocol.as_str(), get("sasl.username")) {
@@ -69,7 +112,7 @@ fn grant(properties: &Properties, kind: &str, name: &str) -> (String, String) {
         _ => ("a user without a name".to_owned(), "User:ANONYMOUS".to_owned()),
     };
     let grant = format!(
-        "kafka-acls.sh --bootstrap-server {} --add --allow-principal {principal} --operation Read --{kind} {}",
+        "kafka-acls.sh --bootstrap-server {} --add --allow-principal {principal} --operation {operation} --{kind} {}",
         quoted(get("bootstrap.servers")),
         quoted(name)
     );

@@ -241,6 +241,21 @@ pub trait Store: Send + Sync + 'static {
         Ok(())
     }
 
+    /// Of a store whose offsets are those of the Kafka group: where the consumer tells it who it is there.
+    fn seat(&self) -> Option<crate::kafka::Seat> {
+        None
+    }
+
+    /// Whether records may be written to this [target](crate::Sink::target) from their beginning, for a store that knows so for all of its sinks. Asked
+    /// wherever [`holds_rows`](crate::Sink::holds_rows) is.
+    ///
+    /// # Errors
+    /// `Fatal`, with what helps, where they may have been written before.
+    async fn may_begin(&self, target: &str) -> Result<(), Failure> {
+        let _ = target;
+        Ok(())
+    }
+
     /// Identifies a session on the server.
     fn session_id(session: &Self::Session) -> Self::SessionId;
 

@@ -368,6 +368,7 @@ async fn first_claims<S: Store, K: Sink<S>>(
             continue;
         }
         let Some(topic) = topics.first() else { continue };
+        store.may_begin(table).await?;
         let tx = match &mut looking {
             Some(tx) => tx,
             None => looking.insert(store.begin(store.connect().await?, K::STATEMENTS).await?),

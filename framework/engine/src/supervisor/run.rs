@@ -554,6 +554,10 @@ impl<S: Store> Supervisor<S> {
         for writer in &self.writers {
             let _ = writer.instructions.send(Instruction::End);
         }
+        if self.store.seat().is_some() {
+            // Only a member can note why a partition stopped.
+            self.finish_halts().await;
+        }
         self.consumer.send(Command::Stop { deadline: CLOSE_MAX });
         let stopped = async {
             while let Some(event) = events.recv().await {

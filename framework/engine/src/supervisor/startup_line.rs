@@ -33,7 +33,13 @@ pub struct Promise<'p> {
 impl fmt::Display for Promise<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { sink, group, offsets, .. } = self;
+        let to_kafka = *offsets == crate::kafka::GROUP_OFFSETS;
+        let in_topic = format!(
+            "a bad record is kept in {}, in the same transaction",
+            crate::kafka::dead_letter_topic(sink)
+        );
         let bad = match self.policy {
+            OnBadRecord::DeadLetter if to_kafka => &in_topic,
             OnBadRecord::Stop => "a bad record stops its partition",
             OnBadRecord::DeadLetter => {
                 "a bad record is kept in oncesink_dead_letters, in the same transaction"
@@ -46,6 +52,14 @@ impl fmt::Display for Promise<'_> {
                 "; a topic that is deleted and created again, since these brokers send no topic ids"
             }
         };
+        if to_kafka {
+            return write!(
+                f,
+                "{sink}: exactly once into {}: records and offset in one Kafka transaction, fenced by the generation of group {group}; {bad}; not \
+                 covered: readers without isolation.level = read_committed{recreated}",
+                tables(self.targets)
+            );
+        }
         write!(
             f,
             "{sink}: exactly once into {}: rows and offset in one transaction, the offset in {offsets} under group {group} and fenced by its \

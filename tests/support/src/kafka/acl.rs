@@ -39,12 +39,14 @@ impl Drop for Event {
 }
 
 impl Kafka {
-    /// Does what `kafka-acls.sh` does with these arguments: it knows those of a right to read a group or a topic, and no others.
+    /// Does what `kafka-acls.sh` does with these arguments: it knows those of a right to read or write a group, a topic or a transactional.id, and no others.
     ///
     /// # Panics
     /// For any other argument, and when the broker refuses.
     pub async fn acls(&self, arguments: &[&str]) {
         let (mut bootstrap, mut principal, mut resource) = (None, None, None);
+        let mut operation = native::rd_kafka_AclOperation_t::RD_KAFKA_ACL_OPERATION_READ;
+        let mut pattern = native::rd_kafka_ResourcePatternType_t::RD_KAFKA_RESOURCE_PATTERN_LITERAL;
         let mut words = arguments.iter();
         while let Some(word) = words.next() {
             let mut value = || (*words.next().expect("a value behind the last option")).to_owned();
@@ -52,7 +54,18 @@ impl Kafka {
                 "--add" => {}
                 "--bootstrap-server" => bootstrap = Some(value()),
                 "--allow-principal" => principal = Some(value()),
-                "--operation" => assert_eq!(value(), "Read"),
+                "--operation" => match &*value() {
+                    "Write" => operation = native::rd_kafka_AclOperation_t::RD_KAFKA_ACL_OPERATION_WRITE,
+                    other => assert_eq!(other, "Read"),
+                },
+                "--resource-pattern-type" => {
+                    assert_eq!(value(), "prefixed");
+                    pattern = native::rd_kafka_ResourcePatternType_t::RD_KAFKA_RESOURCE_PATTERN_PREFIXED;
+                }
+                "--transactional-id" => {
+                    resource =
+                        Some((native::rd_kafka_ResourceType_t::RD_KAFKA_RESOURCE_TRANSACTIONAL_ID, value()))
+                }
                 "--group" => {
                     resource = Some((native::rd_kafka_ResourceType_t::RD_KAFKA_RESOURCE_GROUP, value()))
                 }
@@ -65,12 +78,20 @@ impl Kafka {
         let (kind, name) = resource.expect("a group or a topic");
         let principal = principal.expect("a principal");
         let bootstrap = bootstrap.unwrap_or_else(|| self.bootstrap().to_owned());
-        let allowing = move || allow(&plain_consumer(&bootstrap, &[]), kind, &name, &principal);
+        let allowing =
+            move || allow(&plain_consumer(&bootstrap, &[]), kind, &name, pattern, &principal, operation);
         tokio::task::spawn_blocking(allowing).await.expect("giving a right");
     }
 }
 
-fn allow(client: &BaseConsumer<Quiet>, kind: native::rd_kafka_ResourceType_t, name: &str, principal: &str) {
+fn allow(
+    client: &BaseConsumer<Quiet>,
+    kind: native::rd_kafka_ResourceType_t,
+    name: &str,
+    pattern: native::rd_kafka_ResourcePatternType_t,
+    principal: &str,
+    operation: native::rd_kafka_AclOperation_t,
+) {
     let client = client.client().native_ptr();
     let [name, principal, host] = [name, principal, "*"].map(|text| CString::new(text).expect("a text"));
     // SAFETY: the pointers are valid for the calls; the library copies the texts; the event outlives what is read out of it.
@@ -78,10 +99,10 @@ fn allow(client: &BaseConsumer<Quiet>, kind: native::rd_kafka_ResourceType_t, na
         let binding = Binding(native::rd_kafka_AclBinding_new(
             kind,
             name.as_ptr(),
-            native::rd_kafka_ResourcePatternType_t::RD_KAFKA_RESOURCE_PATTERN_LITERAL,
+            pattern,
             principal.as_ptr(),
             host.as_ptr(),
-            native::rd_kafka_AclOperation_t::RD_KAFKA_ACL_OPERATION_READ,
+            operation,
             native::rd_kafka_AclPermissionType_t::RD_KAFKA_ACL_PERMISSION_TYPE_ALLOW,
             ptr::null_mut(),
             0,

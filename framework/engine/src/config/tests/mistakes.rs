@@ -121,11 +121,6 @@ fn mistakes_are_named_with_place_key_and_remedy() {
             &[("ONCESINK_SINKS__O__TOPICS", "[\"t\", 1]")],
             "ONCESINK_SINKS__O__TOPICS: sinks.o.topics: a list that begins with [ must be one of strings",
         ),
-        (
-            target("").replace("\"ledger\"", "\"kafka\""),
-            &[],
-            "oncesink.toml:6: sinks.o.target.kind: \"kafka\" is not known yet: it is planned",
-        ),
         // Missing.
         ("".into(), &[], "oncesink.toml: key \"brokers\" is missing in [kafka]; write for instance"),
         (

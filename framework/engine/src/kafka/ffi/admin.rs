@@ -11,9 +11,9 @@ use rdkafka::consumer::{BaseConsumer, Consumer, ConsumerContext};
 use rdkafka::types::RDKafkaRespErr;
 use rdkafka::{Offset, TopicPartitionList};
 
-use super::group::may_read;
+use super::group::{may, may_read};
 use super::record::{NativeEvent, text};
-use crate::kafka::ErrorCode;
+use crate::kafka::{ErrorCode, Output};
 use crate::record::TopicPartition;
 
 /// A question that got no answer as a whole.
@@ -35,6 +35,8 @@ impl AdminError {
 pub(in crate::kafka) struct TopicAnswer {
     pub(in crate::kafka) name: String,
     pub(in crate::kafka) found: Result<(Option<String>, i32), AdminError>,
+    /// The same topic as one to write to.
+    pub(in crate::kafka) output: Result<Output, AdminError>,
 }
 
 /// Which offsets are asked for.
@@ -206,19 +208,43 @@ unsafe fn topic_answer(topic: *const native::rd_kafka_TopicDescription_t) -> Top
         let code = native::rd_kafka_error_code(error);
         if code != RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR {
             let reason = text(native::rd_kafka_error_string(error));
-            return TopicAnswer { name, found: Err(AdminError { code: code.into(), reason }) };
+            let error = AdminError { code: code.into(), reason };
+            return TopicAnswer { name, found: Err(error.clone()), output: Err(error) };
         }
+        let output = Ok(output(topic));
         let mut count = 0;
         let operations = native::rd_kafka_TopicDescription_authorized_operations(topic, &raw mut count);
         if !may_read(operations, count) {
             let refused =
                 AdminError::new(ErrorCode::TopicAuthorizationFailed, "it may be seen, and not read");
-            return TopicAnswer { name, found: Err(refused) };
+            return TopicAnswer { name, found: Err(refused), output };
         }
         let mut partitions = 0;
         native::rd_kafka_TopicDescription_partitions(topic, &raw mut partitions);
         let id = topic_id(native::rd_kafka_TopicDescription_topic_id(topic));
-        TopicAnswer { name, found: Ok((id, i32::try_from(partitions).unwrap_or(i32::MAX))) }
+        TopicAnswer { name, found: Ok((id, i32::try_from(partitions).unwrap_or(i32::MAX))), output }
+    }
+}
+
+/// # Safety
+/// `topic` is valid.
+unsafe fn output(topic: *const native::rd_kafka_TopicDescription_t) -> Output {
+    // SAFETY: all pointers come from the description and are valid with it.
+    unsafe {
+        let mut count = 0;
+        let operations = native::rd_kafka_TopicDescription_authorized_operations(topic, &raw mut count);
+        if !may(native::rd_kafka_AclOperation_t::RD_KAFKA_ACL_OPERATION_WRITE, operations, count) {
+            return Output::Refused;
+        }
+        let first = native::rd_kafka_TopicDescription_partitions(topic, &raw mut count);
+        let (mut replicas, mut in_sync, mut nodes) = (usize::MAX, usize::MAX, 0);
+        for partition in (0..count).map(|index| *first.add(index)) {
+            native::rd_kafka_TopicPartitionInfo_replicas(partition, &raw mut nodes);
+            replicas = replicas.min(nodes);
+            native::rd_kafka_TopicPartitionInfo_isr(partition, &raw mut nodes);
+            in_sync = in_sync.min(nodes);
+        }
+        Output::Writable { partitions: i32::try_from(count).unwrap_or(i32::MAX), replicas, in_sync }
     }
 }
 

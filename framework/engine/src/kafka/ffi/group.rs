@@ -6,12 +6,13 @@ use std::ffi::{CStr, CString, c_char};
 use std::time::{Duration, Instant};
 
 use rdkafka::bindings as native;
-use rdkafka::consumer::{BaseConsumer, Consumer};
+use rdkafka::consumer::{BaseConsumer, Consumer, ConsumerContext};
 use rdkafka::types::RDKafkaRespErr;
 
 use super::admin::{AdminError, Asked, Patience, options, queue};
 use super::record::text;
 use crate::kafka::ErrorCode;
+use crate::kafka::producer::Member;
 
 /// A group as its coordinator describes it.
 #[derive(Clone, Debug, Default)]
@@ -102,15 +103,26 @@ unsafe fn group_answer(
 /// # Safety
 /// `operations` is null, or there are `count` of them.
 pub(super) unsafe fn may_read(operations: *const native::rd_kafka_AclOperation_t, count: usize) -> bool {
-    use native::rd_kafka_AclOperation_t::{RD_KAFKA_ACL_OPERATION_ALL, RD_KAFKA_ACL_OPERATION_READ};
+    // SAFETY: as this function demands.
+    unsafe { may(native::rd_kafka_AclOperation_t::RD_KAFKA_ACL_OPERATION_READ, operations, count) }
+}
+
+/// The same of any operation.
+///
+/// # Safety
+/// As [`may_read`].
+pub(super) unsafe fn may(
+    wanted: native::rd_kafka_AclOperation_t,
+    operations: *const native::rd_kafka_AclOperation_t,
+    count: usize,
+) -> bool {
     if operations.is_null() {
         return true;
     }
     // SAFETY: as this function demands.
     let operations = unsafe { std::slice::from_raw_parts(operations, count) };
-    operations
-        .iter()
-        .any(|operation| matches!(*operation, RD_KAFKA_ACL_OPERATION_READ | RD_KAFKA_ACL_OPERATION_ALL))
+    operations.contains(&wanted)
+        || operations.contains(&native::rd_kafka_AclOperation_t::RD_KAFKA_ACL_OPERATION_ALL)
 }
 
 /// The value of a key in the configuration of a broker, which a user may be forbidden to see.
@@ -120,16 +132,41 @@ pub(in crate::kafka) fn broker_setting<C: Patience>(
     keys: &[&CStr],
     timeout: Duration,
 ) -> Result<Vec<Option<String>>, AdminError> {
-    let name = CString::new(broker.to_string()).unwrap_or_default();
+    setting(
+        client,
+        native::rd_kafka_ResourceType_t::RD_KAFKA_RESOURCE_BROKER,
+        &broker.to_string(),
+        keys,
+        timeout,
+    )
+}
+
+/// The same of a topic.
+pub(in crate::kafka) fn topic_setting<C: Patience>(
+    client: &BaseConsumer<C>,
+    topic: &str,
+    keys: &[&CStr],
+    timeout: Duration,
+) -> Result<Vec<Option<String>>, AdminError> {
+    setting(client, native::rd_kafka_ResourceType_t::RD_KAFKA_RESOURCE_TOPIC, topic, keys, timeout)
+}
+
+fn setting<C: Patience>(
+    client: &BaseConsumer<C>,
+    kind: native::rd_kafka_ResourceType_t,
+    name: &str,
+    keys: &[&CStr],
+    timeout: Duration,
+) -> Result<Vec<Option<String>>, AdminError> {
+    // Of an empty name librdkafka makes no resource.
+    let name = CString::new(name).ok().filter(|name| !name.is_empty());
+    let name = name.ok_or_else(|| AdminError::new(ErrorCode::InvalidArgument, "no name"))?;
     let operation = native::rd_kafka_admin_op_t::RD_KAFKA_ADMIN_OP_DESCRIBECONFIGS;
     let options = options(client, operation, timeout);
     let asked = Asked { queue: queue(client), timeout, client, at: Instant::now() };
     // SAFETY: client, options and queue are valid; the resource is ours, is copied by the call, and is destroyed once.
     unsafe {
-        let resource = native::rd_kafka_ConfigResource_new(
-            native::rd_kafka_ResourceType_t::RD_KAFKA_RESOURCE_BROKER,
-            name.as_ptr(),
-        );
+        let resource = native::rd_kafka_ConfigResource_new(kind, name.as_ptr());
         let mut resources = [resource];
         native::rd_kafka_DescribeConfigs(
             client.client().native_ptr(),
@@ -163,4 +200,25 @@ pub(in crate::kafka) fn broker_setting<C: Patience>(
         };
         Ok(keys.iter().map(|key| value(key)).collect())
     }
+}
+
+/// Who the client is to its group at this moment; none while it is no member. The classic protocol would take offsets in the name of nobody from anybody.
+pub(in crate::kafka) fn member<C: ConsumerContext>(client: &BaseConsumer<C>) -> Option<Member> {
+    // SAFETY: the client is valid; the metadata are ours, their strings are copied, and they are destroyed once.
+    let member = unsafe {
+        let metadata = native::rd_kafka_consumer_group_metadata(client.client().native_ptr());
+        if metadata.is_null() {
+            return None;
+        }
+        let instance = native::rd_kafka_consumer_group_metadata_group_instance_id(metadata);
+        let member = Member {
+            group: text(native::rd_kafka_consumer_group_metadata_group_id(metadata)),
+            generation: native::rd_kafka_consumer_group_metadata_generation_id(metadata),
+            id: text(native::rd_kafka_consumer_group_metadata_member_id(metadata)),
+            instance: (!instance.is_null()).then(|| text(instance)),
+        };
+        native::rd_kafka_consumer_group_metadata_destroy(metadata);
+        member
+    };
+    (member.generation > 0 && !member.id.is_empty()).then_some(member)
 }

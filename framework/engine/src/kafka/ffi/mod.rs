@@ -24,7 +24,7 @@ pub(super) use conf::property_names;
 mod mock;
 pub(super) use mock::make_usable;
 mod group;
-pub(super) use group::{GroupAnswer, broker_setting, describe_group};
+pub(super) use group::{GroupAnswer, broker_setting, describe_group, member, topic_setting};
 mod admin;
 pub(super) use admin::{
     AdminError, OffsetAnswer, OffsetQuery, Patience, describe_cluster, describe_topics, list_offsets, nudge,

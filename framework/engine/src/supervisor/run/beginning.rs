@@ -27,7 +27,7 @@ impl<S: Store> Supervisor<S> {
         let no_topic_yet = topics.is_empty();
         let properties = settings.properties().map_err(Failure::fatal)?;
         let consumer = settings.consumer(&topics, partitions, &properties);
-        let (consumer, queues) = kafka::start(&consumer, settings.writers, events)
+        let (consumer, queues) = kafka::start_seated(&consumer, settings.writers, events, store.seat())
             .map_err(|error| Failure::fatal(error.to_string()))?;
         let writer_settings = WriterSettings {
             batch: settings.batch,

@@ -1,0 +1,132 @@
+//! Reads and writes the offsets of a group without joining it.
+//!
+//! Must not: ask by `ListConsumerGroupOffsets`. It finds the coordinator by the same code as `DescribeConsumerGroups`, in which librdkafka 2.12.1 ends the
+//! process when an answer is overdue.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use rdkafka::consumer::{CommitMode, Consumer};
+use rdkafka::{Offset, TopicPartitionList};
+
+use super::{Client, PropertySource, client_of, config, locked};
+use crate::kafka::producer::{GroupOffset, Trouble};
+use crate::kafka::{ErrorCode, ffi};
+use crate::record::TopicPartition;
+
+/// A client, and the properties that it was made of.
+type Made = (Arc<Client>, BTreeMap<String, String>);
+
+pub(in crate::kafka) struct GroupClient {
+    source: PropertySource,
+    group: Arc<str>,
+    /// Under `read_committed` an offset that a transaction holds is waited for.
+    isolation: &'static str,
+    made: Mutex<Option<Made>>,
+}
+
+impl GroupClient {
+    pub(in crate::kafka) fn new(
+        source: &PropertySource,
+        group: &Arc<str>,
+        isolation: &'static str,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            source: Arc::clone(source),
+            group: Arc::clone(group),
+            isolation,
+            made: Mutex::default(),
+        })
+    }
+
+    pub(in crate::kafka) async fn offsets(
+        self: &Arc<Self>,
+        places: &[TopicPartition],
+        timeout: Duration,
+    ) -> Result<Vec<GroupOffset>, Trouble> {
+        if places.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut list = TopicPartitionList::new();
+        for place in places {
+            list.add_partition(&place.topic, place.partition);
+        }
+        self.ask(move |client| {
+            let mut found = Vec::new();
+            for element in client.committed_offsets(list, timeout)?.elements() {
+                element.error()?;
+                if let Offset::Offset(offset) = element.offset() {
+                    let place = TopicPartition::new(element.topic(), element.partition());
+                    found.push(GroupOffset { place, offset, metadata: element.metadata().to_owned() });
+                }
+            }
+            Ok(found)
+        })
+        .await
+    }
+
+    pub(in crate::kafka) async fn commit(self: &Arc<Self>, offsets: Vec<GroupOffset>) -> Result<(), Trouble> {
+        self.ask(move |client| {
+            let mut list = TopicPartitionList::new();
+            for GroupOffset { place, offset, metadata } in offsets {
+                let mut element = list.add_partition(&place.topic, place.partition);
+                element.set_offset(Offset::Offset(offset))?;
+                element.set_metadata(metadata);
+            }
+            Ok(client.commit(&list, CommitMode::Sync)?)
+        })
+        .await
+    }
+
+    async fn ask<T: Send + 'static>(
+        self: &Arc<Self>,
+        question: impl FnOnce(&Client) -> Result<T, Trouble> + Send + 'static,
+    ) -> Result<T, Trouble> {
+        let this = Arc::clone(self);
+        let asked = tokio::task::spawn_blocking(move || {
+            let unmade = |reason| Trouble { reason, ..ErrorCode::InvalidArgument.into() };
+            let client = this.client().map_err(unmade)?;
+            let answer = question(&client);
+            ffi::serve(&client);
+            // The secrets may have been rotated.
+            if answer.is_err()
+                && let Ok(now) = (this.source)()
+            {
+                locked(&this.made).take_if(|(_, properties)| *properties != now);
+            }
+            answer
+        });
+        asked.await.unwrap_or_else(|_| Err(ErrorCode::Fail.into()))
+    }
+
+    fn client(&self) -> Result<Arc<Client>, String> {
+        let mut made = locked(&self.made);
+        if let Some((client, _)) = &*made {
+            return Ok(Arc::clone(client));
+        }
+        let properties = (self.source)()?;
+        let mut config = config(&properties);
+        config
+            .set("group.id", &*self.group)
+            .set("isolation.level", self.isolation)
+            .set("enable.auto.commit", "false");
+        // A commit lets go of its offsets within milliseconds.
+        config
+            .set("retry.backoff.ms", "1")
+            .set("retry.backoff.max.ms", "100")
+            .set("reconnect.backoff.max.ms", "1000");
+        let client = Arc::new(client_of(&config).map_err(|error| error.to_string())?);
+        *made = Some((Arc::clone(&client), properties));
+        Ok(client)
+    }
+}
+
+impl Drop for GroupClient {
+    /// Closing a client blocks.
+    fn drop(&mut self) {
+        if let Some(made) = locked(&self.made).take() {
+            std::thread::spawn(move || drop(made));
+        }
+    }
+}

@@ -1,0 +1,280 @@
+//! Kafka as a target: records and the offsets of the group commit in one of its transactions.
+//!
+//! Kafka stores any offset that a member sends and compares nothing. Three steps make a conditional write of that, for claims and batches alike:
+//! 1. the partition is locked within the process, and the membership is taken that has it;
+//! 2. its offset is read once no transaction holds it, and compared;
+//! 3. the new offset is sent under the membership of step 1. The brokers refuse that if another member can have had the partition since, and from then on
+//!    step 2 of everybody else waits.
+
+mod claims;
+mod failures;
+mod operator;
+mod producers;
+mod sink;
+mod stored;
+mod topics;
+#[cfg(feature = "testing")]
+pub(super) mod trial;
+mod tx;
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::{Arc, Mutex};
+
+use async_trait::async_trait;
+use tokio::sync::{Mutex as Turn, OwnedMutexGuard};
+use uuid::Uuid;
+
+use self::producers::Producers;
+pub use self::producers::transactional_prefix;
+pub use self::sink::{TopicConfig, TopicSink};
+use self::stored::Offsets;
+pub use self::topics::{dead_letter_topic, target_topics};
+pub use self::tx::Tx;
+use super::monitor::locked;
+use super::{Monitor, PropertySource, Seat};
+use crate::config::OnBadRecord;
+use crate::position::StartPolicy;
+use crate::store::{Claim, EventRow, Fence, Identity, LetterRoom, Row, Settled, Starts, Step, Store, Wanted};
+use crate::{CommitFailure, DeadLetter, Failure, SinkSettings, Statements, TopicPartition, Topics};
+
+/// Where the offsets of this store are, for people.
+pub(crate) const GROUP_OFFSETS: &str = "__consumer_offsets";
+/// Why no other start is taken.
+pub(crate) const ONLY_EARLIEST: &str = "a sink that writes to Kafka starts at \"earliest\": its offsets can expire, and another start would then pass over \
+    records. To begin elsewhere, leave start out and run this once before: oncesink reset SINK TOPIC --to latest --reason \"...\"";
+
+/// The store of sinks that write to the cluster that they read. Cheap to clone.
+#[derive(Clone)]
+pub struct Kafka(Arc<Shared>);
+
+struct Shared {
+    sink: Arc<str>,
+    group: Arc<str>,
+    inputs: Topics,
+    /// The topic of the dead letters, where they are kept.
+    letters: Option<String>,
+    properties: PropertySource,
+    monitor: Monitor,
+    seat: Seat,
+    offsets: Arc<Offsets>,
+    producers: Arc<Producers>,
+    locks: Mutex<HashMap<TopicPartition, Arc<Turn<()>>>>,
+    /// Claims and notes take turns, so that one producer serves them all.
+    noting: Turn<()>,
+    /// Partition counts that were found recorded: offsets that expire under a running process are missing, and not new.
+    recorded: Mutex<HashMap<Arc<str>, i32>>,
+}
+
+/// What a writer keeps between transactions. It has no producer, so that verbs that only look fence nobody.
+#[derive(Clone, Copy, Debug)]
+pub struct Session {
+    letter_room: Option<LetterRoom>,
+}
+
+impl Kafka {
+    /// The store of the sink with these settings.
+    ///
+    /// # Errors
+    /// Settings that cannot be used.
+    pub fn new(settings: &SinkSettings) -> Result<Self, Failure> {
+        Shared::new(settings).map(|shared| Self(Arc::new(shared)))
+    }
+
+    /// In sorted order, so that no two wait for each other.
+    async fn lock(&self, places: &[TopicPartition]) -> Vec<OwnedMutexGuard<()>> {
+        let mut held = Vec::new();
+        for place in BTreeSet::from_iter(places) {
+            let lock = Arc::clone(locked(&self.0.locks).entry(place.clone()).or_default());
+            held.push(lock.lock_owned().await);
+        }
+        held
+    }
+}
+
+impl Shared {
+    fn new(settings: &SinkSettings) -> Result<Self, Failure> {
+        if settings.start != StartPolicy::Earliest {
+            return Err(Failure::fatal(format!("sinks.{}.start: {ONLY_EARLIEST}", settings.name)));
+        }
+        let source = settings.clone();
+        let properties: PropertySource = Arc::new(move || source.properties());
+        let monitor = Monitor::renewing(Arc::clone(&properties));
+        let keeps_letters = settings.on_bad_record == OnBadRecord::DeadLetter;
+        Ok(Self {
+            sink: Arc::clone(&settings.name),
+            group: Arc::clone(&settings.group),
+            inputs: settings.selection()?,
+            letters: keeps_letters.then(|| dead_letter_topic(&settings.name)),
+            monitor: monitor.map_err(|error| Failure::fatal(error.to_string()))?,
+            seat: Seat::default(),
+            offsets: Arc::new(Offsets::new(&properties, &settings.group)),
+            producers: Arc::new(Producers::new(&properties, &settings.group)),
+            properties,
+            locks: Mutex::default(),
+            noting: Turn::default(),
+            recorded: Mutex::default(),
+        })
+    }
+}
+
+fn places_of(steps: &[Step]) -> Vec<TopicPartition> {
+    steps.iter().map(|step| step.place.clone()).collect()
+}
+
+#[async_trait]
+impl Store for Kafka {
+    type Session = Session;
+    type SessionId = ();
+    type Tx = Tx;
+
+    fn seat(&self) -> Option<Seat> {
+        Some(self.0.seat.clone())
+    }
+
+    async fn connect(&self) -> Result<Session, Failure> {
+        Ok(Session { letter_room: self.room_for_letters().await? })
+    }
+
+    async fn verify(&self) -> Result<String, Failure> {
+        if let Some(letters) = &self.0.letters {
+            self.output(letters).await?;
+        }
+        Ok(GROUP_OFFSETS.to_owned())
+    }
+
+    async fn may_begin(&self, target: &str) -> Result<(), Failure> {
+        self.refuse_written(target).await
+    }
+
+    fn session_id(_: &Session) {}
+
+    fn tx_session_id(_: &Tx) {}
+
+    /// A transaction that is dropped has itself ended.
+    async fn end_session(&self, (): ()) -> Result<bool, Failure> {
+        Ok(false)
+    }
+
+    async fn recorded(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure> {
+        self.counts(topics).await
+    }
+
+    async fn register(&self, identity: &Identity, starts: &Starts) -> Result<(), Failure> {
+        self.first_offsets(identity, starts).await
+    }
+
+    async fn claim(&self, identity: &Identity, wanted: &[Wanted]) -> Result<Vec<Claim>, Failure> {
+        self.claim_all(identity, wanted).await
+    }
+
+    async fn claim_waiting(
+        &self,
+        identity: &Identity,
+        wanted: &Wanted,
+        end_frozen: bool,
+    ) -> Result<Claim, Failure> {
+        let claim =
+            self.claim_all(identity, std::slice::from_ref(wanted)).await?.pop().unwrap_or(Claim::Busy);
+        if claim == Claim::Busy && end_frozen {
+            self.end_holder(&wanted.place).await?;
+        }
+        Ok(claim)
+    }
+
+    async fn begin(&self, session: Session, _: Statements) -> Result<Tx, Failure> {
+        Ok(Tx::new(self.clone(), session))
+    }
+
+    async fn advance(&self, tx: &mut Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
+        tx.advance(steps).await
+    }
+
+    async fn dead_letters(&self, tx: &mut Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
+        tx.keep(letters).await
+    }
+
+    fn letter_room(&self, tx: &Tx) -> Option<LetterRoom> {
+        tx.session.letter_room
+    }
+
+    async fn guard(&self, tx: &mut Tx) -> Result<(), Failure> {
+        tx.guard().await
+    }
+
+    async fn commit(&self, tx: Tx) -> Result<Session, CommitFailure> {
+        let session = tx.session;
+        tx.commit().await.map(|()| session)
+    }
+
+    async fn rollback(&self, tx: Tx) -> Option<Session> {
+        let session = tx.session;
+        tx.abort().await;
+        Some(session)
+    }
+
+    /// Never asked: a transaction holds an offset for seconds at most, and an advance waits that out.
+    async fn locked(&self, _: &[Step]) -> Result<Vec<TopicPartition>, Failure> {
+        Ok(Vec::new())
+    }
+
+    /// A commit is asked for only when its offsets are held, so they are not told before it is decided. Its producer is shut out by the one that replaces
+    /// it, and the fence can stay.
+    async fn settle(&self, steps: &[Step], _: Uuid) -> Result<Vec<Settled>, Failure> {
+        let found = self.0.offsets.decided(&places_of(steps)).await?.ok_or_else(failures::held)?;
+        let settled = |step: &Step| match found.get(&step.place) {
+            Some(stored) if stored.fence() == step.fence => {
+                Settled::Mine { offset: stored.offset, fence: step.fence }
+            }
+            _ => Settled::Fenced,
+        };
+        Ok(steps.iter().map(settled).collect())
+    }
+
+    async fn rows(&self, places: &[TopicPartition]) -> Result<Vec<Row>, Failure> {
+        let found = self.0.offsets.latest(places).await?;
+        Ok(found.into_iter().map(|(place, stored)| stored.row(place)).collect())
+    }
+
+    async fn forward(
+        &self,
+        place: &TopicPartition,
+        fence: Fence,
+        from: i64,
+        to: i64,
+        _: &str,
+    ) -> Result<bool, Failure> {
+        self.amend(place, fence, Some(from), |stored| (stored.offset, stored.leader_epoch) = (to, None)).await
+    }
+
+    /// There is no table of events: the log has told each of them.
+    async fn record(&self, _: &EventRow) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    async fn note_state(
+        &self,
+        place: &TopicPartition,
+        fence: Fence,
+        state: &'static str,
+        reason: Option<&str>,
+        leader_epoch: Option<i32>,
+    ) -> Result<(), Failure> {
+        let noted = self.amend(place, fence, None, |stored| {
+            stored.set_state(state, reason);
+            stored.leader_epoch = leader_epoch.or(stored.leader_epoch);
+        });
+        noted.await.map(drop)
+    }
+
+    async fn state_reason(&self, place: &TopicPartition) -> Result<Option<String>, Failure> {
+        let mut found = self.0.offsets.latest(std::slice::from_ref(place)).await?;
+        Ok(found.remove(place).and_then(|stored| stored.reason))
+    }
+
+    async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {
+        let noted = self.amend(&seen.place, seen.fence, Some(seen.offset), |stored| {
+            stored.leader_epoch.get_or_insert(leader_epoch);
+        });
+        noted.await.map(drop)
+    }
+}

@@ -1,0 +1,160 @@
+//! Transactions without records: first offsets, claims, and notes beside an offset.
+
+use std::collections::HashMap;
+use std::slice;
+use std::sync::Arc;
+
+use super::stored::{Found, HELD_MAX, Stored, count};
+use super::topics::{from_kafka, partitions};
+use super::tx::{Change, Tx};
+use super::{Kafka, Session, failures};
+use crate::kafka::TopicState;
+use crate::kafka::monitor::locked;
+use crate::store::{Claim, Fence, Identity, Starts, Wanted, claim_rules};
+use crate::{Class, CommitFailure, Failure, TopicPartition};
+
+impl Kafka {
+    /// The partitions that these topics have now. The offsets of a topic go when it is deleted.
+    pub(super) async fn places(&self, topics: &[Arc<str>]) -> Result<Vec<TopicPartition>, Failure> {
+        let mut places = Vec::new();
+        for facts in self.0.monitor.topics(topics).await.map_err(from_kafka)? {
+            match facts.state {
+                TopicState::Exists { partitions: count, .. } => {
+                    places.extend(partitions(&facts.name, 0..count))
+                }
+                TopicState::Unknown => {}
+                TopicState::Error(why) => {
+                    return Err(Failure::new(Class::SickObject, format!("topic {}: {why}", facts.name)));
+                }
+            }
+        }
+        Ok(places)
+    }
+
+    /// A pattern counts as recorded: every match begins at its beginning, whenever it came.
+    pub(super) async fn counts(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure> {
+        let is_pattern = |topic: &str| topic.starts_with('^');
+        let names: Vec<Arc<str>> = topics.iter().filter(|topic| !is_pattern(topic)).cloned().collect();
+        let found = self.0.offsets.latest(&self.places(&names).await?).await?;
+        let mut recorded = locked(&self.0.recorded);
+        for (place, stored) in found {
+            let known = recorded.entry(place.topic).or_default();
+            *known = stored.partitions.max(*known);
+        }
+        Ok(topics
+            .iter()
+            .map(|topic| if is_pattern(topic) { Some(0) } else { recorded.get(topic).copied() })
+            .collect())
+    }
+
+    pub(super) async fn first_offsets(&self, identity: &Identity, starts: &Starts) -> Result<(), Failure> {
+        let name = &starts.topic.name;
+        let all = i32::try_from(starts.beginning.len()).unwrap_or(i32::MAX);
+        let found = self.0.offsets.latest(&partitions(name, 0..all)).await?;
+        let recorded = count(&found, name).max(locked(&self.0.recorded).get(name).copied());
+        let offsets = if recorded.is_none() { &starts.first } else { &starts.beginning };
+        let mut new = Found::new();
+        for (partition, offset) in (0..).zip(offsets).filter(|(partition, _)| Some(*partition) >= recorded) {
+            let mut stored = Stored::new(*offset, all);
+            stored.set_identity(&identity.cluster_id, &starts.topic);
+            new.insert(TopicPartition::new(Arc::clone(name), partition), stored);
+        }
+        if new.is_empty() {
+            return Ok(());
+        }
+        let tenancy = self.0.seat.with(&[], HELD_MAX).await.ok_or_else(failures::no_member)?;
+        self.write(Change { tenancy, old: Found::new(), new }).await
+    }
+
+    /// One offset that is held makes all of them busy: the brokers' client does not say which.
+    pub(super) async fn claim_all(
+        &self,
+        identity: &Identity,
+        wanted: &[Wanted],
+    ) -> Result<Vec<Claim>, Failure> {
+        let places: Vec<TopicPartition> = wanted.iter().map(|want| want.place.clone()).collect();
+        let busy = || Ok(vec![Claim::Busy; wanted.len()]);
+        let Ok(_locks) = tokio::time::timeout(HELD_MAX, self.lock(&places)).await else { return busy() };
+        let tenancy = self.0.seat.with(&places, HELD_MAX).await.ok_or_else(failures::no_member)?;
+        let Some(old) = self.0.offsets.decided(&places).await? else { return busy() };
+        let rows = old.iter().map(|(place, stored)| (place.clone(), stored.locked())).collect();
+        let (claims, raises) = claim_rules::claims(identity, wanted, self.absent(wanted, &old).await?, rows);
+        let mut new = Found::new();
+        for (want, fence) in raises {
+            let Some(mut stored) = old.get(&want.place).cloned() else { continue };
+            stored.set_fence(fence);
+            stored.set_identity(&identity.cluster_id, &want.topic);
+            stored.owner = Some(identity.owner.to_string());
+            if stored.state.as_deref() != Some("paused") {
+                stored.set_state("running", None);
+            }
+            new.insert(want.place.clone(), stored);
+        }
+        if !new.is_empty() {
+            self.write(Change { tenancy, old, new }).await?;
+        }
+        Ok(claims)
+    }
+
+    /// Each is read once more behind its count: another process may have recorded both since.
+    async fn absent(
+        &self,
+        wanted: &[Wanted],
+        found: &Found,
+    ) -> Result<HashMap<TopicPartition, Claim>, Failure> {
+        let mut absent = HashMap::new();
+        for want in wanted.iter().filter(|want| !found.contains_key(&want.place)) {
+            let count = self.counts(slice::from_ref(&want.place.topic)).await?.pop().flatten();
+            if self.0.offsets.latest(slice::from_ref(&want.place)).await?.is_empty() {
+                absent.insert(want.place.clone(), claim_rules::absent(want, count, None)?);
+            }
+        }
+        Ok(absent)
+    }
+
+    /// Ends the transactions of the process that wrote this offset last. Should another one hold it, that runs out of time.
+    pub(super) async fn end_holder(&self, place: &TopicPartition) -> Result<(), Failure> {
+        // Several claims wait for the same one, and would fence each other's attempts.
+        let Ok(_turn) = self.0.noting.try_lock() else { return Ok(()) };
+        let mut found = self.0.offsets.latest(slice::from_ref(place)).await?;
+        match found.remove(place).and_then(|stored| stored.producers) {
+            Some(signature) => self.0.producers.end(&signature).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Changes what is stored where it is mine, and stands `at` this offset; answers whether it did.
+    pub(super) async fn amend(
+        &self,
+        place: &TopicPartition,
+        fence: Fence,
+        at: Option<i64>,
+        change: impl FnOnce(&mut Stored),
+    ) -> Result<bool, Failure> {
+        let _locks = self.lock(slice::from_ref(place)).await;
+        let tenancy = self.0.seat.now().filter(|tenancy| tenancy.places.contains(place));
+        let tenancy = tenancy.ok_or_else(failures::no_member)?;
+        let old = self.0.offsets.decided(slice::from_ref(place)).await?.ok_or_else(failures::held)?;
+        let mut new = old.clone();
+        match new.get_mut(place) {
+            Some(stored) if stored.fence() == fence && at.is_none_or(|at| at == stored.offset) => {
+                change(stored)
+            }
+            _ => return Ok(false),
+        }
+        self.write(Change { tenancy, old, new }).await.map(|()| true)
+    }
+
+    async fn write(&self, change: Change) -> Result<(), Failure> {
+        let _turn = self.0.noting.lock().await;
+        let mut tx = Tx::new(self.clone(), Session { letter_room: None });
+        tx.begin(change).await?;
+        if let Err(failure) = tx.guard().await {
+            tx.abort().await;
+            return Err(failure);
+        }
+        tx.commit()
+            .await
+            .map_err(|(CommitFailure::RolledBack(failure) | CommitFailure::InDoubt(failure))| failure)
+    }
+}

@@ -1,0 +1,65 @@
+//! From a producer's trouble to what is to be done about it.
+
+use std::time::Duration;
+
+use super::producers::{Producers, transactional_prefix};
+use crate::kafka::producer::{TRANSACTION_TIMEOUT, Trouble};
+use crate::kafka::{ErrorCode, Right};
+use crate::{Class, DataError, Failure, Reason};
+
+pub(super) fn held() -> Failure {
+    Failure::new(Class::Transient, "a transaction that is not decided yet holds an offset of the group")
+}
+
+pub(super) fn no_member() -> Failure {
+    Failure::new(Class::Transient, "the group has shared out its partitions anew")
+}
+
+impl Producers {
+    /// Of the producer `id`, whose transaction has been open for `age`.
+    pub(super) fn failure(&self, trouble: &Trouble, id: &str, age: Duration) -> Failure {
+        use ErrorCode::*;
+        let refused = |why: String| Failure { refused: true, ..Failure::new(Class::Transient, why) };
+        let properties = (self.properties)().unwrap_or_default();
+        match trouble.code {
+            IllegalGeneration | UnknownMemberId | FencedInstanceId | StaleMemberEpoch => no_member(),
+            MessageSizeTooLarge | MessageBatchTooLarge => {
+                bad(Reason::TooLong, "it is larger than max.message.bytes of the topic that it goes to")
+            }
+            InvalidRecord => bad(
+                Reason::ServerData,
+                "the topic that it goes to refuses it, as a compacted one does without a key",
+            ),
+            InvalidTimestamp => bad(
+                Reason::OutOfRange,
+                "its timestamp is beyond message.timestamp.before.max.ms or .after.max.ms of the topic that it goes to",
+            ),
+            TransactionalIdAuthorizationFailed => {
+                refused(Right::IdsFrom(&transactional_prefix(&self.group)).missing(&properties))
+            }
+            GroupAuthorizationFailed => refused(Right::Group(&self.group).missing(&properties)),
+            InvalidTransactionTimeout => refused(format!(
+                "the brokers allow no transaction of {0} ms. Raise their transaction.max.timeout.ms to {0}",
+                TRANSACTION_TIMEOUT.as_millis()
+            )),
+            // Opening the sink again names the topic.
+            _ if trouble.is_refusal() => {
+                Failure::new(Class::StaleCatalog, format!("a topic that is written to: {trouble}"))
+            }
+            _ if age >= TRANSACTION_TIMEOUT => Failure::new(
+                Class::Timeout,
+                format!("the transaction took more than {} s: {trouble}", TRANSACTION_TIMEOUT.as_secs()),
+            ),
+            _ if trouble.is_fenced() => refused(format!(
+                "another producer has taken transactional.id {id}: a process of this sink that took us for frozen, or another program, which needs an id of its own"
+            )),
+            _ => Failure::new(Class::Transient, format!("Kafka: {trouble}")),
+        }
+    }
+}
+
+/// Records that travel together are refused together, so the framework looks for the one.
+fn bad(reason: Reason, message: &str) -> Failure {
+    let data = Some(Box::new(DataError { reason, table: None, column: None }));
+    Failure { data, session_alive: true, ..Failure::new(Class::BadRecord, message) }
+}

@@ -1,0 +1,158 @@
+//! An offset of the group, and what stands beside it as JSON in its metadata: all that a row of `kafka_offsets` has.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use crate::kafka::monitor::GroupClient;
+use crate::kafka::producer::{GroupOffset, Trouble};
+use crate::kafka::{ErrorCode, PropertySource, refusal};
+use crate::store::claim_rules::Locked;
+use crate::store::{Fence, Row, TopicIdentity};
+use crate::{Class, Failure, TopicPartition};
+
+/// How long an offset is waited for that a transaction holds.
+pub(super) const HELD_MAX: Duration = Duration::from_secs(2);
+const ANSWER_MAX: Duration = Duration::from_secs(8);
+/// Characters of a reason. Brokers take 4,095 in all.
+const REASON_MAX: usize = 1_000;
+
+pub(super) type Found = BTreeMap<TopicPartition, Stored>;
+
+/// The names of the fields are stored.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Stored {
+    #[serde(skip)]
+    pub(super) offset: i64,
+    epoch: i64,
+    token: String,
+    /// So many partitions of its topic had an offset when this one got its first.
+    pub(super) partitions: i32,
+    pub(super) cluster_id: Option<String>,
+    pub(super) topic_id: Option<String>,
+    pub(super) sink: Option<String>,
+    pub(super) leader_epoch: Option<i32>,
+    pub(super) record_timestamp: Option<i64>,
+    pub(super) owner: Option<String>,
+    /// Who wrote it, as in his transactional ids, and how many of them he had.
+    pub(super) producers: Option<(String, usize)>,
+    pub(super) state: Option<String>,
+    pub(super) reason: Option<String>,
+    pub(super) since: Option<i64>,
+    pub(super) updated_at: Option<i64>,
+}
+
+impl Stored {
+    pub(super) fn new(offset: i64, partitions: i32) -> Self {
+        Self { offset, partitions, ..Self::default() }
+    }
+
+    /// An offset that another program committed is taken over by its first claim.
+    fn read(GroupOffset { place, offset, metadata }: GroupOffset) -> (TopicPartition, Self) {
+        let foreign = Self::new(offset, place.partition.saturating_add(1));
+        (place, serde_json::from_str(&metadata).map_or(foreign, |ours| Self { offset, ..ours }))
+    }
+
+    pub(super) fn written(mut self, place: TopicPartition) -> GroupOffset {
+        self.updated_at = Some(now());
+        GroupOffset { place, offset: self.offset, metadata: serde_json::json!(self).to_string() }
+    }
+
+    pub(super) fn fence(&self) -> Fence {
+        Fence { epoch: self.epoch, token: Uuid::parse_str(&self.token).unwrap_or_default() }
+    }
+
+    pub(super) fn set_fence(&mut self, fence: Fence) {
+        (self.epoch, self.token) = (fence.epoch, fence.token.simple().to_string());
+    }
+
+    pub(super) fn set_identity(&mut self, cluster_id: &str, topic: &TopicIdentity) {
+        self.cluster_id = Some(cluster_id.to_owned());
+        self.topic_id = (!topic.id.is_empty()).then(|| topic.id.to_string());
+        self.sink = Some(topic.target.to_string());
+    }
+
+    pub(super) fn set_state(&mut self, state: &str, reason: Option<&str>) {
+        let short = |reason: &str| reason.chars().filter(|c| !c.is_control()).take(REASON_MAX).collect();
+        (self.state, self.reason, self.since) = (Some(state.to_owned()), reason.map(short), Some(now()));
+    }
+
+    pub(super) fn row(&self, place: TopicPartition) -> Row {
+        Row { place, fence: self.fence(), offset: self.offset, leader_epoch: self.leader_epoch }
+    }
+
+    pub(super) fn locked(&self) -> Locked {
+        let Self { offset, cluster_id, topic_id, sink, leader_epoch, owner, state, .. } = self.clone();
+        Locked { offset, fence: self.fence(), cluster_id, topic_id, sink, leader_epoch, owner, state }
+    }
+}
+
+fn now() -> i64 {
+    jiff::Timestamp::now().as_millisecond()
+}
+
+/// The recorded partition count of a topic.
+pub(super) fn count(found: &Found, topic: &str) -> Option<i32> {
+    found.iter().filter(|(place, _)| &*place.topic == topic).map(|(_, stored)| stored.partitions).max()
+}
+
+/// The offsets of a group, from outside of it. Partitions without one are left out.
+pub(super) struct Offsets {
+    latest: Arc<GroupClient>,
+    decided: Arc<GroupClient>,
+    properties: PropertySource,
+    group: Arc<str>,
+}
+
+impl Offsets {
+    pub(super) fn new(properties: &PropertySource, group: &Arc<str>) -> Self {
+        Self {
+            latest: GroupClient::new(properties, group, "read_uncommitted"),
+            decided: GroupClient::new(properties, group, "read_committed"),
+            properties: Arc::clone(properties),
+            group: Arc::clone(group),
+        }
+    }
+
+    /// What is committed, whatever is about to be.
+    pub(super) async fn latest(&self, places: &[TopicPartition]) -> Result<Found, Failure> {
+        let found =
+            self.latest.offsets(places, ANSWER_MAX).await.map_err(|trouble| self.failure(&trouble))?;
+        Ok(found.into_iter().map(Stored::read).collect())
+    }
+
+    /// What is committed once no transaction holds any of them; none when that takes too long.
+    pub(super) async fn decided(&self, places: &[TopicPartition]) -> Result<Option<Found>, Failure> {
+        match self.decided.offsets(places, HELD_MAX).await {
+            Ok(found) => Ok(Some(found.into_iter().map(Stored::read).collect())),
+            // Brokers that are away look the same, until they are asked what needs no waiting.
+            Err(Trouble { code: ErrorCode::OperationTimedOut | ErrorCode::UnstableOffsetCommit, .. }) => {
+                self.latest(places).await.map(|_| None)
+            }
+            Err(trouble) => Err(self.failure(&trouble)),
+        }
+    }
+
+    /// Writes without a transaction; false when the brokers refuse it because the group has members.
+    pub(super) async fn overwrite(&self, new: Found) -> Result<bool, Failure> {
+        match self.latest.commit(new.into_iter().map(|(place, stored)| stored.written(place)).collect()).await
+        {
+            Ok(()) => Ok(true),
+            Err(Trouble { code: ErrorCode::UnknownMemberId, .. }) => Ok(false),
+            Err(trouble) => Err(self.failure(&trouble)),
+        }
+    }
+
+    fn failure(&self, trouble: &Trouble) -> Failure {
+        match refusal::of_group(trouble.code, &self.group, &(self.properties)().unwrap_or_default()) {
+            Some(why) => Failure::new(Class::SickObject, why),
+            None => Failure::new(
+                Class::Transient,
+                format!("the offsets of group {}: {}", self.group, trouble.code),
+            ),
+        }
+    }
+}

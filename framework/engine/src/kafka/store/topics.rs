@@ -1,0 +1,95 @@
+//! The topics that are written to: whether they can be, and whether they were.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use super::Kafka;
+use crate::command_hints::{command, quoted};
+use crate::kafka::{MonitorError, Output, Right};
+use crate::store::LetterRoom;
+use crate::{Class, Failure, TopicPartition};
+
+/// More than key, headers and frame that a dead letter adds to its record.
+const LETTER_OVERHEAD: usize = 512;
+
+/// Where the sink of this name keeps its dead letters.
+pub fn dead_letter_topic(sink: &str) -> String {
+    format!("{sink}.dead-letters")
+}
+
+/// The topics that a sink's [target](crate::Sink::target) names, with commas between them.
+pub fn target_topics(target: &str) -> impl Iterator<Item = &str> {
+    target.split(',').map(str::trim)
+}
+
+pub(super) fn partitions(topic: &Arc<str>, numbers: Range<i32>) -> Vec<TopicPartition> {
+    numbers.map(|partition| TopicPartition::new(Arc::clone(topic), partition)).collect()
+}
+
+pub(super) fn from_kafka(error: MonitorError) -> Failure {
+    Failure::new(Class::Transient, error.to_string())
+}
+
+impl Kafka {
+    pub(super) fn refuse_input(&self, topic: &str) -> Result<(), Failure> {
+        if !self.0.inputs.select(topic) {
+            return Ok(());
+        }
+        Err(Failure::fatal(format!(
+            "[sinks.{}.target]: topic {topic} is written to and is among the sink's topics too, so each record would come round for ever. Write to another \
+             topic, or narrow topics",
+            self.0.sink
+        )))
+    }
+
+    /// The partition count of a topic that records can go to. One that is missing is no record's fault, and is waited for as a table is.
+    pub(super) async fn output(&self, topic: &str) -> Result<i32, Failure> {
+        let unnamed = |why| Failure::fatal(format!("[sinks.{}.target]: {why}", self.0.sink));
+        crate::topics::check_name(topic).map_err(unnamed)?;
+        self.refuse_input(topic)?;
+        let properties = || (self.0.properties)().unwrap_or_default();
+        let why = match self.0.monitor.output(topic).await.map_err(from_kafka)? {
+            Output::Writable { partitions, .. } => return Ok(partitions),
+            Output::Refused => Right::Topic(topic).missing(&properties()),
+            Output::Missing if self.0.letters.as_deref() == Some(topic) => {
+                format!("topic {topic} for the dead letters does not exist. Run: {}", command("migrate"))
+            }
+            Output::Missing => format!(
+                "output topic {topic} does not exist. Create it: kafka-topics.sh --bootstrap-server {} --create --topic {topic}",
+                quoted(properties().get("bootstrap.servers").map_or("", String::as_str))
+            ),
+        };
+        Err(Failure::new(Class::SickObject, why))
+    }
+
+    /// Whether a topic ever had a record: what retention has taken, its readers have had.
+    async fn was_written(&self, topic: &str) -> Result<bool, Failure> {
+        let places = partitions(&topic.into(), 0..self.output(topic).await?);
+        let ends: Result<Vec<_>, _> =
+            self.0.monitor.ends(&places).await.map_err(from_kafka)?.into_iter().collect();
+        let ends = ends.map_err(|why| Failure::new(Class::Transient, format!("topic {topic}: {why}")))?;
+        Ok(ends.iter().any(|ends| ends.high_watermark > 0))
+    }
+
+    pub(super) async fn refuse_written(&self, target: &str) -> Result<(), Failure> {
+        let (sink, group) = (&self.0.sink, &self.0.group);
+        for topic in target_topics(target) {
+            if self.was_written(topic).await? {
+                return Err(Failure::fatal(format!(
+                    "sinks.{sink}: topic {topic} has been written to, and group {group:?} has no offset for it, so records might be written again. Offsets \
+                     expire when a group has had no member for offsets.retention.minutes, by default 7 days. If the group was renamed, name the old one; \
+                     otherwise say where to go on: {}",
+                    command(format_args!("reset {sink} TOPIC/PARTITION --to OFFSET --reason \"...\""))
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) async fn room_for_letters(&self) -> Result<Option<LetterRoom>, Failure> {
+        let Some(topic) = &self.0.letters else { return Ok(None) };
+        let most = self.0.monitor.topic_number(topic, c"max.message.bytes").await.map_err(from_kafka)?;
+        let limit = "max.message.bytes of the topic of the dead letters, which can be raised";
+        Ok(most.map(|most| LetterRoom { bytes: most.saturating_sub(LETTER_OVERHEAD), limit }))
+    }
+}

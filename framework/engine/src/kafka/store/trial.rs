@@ -1,0 +1,162 @@
+//! What the conformance kit needs of a cluster: topics and a group of its own, stores without a consumer, and a look behind their backs.
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::sync::{Arc, Mutex, Weak};
+use std::time::{Duration, Instant};
+
+use rdkafka::ClientConfig;
+use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
+use rdkafka::client::DefaultClientContext;
+use uuid::Uuid;
+
+use super::topics::partitions;
+use super::{Kafka, Shared, dead_letter_topic};
+use crate::config::OnBadRecord;
+use crate::kafka::Ends;
+use crate::kafka::monitor::locked;
+use crate::kafka::producer::Member;
+use crate::kafka::seat::Tenancy;
+use crate::position::Interval;
+use crate::{Failure, Record, SinkSettings, TopicPartition};
+
+/// The most that a scenario reads.
+const PARTITIONS: i32 = 8;
+const PATIENCE: Duration = Duration::from_secs(30);
+
+/// # Errors
+/// Whatever the brokers refuse.
+pub struct Trial {
+    settings: SinkSettings,
+    admin: AdminClient<DefaultClientContext>,
+    inputs: Vec<TopicPartition>,
+    /// The topics that are written to, each of one partition, and where the present scenario begins in them.
+    outputs: BTreeMap<String, i64>,
+    made: Vec<String>,
+    looking: Kafka,
+    stores: Mutex<Vec<Weak<Shared>>>,
+}
+
+fn failed(cause: impl Display) -> Failure {
+    Failure::fatal(format!("Kafka: {cause}"))
+}
+
+impl Trial {
+    /// Nothing is made yet.
+    pub fn new(brokers: &str, name: &str, input: &str, outputs: Vec<String>) -> Result<Self, Failure> {
+        let settings = SinkSettings {
+            on_bad_record: OnBadRecord::DeadLetter,
+            ..SinkSettings::of(name, brokers, &[input])
+        };
+        Ok(Self {
+            admin: ClientConfig::new().set("bootstrap.servers", brokers).create().map_err(failed)?,
+            inputs: partitions(&input.into(), 0..PARTITIONS),
+            outputs: outputs.into_iter().chain([dead_letter_topic(name)]).map(|topic| (topic, 0)).collect(),
+            made: Vec::new(),
+            looking: Kafka::new(&settings)?,
+            settings,
+            stores: Mutex::default(),
+        })
+    }
+
+    /// A new group, and outputs that are read from their present ends.
+    pub async fn fresh(&mut self) -> Result<(), Failure> {
+        self.make_topics().await?;
+        self.delete_group().await?;
+        self.settings.group = format!("oncesink-kit-{}", Uuid::new_v4().simple()).into();
+        self.looking = Kafka::new(&self.settings)?;
+        locked(&self.stores).clear();
+        for topic in self.outputs.clone().into_keys() {
+            let end = self.ends(&topic).await?.high_watermark;
+            self.outputs.insert(topic, end);
+        }
+        Ok(())
+    }
+
+    /// A topic that is there already is somebody else's, and is neither written to nor removed.
+    async fn make_topics(&mut self) -> Result<(), Failure> {
+        let inputs = self.settings.topics.iter().map(|topic| (topic.to_string(), PARTITIONS));
+        let mut wanted: Vec<_> = inputs.chain(self.outputs.keys().map(|topic| (topic.clone(), 1))).collect();
+        wanted.retain(|(topic, _)| !self.made.contains(topic));
+        for (topic, count) in wanted {
+            let new = NewTopic::new(&topic, count, TopicReplication::Fixed(-1)).set("retention.ms", "-1");
+            for answer in self.admin.create_topics([&new], &AdminOptions::new()).await.map_err(failed)? {
+                self.made.push(
+                    answer
+                        .map_err(|(topic, code)| failed(format!("the kit creates topic {topic}: {code}")))?,
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// A store that takes every partition for its own. A group without members takes offsets from anybody, so that claims alone fence here.
+    pub fn store(&self) -> Result<Kafka, Failure> {
+        let shared =
+            Arc::new(Shared { offsets: Arc::clone(&self.looking.0.offsets), ..Shared::new(&self.settings)? });
+        let member =
+            Member { group: shared.group.to_string(), generation: -1, id: String::new(), instance: None };
+        shared.seat.set(Some(Tenancy { member, places: self.inputs.iter().cloned().collect() }));
+        locked(&self.stores).push(Arc::downgrade(&shared));
+        Ok(Kafka(shared))
+    }
+
+    /// What is committed in one of the outputs.
+    pub async fn read(&self, topic: &str, each: impl FnMut(&Record<'_>)) -> Result<(), Failure> {
+        let from = self.outputs.get(topic).copied().unwrap_or_default();
+        let within = Interval { from, to: self.ends(topic).await?.last_stable };
+        if within.is_empty() {
+            return Ok(());
+        }
+        let reader = self.looking.0.monitor.log_reader(&self.settings.group, &TopicPartition::new(topic, 0));
+        reader.map_err(failed)?.read(within, each).await.map_err(failed)
+    }
+
+    /// Once all is decided there, unless a transaction is kept open on purpose.
+    async fn ends(&self, topic: &str) -> Result<Ends, Failure> {
+        let is_writing =
+            |store: Arc<Shared>| locked(&store.locks).values().any(|lock| lock.try_lock().is_err());
+        let is_kept_open = locked(&self.stores).iter().filter_map(Weak::upgrade).any(is_writing);
+        let began = Instant::now();
+        loop {
+            match self.looking.0.monitor.ends(&[TopicPartition::new(topic, 0)]).await.as_deref() {
+                Ok([Ok(ends)]) if is_kept_open || ends.last_stable == ends.high_watermark => {
+                    return Ok(*ends);
+                }
+                other if began.elapsed() > PATIENCE => {
+                    return Err(failed(format!("topic {topic} is not decided: {other:?}")));
+                }
+                _ => tokio::time::sleep(Duration::from_millis(20)).await,
+            }
+        }
+    }
+
+    /// Sets or removes an offset, and leaves what stands beside it.
+    pub async fn tamper(&self, place: &TopicPartition, offset: Option<i64>) -> Result<(), Failure> {
+        let mut found = self.looking.0.offsets.latest(&self.inputs).await?;
+        if let (Some(mut stored), Some(offset)) = (found.remove(place), offset) {
+            stored.offset = offset;
+            found.insert(place.clone(), stored);
+        }
+        self.delete_group().await?;
+        self.looking.0.offsets.overwrite(found).await.map(drop)
+    }
+
+    async fn delete_group(&self) -> Result<(), Failure> {
+        self.admin
+            .delete_groups(&[&self.settings.group], &AdminOptions::new())
+            .await
+            .map(drop)
+            .map_err(failed)
+    }
+
+    /// Removes what was made.
+    pub async fn remove(self) -> Result<(), Failure> {
+        for topic in &self.made {
+            for answer in self.admin.delete_topics(&[topic], &AdminOptions::new()).await.map_err(failed)? {
+                answer.map_err(|(topic, code)| failed(format!("topic {topic}: {code}")))?;
+            }
+        }
+        if self.made.is_empty() { Ok(()) } else { self.delete_group().await }
+    }
+}

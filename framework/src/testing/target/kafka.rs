@@ -1,0 +1,103 @@
+//! Topics of the kit's own, and a new group for every fresh target.
+
+use async_trait::async_trait;
+use oncesink_engine::kafka::{Kafka, Trial, dead_letter_topic};
+use oncesink_engine::{Failure, Record, TopicPartition};
+
+use super::{Target, unique};
+
+const VARIABLE: &str = "ONCESINK_TEST_KAFKA";
+
+/// See [`Kit::kafka`](crate::testing::Kit::kafka). A row is a record's topic, key, value and headers, with `, ` between them; `NULL` is none.
+pub struct KafkaTarget {
+    pub(crate) brokers: Option<String>,
+    pub(crate) outputs: Vec<String>,
+    input: String,
+    sink: String,
+    trial: Option<Trial>,
+}
+
+impl KafkaTarget {
+    pub(crate) fn new() -> Self {
+        let brokers = std::env::var(VARIABLE).ok();
+        Self { brokers, outputs: Vec::new(), input: String::new(), sink: unique(), trial: None }
+    }
+
+    fn outputs(&self) -> Vec<String> {
+        self.outputs.iter().map(|output| output.replace("${topic}", &self.input)).collect()
+    }
+
+    fn begin(&self) -> Result<Trial, Failure> {
+        let Some(brokers) = &self.brokers else {
+            return Err(Failure::fatal(format!("no brokers: name them by .brokers(..) or {VARIABLE}")));
+        };
+        if self.outputs.is_empty() {
+            return Err(Failure::fatal("name the topics that the connector writes to: .output(..)"));
+        }
+        Trial::new(brokers, &self.sink, &self.input, self.outputs())
+    }
+
+    fn trial(&self) -> Result<&Trial, Failure> {
+        self.trial.as_ref().ok_or_else(|| Failure::fatal("no target was made"))
+    }
+}
+
+#[async_trait]
+impl Target for KafkaTarget {
+    type Store = Kafka;
+
+    fn set_topic(&mut self, topic: &str) {
+        topic.clone_into(&mut self.input);
+    }
+
+    async fn fresh(&mut self) -> Result<(), Failure> {
+        let trial = self.trial.take().map_or_else(|| self.begin(), Ok)?;
+        self.trial.insert(trial).fresh().await
+    }
+
+    async fn store(&self, _: &str) -> Result<Kafka, Failure> {
+        self.trial()?.store()
+    }
+
+    async fn rows(&self) -> Result<Vec<String>, Failure> {
+        let mut rows = Vec::new();
+        for topic in self.outputs() {
+            self.trial()?.read(&topic, |record| rows.push(row(record))).await?;
+        }
+        Ok(rows)
+    }
+
+    async fn dead_letters(&self, _: &str) -> Result<Vec<(TopicPartition, i64)>, Failure> {
+        let mut kept = Vec::new();
+        self.trial()?.read(&dead_letter_topic(&self.sink), |letter| kept.push(origin(letter))).await?;
+        kept.into_iter()
+            .collect::<Option<_>>()
+            .ok_or_else(|| Failure::fatal("a dead letter's key is no TOPIC/PARTITION@OFFSET"))
+    }
+
+    async fn tamper(&self, _: &str, place: &TopicPartition, offset: Option<i64>) -> Result<(), Failure> {
+        self.trial()?.tamper(place, offset).await
+    }
+
+    async fn remove(&mut self) -> Result<(), Failure> {
+        match self.trial.take() {
+            Some(trial) => trial.remove().await,
+            None => Ok(()),
+        }
+    }
+}
+
+fn row(record: &Record<'_>) -> String {
+    let shown = |bytes: Option<&[u8]>| {
+        bytes.map_or("NULL".to_owned(), |bytes| format!("\"{}\"", bytes.escape_ascii()))
+    };
+    let mut cells = vec![record.topic().to_owned(), shown(record.key()), shown(record.value())];
+    cells.extend(record.headers().iter().map(|(name, value)| format!("{name}={}", shown(value))));
+    cells.join(", ")
+}
+
+fn origin(letter: &Record<'_>) -> Option<(TopicPartition, i64)> {
+    let (topic, rest) = str::from_utf8(letter.key()?).ok()?.split_once('/')?;
+    let (partition, offset) = rest.split_once('@')?;
+    Some((TopicPartition::new(topic, partition.parse().ok()?), offset.parse().ok()?))
+}

@@ -1,0 +1,60 @@
+//! The verbs on a sink that writes to Kafka.
+
+use async_trait::async_trait;
+use oncesink::config::SinkSection;
+use oncesink::kafka::Kafka;
+use oncesink::letters::Replayable;
+use oncesink::store::operator_rules::{Meaning, Moved, Preflight, Reset, StatusRow, VerbError};
+use oncesink::{Failure, SinkSettings, TopicPartition};
+
+use crate::operated::Operated;
+
+#[async_trait]
+impl Operated for Kafka {
+    const SCHEMES: &'static [&'static str] = &[];
+    const EXAMPLE: &'static str = "";
+
+    fn of(sink: &SinkSection, group: &str, _: &str) -> Result<Self, Failure> {
+        let kafka = sink.target.cluster().ok_or_else(|| Failure::fatal("its target is not Kafka"))?;
+        Self::new(&SinkSettings { group: group.into(), ..SinkSettings::new(kafka, sink) })
+    }
+
+    async fn preflight(&self) -> Result<Preflight, Failure> {
+        Self::preflight(self).await
+    }
+
+    async fn migrate(&self, adopt: Option<Meaning>) -> Result<Vec<String>, VerbError> {
+        if adopt.is_some() {
+            let why = "there is no table to adopt: a sink that writes to Kafka goes on from the offsets that its group has";
+            return Err(VerbError::Unsupported(why.to_owned()));
+        }
+        Ok(Self::migrate(self).await?)
+    }
+
+    /// As a comment, since it is printed among the SQL of other sinks.
+    async fn migration_text(&self) -> Result<String, VerbError> {
+        let command = Self::migration_text(self);
+        Ok(format!("-- {}", if command.is_empty() { "nothing to do" } else { &command }))
+    }
+
+    async fn status(&self, _: &str) -> Result<Vec<StatusRow>, VerbError> {
+        Ok(Self::status(self).await?)
+    }
+
+    fn letters(&self) -> Result<Box<dyn Replayable<Self::Tx> + '_>, VerbError> {
+        let why = "its dead letters are records of the topic <sink>.dead-letters: read them with any consumer; nothing was done";
+        Err(VerbError::Unsupported(why.to_owned()))
+    }
+
+    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError> {
+        Self::skip(self, place, expect, reason).await
+    }
+
+    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, VerbError> {
+        Self::resume(self, place, reason).await
+    }
+
+    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, VerbError> {
+        Self::reset(self, reset).await
+    }
+}

@@ -1,0 +1,232 @@
+//! The checklist of whatever writes to Kafka in transactions. What cannot work is to be fixed; what is unsafe, or cannot be seen, is warned of.
+//!
+//! Must not: fence a producer that runs, or call well what it has not seen.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::CStr;
+use std::sync::Arc;
+
+use oncesink::config::{KafkaSection, OnBadRecord, SinkSection};
+use oncesink::kafka::producer::TRANSACTION_TIMEOUT;
+use oncesink::kafka::{
+    IdAnswer, Monitor, MonitorError, Output, Right, dead_letter_topic, target_topics, transactional_prefix,
+};
+
+use super::check::Finding;
+
+const WHAT: &str = "transactions";
+const LOG: &str = "__transaction_state";
+const SEE_BROKERS: &str = "grant DescribeConfigs on the cluster";
+
+enum Verdict {
+    Well(String),
+    Warn(String),
+    Fix(String),
+}
+use Verdict::{Fix, Warn, Well};
+
+type Looked = Result<Verdict, MonitorError>;
+
+/// `id` is the transactional.id, or with `*` at its end what all of them begin with; `topics` are those that are written to.
+pub(crate) async fn checklist(
+    kafka: &KafkaSection,
+    id: &str,
+    group: &str,
+    topics: &[String],
+) -> Vec<Finding> {
+    let cluster = match Cluster::reach(kafka).await {
+        Ok(cluster) => cluster,
+        Err(why) => return vec![Finding::new(WHAT, kafka.brokers(), Err(why))],
+    };
+    let tried = cluster.monitor.try_id_beside(id.trim_end_matches('*')).await;
+    let mut lines = vec![
+        ("transaction log".to_owned(), cluster.log().await),
+        ("timeout".to_owned(), cluster.timeout(&tried).await),
+        (format!("id {id}"), cluster.id(id, &tried).await),
+        (format!("group {group}"), cluster.group(group).await),
+    ];
+    for topic in topics {
+        lines.push((format!("topic {topic}"), cluster.topic(topic).await));
+    }
+    lines.push(("readers".to_owned(), Ok(readers())));
+    let finding =
+        |(place, looked): (String, Looked)| match looked.unwrap_or_else(|error| Fix(error.to_string())) {
+            Well(says) => Finding::new(WHAT, place, Ok(says)),
+            Warn(says) => Finding::warning(WHAT, place, says),
+            Fix(says) => Finding::new(WHAT, place, Err(says)),
+        };
+    lines.into_iter().map(finding).collect()
+}
+
+/// The same for a sink, whose topics go to these targets.
+pub(crate) async fn of_sink(
+    kafka: &KafkaSection,
+    sink: &SinkSection,
+    targets: &[(Arc<str>, String)],
+) -> Vec<Finding> {
+    let mut topics: BTreeSet<String> =
+        targets.iter().flat_map(|(_, target)| target_topics(target)).map(str::to_owned).collect();
+    topics.extend((sink.on_bad_record == OnBadRecord::DeadLetter).then(|| dead_letter_topic(&sink.name)));
+    let ids = format!("{}*", transactional_prefix(&sink.group));
+    checklist(kafka, &ids, &sink.group, &Vec::from_iter(topics)).await
+}
+
+struct Cluster {
+    monitor: Monitor,
+    properties: BTreeMap<String, String>,
+    brokers: usize,
+}
+
+impl Cluster {
+    async fn reach(kafka: &KafkaSection) -> Result<Self, String> {
+        let properties = kafka.current()?;
+        let monitor = Monitor::new(&properties).map_err(|error| error.to_string())?;
+        let brokers = monitor.cluster().await.map_err(|error| error.with_remedy(kafka.brokers()))?.brokers;
+        Ok(Self { monitor, properties, brokers })
+    }
+
+    async fn least(&self, key: &'static CStr) -> Result<Option<usize>, MonitorError> {
+        Ok(self.monitor.broker_numbers(key).await?.and_then(|all| all.into_iter().min()))
+    }
+
+    /// The brokers' settings count only until the log is made, so it is asked first.
+    async fn log(&self) -> Looked {
+        let wanted = self.least(c"transaction.state.log.replication.factor").await?;
+        let least = self.monitor.topic_number(LOG, c"min.insync.replicas").await?;
+        let least = least.or(self.least(c"transaction.state.log.min.isr").await?);
+        let remedy = "Set transaction.state.log.replication.factor = 3 and transaction.state.log.min.isr = 2 on three brokers or more; a log that exists \
+                      needs kafka-reassign-partitions.sh and kafka-configs.sh";
+        let copies = match (self.monitor.output(LOG).await?, wanted) {
+            (Output::Writable { replicas, in_sync, .. }, _) => Copies { replicas, in_sync, least },
+            (Output::Missing, Some(wanted)) if wanted > self.brokers => {
+                return Ok(Fix(format!(
+                    "it cannot be made, so no transaction can begin: transaction.state.log.replication.factor is {wanted}, and brokers that are up: {}. \
+                     Start more of them, or lower it and transaction.state.log.min.isr",
+                    self.brokers
+                )));
+            }
+            (_, Some(replicas)) => Copies { replicas, in_sync: replicas.min(self.brokers), least },
+            (_, None) => {
+                return Ok(Warn(format!(
+                    "its replication cannot be seen ({SEE_BROKERS}); with too few copies the loss of a broker can tear a transaction. {remedy}"
+                )));
+            }
+        };
+        Ok(copies.verdict("tear a transaction", remedy))
+    }
+
+    async fn timeout(&self, tried: &IdAnswer) -> Looked {
+        let (key, ours) = ("transaction.max.timeout.ms", TRANSACTION_TIMEOUT.as_millis());
+        let most = self.least(c"transaction.max.timeout.ms").await?;
+        Ok(if *tried == IdAnswer::TooLong || most.is_some_and(|most| (most as u128) < ours) {
+            Fix(format!(
+                "{key} is below our {ours} ms, so no transaction can begin. Raise it on every broker"
+            ))
+        } else if *tried == IdAnswer::Given || most.is_some() {
+            Well(format!("{key} allows our {ours} ms"))
+        } else {
+            Warn(format!("{key} cannot be seen ({SEE_BROKERS}); below {ours} no transaction can begin"))
+        })
+    }
+
+    async fn id(&self, id: &str, tried: &IdAnswer) -> Looked {
+        let (right, may) = match (tried, id.strip_suffix('*')) {
+            (IdAnswer::Failed(why), _) => {
+                return Ok(Fix(format!(
+                    "no producer gets an id: {why}. The transaction log must be there and have leaders"
+                )));
+            }
+            (_, Some(prefix)) => (Right::IdsFrom(prefix), Some(*tried != IdAnswer::Refused)),
+            (_, None) => (Right::Id(id), self.monitor.may_have_id(id).await?),
+        };
+        Ok(match may {
+            Some(true) => Well("may be used".to_owned()),
+            Some(false) => Fix(right.missing(&self.properties)),
+            None => Warn(format!(
+                "the right to it cannot be tried without fencing a producer that runs, unless transaction.max.timeout.ms is seen to be a limit \
+                 ({SEE_BROKERS}). No transaction can begin without it: {}",
+                right.grant(&self.properties)
+            )),
+        })
+    }
+
+    async fn group(&self, group: &str) -> Looked {
+        let may = self.monitor.may_use_group(group).await?;
+        Ok(if may {
+            Well("may be used".to_owned())
+        } else {
+            Fix(Right::Group(group).missing(&self.properties))
+        })
+    }
+
+    async fn topic(&self, topic: &str) -> Looked {
+        Ok(match self.monitor.output(topic).await? {
+            Output::Missing => {
+                Fix("it does not exist, and writing to a topic does not make it. Create it".to_owned())
+            }
+            Output::Refused => Fix(Right::Topic(topic).missing(&self.properties)),
+            Output::Writable { replicas, in_sync, .. } => {
+                let least = self.monitor.topic_number(topic, c"min.insync.replicas").await?;
+                let remedy = "Give it 3 replicas (kafka-reassign-partitions.sh) and min.insync.replicas = 2 (kafka-configs.sh)";
+                Copies { replicas, in_sync, least }.verdict("take records that were committed", remedy)
+            }
+        })
+    }
+}
+
+fn readers() -> Verdict {
+    Warn(
+        "brokers do not tell how others read. Sinks of oncesink read what is committed; Java's consumers by default read aborted records too, and so see \
+         doubles. Set isolation.level = read_committed in every reader"
+            .to_owned(),
+    )
+}
+
+/// Of the partition of a topic that is worst off.
+struct Copies {
+    replicas: usize,
+    in_sync: usize,
+    /// Its min ISR, where that can be seen.
+    least: Option<usize>,
+}
+
+impl Copies {
+    fn verdict(&self, harm: &str, remedy: &str) -> Verdict {
+        let Self { replicas, in_sync, least } = *self;
+        let Some(least) = least else {
+            return Warn(format!(
+                "replication {replicas}; min ISR cannot be seen (grant DescribeConfigs on the topic), and below 2 the loss of a broker can {harm}. {remedy}"
+            ));
+        };
+        let facts = format!("replication {replicas}, min ISR {least}");
+        // Newer brokers ask for no more copies than there are.
+        if in_sync < least.min(replicas) {
+            Fix(format!("{facts}, in sync {in_sync}: nothing can be written. Bring the missing brokers back"))
+        } else if replicas < least {
+            Warn(format!(
+                "{facts}: brokers either refuse every write or keep fewer copies than that. {remedy}"
+            ))
+        } else if least < 2 {
+            Warn(format!("{facts}: the loss of one broker can {harm}. {remedy}"))
+        } else if replicas == least {
+            Warn(format!("{facts}: nothing can be written while one broker is down. {remedy}"))
+        } else {
+            Well(facts)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn copies_are_well_only_where_a_broker_may_be_lost() {
+        let of = |replicas, in_sync, least| Copies { replicas, in_sync, least }.verdict("", "");
+        assert!(matches!(of(3, 3, Some(2)), Well(_)));
+        assert!(matches!(of(3, 1, Some(2)), Fix(_)));
+        for (replicas, least) in [(1, Some(1)), (3, Some(1)), (2, Some(2)), (1, Some(2)), (3, None)] {
+            assert!(matches!(of(replicas, replicas, least), Warn(_)), "{replicas}, {least:?}");
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! The store and its consumer, with the test as their writer: it can be as late as no real one is on demand.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use oncesink::kafka::{self, Command, ConsumerSettings, Event, GroupProtocol, Kafka, Outgoing, Tx};
+use oncesink::position::{Interval, StartPolicy};
+use oncesink::store::{Claim, Identity, Starts, Step, Store, TopicIdentity, Wanted};
+use oncesink::{SinkSettings, SliceEnd, Statements, TopicPartition};
+use oncesink_test_support::eventually_within;
+use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
+use tokio::task::JoinSet;
+
+use super::Pipe;
+use crate::harness::PATIENCE;
+
+pub(super) struct Hand {
+    pub(super) store: Kafka,
+    pub(super) consumer: ConsumerSettings,
+    input: Arc<str>,
+    output: String,
+}
+
+/// It leaves its group when it is dropped.
+pub(super) struct Client {
+    assigned: UnboundedReceiver<Vec<TopicPartition>>,
+    _serving: JoinSet<()>,
+}
+
+impl Client {
+    pub(super) async fn assigned(&mut self) -> Vec<TopicPartition> {
+        tokio::time::timeout(PATIENCE, self.assigned.recv()).await.expect("an assignment").expect("a client")
+    }
+}
+
+impl Hand {
+    pub(super) fn new(pipe: &Pipe, protocol: GroupProtocol) -> Self {
+        let input: Arc<str> = pipe.input.as_str().into();
+        let settings =
+            SinkSettings { group: Arc::clone(&input), ..SinkSettings::of("hand", &pipe.brokers, &[&input]) };
+        let mut consumer = ConsumerSettings::new(&pipe.brokers, &input, vec![pipe.input.clone()]);
+        (consumer.protocol, consumer.session_timeout) = (protocol, Duration::from_secs(4));
+        Self { store: Kafka::new(&settings).expect("a store"), consumer, input, output: pipe.output.clone() }
+    }
+
+    /// A client that answers each revoke at once, whatever is being written.
+    pub(super) fn join(&self) -> Client {
+        let ((told, mut events), (tell, assigned)) = (unbounded_channel(), unbounded_channel());
+        let (handle, _) = kafka::start_seated(&self.consumer, 0, told, self.store.seat()).expect("a client");
+        let mut serving = JoinSet::new();
+        serving.spawn(async move {
+            while let Some(event) = events.recv().await {
+                match event {
+                    Event::Revoked(places) => handle.send(Command::Unassign { places, revoke: true }),
+                    Event::Assigned { places, .. } => drop(tell.send(places)),
+                    _ => {}
+                }
+            }
+        });
+        Client { assigned, _serving: serving }
+    }
+
+    pub(super) async fn generation(&self, wanted: impl Fn(&Option<i32>) -> bool) -> Option<i32> {
+        let seat = self.store.seat().expect("a seat");
+        eventually_within(PATIENCE, || async { seat.generation() }, wanted).await
+    }
+
+    /// Claims them, and gives the steps over the next record of each.
+    pub(super) async fn claim(&self, places: &[TopicPartition]) -> Vec<Step> {
+        let name = || Arc::clone(&self.input);
+        let identity = Identity { group: name(), sink: name(), cluster_id: name(), owner: name() };
+        let topic = TopicIdentity { name: name(), id: name(), target: name() };
+        let wanted =
+            Vec::from_iter(places.iter().map(|place| Wanted { place: place.clone(), topic: topic.clone() }));
+        let starts =
+            Starts { topic, policy: StartPolicy::Earliest, first: vec![0; 2], beginning: vec![0; 2] };
+        let step = |(claim, place): (Claim, &TopicPartition)| match claim {
+            Claim::Claimed(row) => {
+                let interval = Interval { from: row.offset, to: row.offset + 1 };
+                Ok(Step { place: place.clone(), fence: row.fence, interval, end: SliceEnd::default() })
+            }
+            other => Err(oncesink::Failure::fatal(format!("{other:?}"))),
+        };
+        let claim = || async {
+            self.store.register(&identity, &starts).await?;
+            let claims = self.store.claim(&identity, &wanted).await?;
+            claims.into_iter().zip(places).map(step).collect::<Result<Vec<_>, _>>()
+        };
+        eventually_within(PATIENCE, claim, Result::is_ok).await.expect("claims")
+    }
+
+    /// A transaction with the records of these steps; none where the advance refuses.
+    pub(super) async fn open(&self, steps: &[Step]) -> Option<Tx> {
+        let session = self.store.connect().await.expect("a session");
+        let mut tx = self.store.begin(session, Statements::Foreign).await.expect("a transaction");
+        if self.store.advance(&mut tx, steps).await.expect("an advance").contains(&false) {
+            return None;
+        }
+        for step in steps {
+            let (key, value) = (step.place.partition.to_string(), step.interval.from.to_string());
+            let (key, value) = (Some(key.as_bytes()), Some(value.as_bytes()));
+            tx.send(Outgoing { topic: &self.output, key, value, ..Outgoing::default() })
+                .await
+                .expect("a send");
+        }
+        Some(tx)
+    }
+
+    pub(super) async fn commit(&self, mut tx: Tx) -> Result<(), String> {
+        self.store.guard(&mut tx).await.map_err(|failure| failure.to_string())?;
+        self.store.commit(tx).await.map(drop).map_err(|failure| format!("{failure:?}"))
+    }
+
+    pub(super) async fn write(&self, steps: &[Step]) -> Result<(), String> {
+        self.commit(self.open(steps).await.ok_or("not mine")?).await
+    }
+}
