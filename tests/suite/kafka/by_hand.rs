@@ -65,11 +65,16 @@ impl Hand {
         eventually_within(PATIENCE, || async { seat.generation() }, wanted).await
     }
 
-    /// Claims them, and gives the steps over the next record of each.
-    pub(super) async fn claim(&self, places: &[TopicPartition]) -> Vec<Step> {
+    pub(super) fn identities(&self) -> (Identity, TopicIdentity) {
         let name = || Arc::clone(&self.input);
         let identity = Identity { group: name(), sink: name(), cluster_id: name(), owner: name() };
         let topic = TopicIdentity { name: name(), id: name(), target: name() };
+        (identity, topic)
+    }
+
+    /// Claims them, and gives the steps over the next record of each.
+    pub(super) async fn claim(&self, places: &[TopicPartition]) -> Vec<Step> {
+        let (identity, topic) = self.identities();
         let wanted =
             Vec::from_iter(places.iter().map(|place| Wanted { place: place.clone(), topic: topic.clone() }));
         let starts =

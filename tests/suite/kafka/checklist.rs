@@ -46,6 +46,10 @@ async fn each_missing_right_comes_with_the_command_that_gives_it() {
         pipe.kafka.acls(&Vec::from_iter(taken.split(' '))).await;
         let lines = lines_to_fix(&pipe, |lines| !lines.is_empty()).await;
         assert!(lines[0].ends_with(&resource), "{lines:?}");
+        let (process, right) = (pipe.run("oncesink"), resource.clone());
+        process.wait_for_line(move |line| line.text.contains(&right), PATIENCE).await;
+        process.terminate();
+        process.wait_exit(PATIENCE).await;
         let (_, command) = lines[0].split_once("kafka-acls.sh ").expect("a command");
         pipe.kafka.acls(&Vec::from_iter(command.split(' '))).await;
         lines_to_fix(&pipe, Vec::is_empty).await;

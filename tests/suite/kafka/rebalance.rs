@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use oncesink::kafka::GroupProtocol::{Consumer, Cooperative};
+use oncesink::store::{Claim, Store, Wanted};
 
 use super::by_hand::Hand;
 use super::{CLASSIC, CONSUMER, Pipe, end, says};
@@ -33,6 +34,24 @@ async fn lost_and_joined() {
         pipe.all_once().await;
     };
     tokio::join!(under(Cooperative), under(Consumer));
+}
+
+/// Offsets that were sent in time commit whatever the generation is by then.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_claim_waits_for_offsets_that_are_held_and_ends_a_frozen_holder() {
+    let pipe = Pipe::new("k_held").await;
+    let (old, new) = (Hand::new(&pipe, Cooperative), Hand::new(&pipe, Cooperative));
+    new.store.take_possession().await.expect("its clients");
+    let mut client = old.join();
+    let mut tx = old.open(&old.claim(&client.assigned().await).await).await.expect("its own partitions");
+    old.store.guard(&mut tx).await.expect("offsets that are sent");
+    drop(client);
+
+    let (mut other, (identity, topic)) = (new.join(), new.identities());
+    let wanted = Wanted { place: other.assigned().await.remove(0), topic };
+    assert_eq!(new.store.claim_waiting(&identity, &wanted, true).await.expect("an answer"), Claim::Busy);
+    assert!(old.store.commit(tx).await.is_err());
+    assert_eq!(pipe.decided(&pipe.output).await, []);
 }
 
 mod joins {

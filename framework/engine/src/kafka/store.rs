@@ -142,6 +142,11 @@ impl Store for Kafka {
         Ok(GROUP_OFFSETS.to_owned())
     }
 
+    async fn take_possession(&self) -> Result<(), Failure> {
+        self.0.offsets.prepare();
+        Ok(())
+    }
+
     async fn may_begin(&self, target: &str) -> Result<(), Failure> {
         self.refuse_written(target).await
     }

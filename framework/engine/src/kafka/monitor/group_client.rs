@@ -4,6 +4,7 @@
 //! process when an answer is overdue.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -11,9 +12,12 @@ use rdkafka::consumer::{CommitMode, Consumer};
 use rdkafka::{Offset, TopicPartitionList};
 
 use super::{Client, PropertySource, client_of, config, locked};
+use crate::kafka::ErrorCode;
 use crate::kafka::producer::{GroupOffset, Trouble};
-use crate::kafka::{ErrorCode, ffi};
 use crate::record::TopicPartition;
+
+/// More than a client has to say between two questions.
+const EVENTS_MAX: usize = 32;
 
 /// A client, and the properties that it was made of.
 type Made = (Arc<Client>, BTreeMap<String, String>);
@@ -24,6 +28,8 @@ pub(in crate::kafka) struct GroupClient {
     /// Under `read_committed` an offset that a transaction holds is waited for.
     isolation: &'static str,
     made: Mutex<Option<Made>>,
+    /// The group was refused us, and nothing was answered since.
+    is_refused: AtomicBool,
 }
 
 impl GroupClient {
@@ -37,6 +43,7 @@ impl GroupClient {
             group: Arc::clone(group),
             isolation,
             made: Mutex::default(),
+            is_refused: AtomicBool::default(),
         })
     }
 
@@ -87,8 +94,7 @@ impl GroupClient {
         let asked = tokio::task::spawn_blocking(move || {
             let unmade = |reason| Trouble { reason, ..ErrorCode::InvalidArgument.into() };
             let client = this.client().map_err(unmade)?;
-            let answer = question(&client);
-            ffi::serve(&client);
+            let answer = this.explained(&client, question(&client));
             // The secrets may have been rotated.
             if answer.is_err()
                 && let Ok(now) = (this.source)()
@@ -98,6 +104,21 @@ impl GroupClient {
             answer
         });
         asked.await.unwrap_or_else(|_| Err(ErrorCode::Fail.into()))
+    }
+
+    /// That the group is refused, the client says once and aside; the questions only run out of time.
+    fn explained<T>(&self, client: &Client, answer: Result<T, Trouble>) -> Result<T, Trouble> {
+        let refusal = ErrorCode::GroupAuthorizationFailed;
+        let mut said =
+            (0..EVENTS_MAX).filter_map(|_| client.poll(Duration::ZERO)?.err()?.rdkafka_error_code());
+        let was_refused = said.any(|code| code == refusal) || self.is_refused.load(Ordering::Relaxed);
+        self.is_refused.store(was_refused && answer.is_err(), Ordering::Relaxed);
+        answer.map_err(|trouble| if was_refused { refusal.into() } else { trouble })
+    }
+
+    /// A new client needs up to a second to find the group. What is wrong, the first question tells.
+    pub(in crate::kafka) fn prepare(&self) {
+        let _ = self.client();
     }
 
     fn client(&self) -> Result<Arc<Client>, String> {

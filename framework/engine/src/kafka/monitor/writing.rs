@@ -106,7 +106,8 @@ impl Monitor {
     pub async fn may_have_id(&self, id: &str) -> Result<Option<bool>, MonitorError> {
         let longest =
             self.broker_numbers(c"transaction.max.timeout.ms").await?.and_then(|all| all.into_iter().max());
-        let too_long = i32::MAX;
+        // librdkafka adds to it, and would overflow.
+        let too_long = i32::MAX - 1_000;
         if longest.is_none_or(|longest| longest >= too_long as usize) {
             return Ok(None);
         }

@@ -137,6 +137,7 @@ impl Kafka {
 
     /// The offsets of a topic, which nobody is about to move.
     async fn unattended(&self, topic: &Arc<str>) -> Result<Found, VerbError> {
+        self.0.offsets.prepare();
         let places = self.places(slice::from_ref(topic)).await?;
         if self.has_members().await? {
             return Err(self.attended());

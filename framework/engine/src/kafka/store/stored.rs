@@ -117,6 +117,11 @@ impl Offsets {
         }
     }
 
+    pub(super) fn prepare(&self) {
+        self.latest.prepare();
+        self.decided.prepare();
+    }
+
     /// What is committed, whatever is about to be.
     pub(super) async fn latest(&self, places: &[TopicPartition]) -> Result<Found, Failure> {
         let found =
