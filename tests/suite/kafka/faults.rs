@@ -4,6 +4,7 @@ use oncesink_test_support::kafka::ApiKey::{EndTxn, Produce, TxnOffsetCommit};
 use oncesink_test_support::kafka::{Cut, KafkaCluster, KafkaOptions};
 
 use super::{CLASSIC, CONSUMER, Pipe, end, says};
+use crate::harness::PATIENCE;
 
 async fn replaced_at_each_request(cluster: &KafkaCluster, lines: &str, thaws: bool) {
     let mut pipe = Pipe { kafka_lines: lines.to_owned(), ..Pipe::across(cluster, "k_fault").await };
@@ -25,8 +26,9 @@ async fn replaced_at_each_request(cluster: &KafkaCluster, lines: &str, thaws: bo
         says(&running, "claimed").await;
         snare.release();
         if thaws {
+            let before = old.lines().len();
             old.thaw();
-            says(&old, "partitions to the group").await;
+            old.wait_for_line_after(before, |line| line.text.contains("partitions claimed"), PATIENCE).await;
             pipe.produce(10).await;
             pipe.all_once().await;
             end(old).await;

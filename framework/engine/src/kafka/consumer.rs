@@ -213,8 +213,8 @@ impl Turner {
         Ok(())
     }
 
-    /// At every turn, since a generation can change without an event. The group gives a partition of ours away only in a generation that we enter after this
-    /// thread has answered its revoke or its loss, and then it is not among our places any more.
+    /// At every turn, since a generation can change without an event. The group gives a partition of ours away only in a generation that we enter after its
+    /// revoke or its loss was queued, and once that is served it is not among our places any more.
     fn tell_seat(&self) {
         let Some(seat) = &self.seat else { return };
         let member = ffi::member(&self.client);

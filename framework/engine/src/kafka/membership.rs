@@ -95,9 +95,11 @@ impl Membership {
         }
     }
 
-    /// What is ours: given by the group, and not yet given back.
+    /// What the group gave us and has not asked back. A revoke counts before its answer: an unassign that crosses a loss passes for the answer to it, and the
+    /// client then joins again while we still wait.
     pub(super) fn places(&self) -> impl Iterator<Item = &TopicPartition> {
-        self.owned.keys()
+        let revoked = self.waiting.as_ref().map_or(&[][..], |waiting| &waiting.places);
+        self.owned.keys().filter(|place| !revoked.contains(place))
     }
 
     /// When the next [`Input::Tick`] matters.

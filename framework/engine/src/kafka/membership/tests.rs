@@ -251,3 +251,12 @@ proptest! {
         prop_assert!(group.revoking.is_none());
     }
 }
+
+#[test]
+fn a_partition_is_not_among_our_places_while_its_revoke_waits() {
+    let [kept, revoked] = [0, 1].map(|partition| TopicPartition::new("t", partition));
+    let mut membership = Membership::new(Duration::from_secs(5));
+    membership.step(Input::Assigned(vec![kept.clone(), revoked.clone()]), Instant::now());
+    membership.step(Input::Revoked(vec![revoked]), Instant::now());
+    assert_eq!(Vec::from_iter(membership.places()), [&kept]);
+}
