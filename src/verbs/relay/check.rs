@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use oncesink::Class;
 use oncesink::config::{RelaySection, SinkSection};
-use oncesink::relay::{Inspection, promise};
+use oncesink::relay::{Inspection, promise, transactional_id};
 
 use super::{Waiting, ledger_of};
 use crate::exit::Failed;
 use crate::verbs::check::{Finding, Findings};
 use crate::verbs::cluster::{self, TopicNow};
-use crate::verbs::{Context, obstacles};
+use crate::verbs::{Context, obstacles, transactions};
 
 /// Events that are looked at.
 const SAMPLED: usize = 1000;
@@ -45,7 +45,11 @@ pub(crate) async fn check(
             found.checks.push(Finding::new("outbox", &relay.outbox.table, Err(failure.to_string())))
         }
     }
-    //CHECKLIST
+    if ledger.is_ok() {
+        let topics: Vec<String> = [ledger_of(sink)].into_iter().chain(topics).collect();
+        let id = transactional_id(&sink.group);
+        found.checks.extend(transactions::checklist(&context.config.kafka, &id, &sink.group, &topics).await);
+    }
     if let (true, Ok(outbox)) = (found.ok(), outbox) {
         found.promises.push(promise(relay, &outbox.table));
     }

@@ -32,6 +32,11 @@ async fn no_event_twice() {
     let scrape = http.scrape().await;
     assert!(RELAY_METRICS.iter().all(|metric| scrape.helped.iter().any(|name| name == metric.name)));
     assert_eq!(http.get("/readyz").await.0, 200);
+    // The checklist asks about the transactional.id, and must not take it.
+    shop.says(&["check"], 0, &format!("id oncesink-relay-{}-0", shop.name)).await;
+    shop.write(451..=451).await;
+    shop.once(1..=451).await;
+    assert!(!relay.text().contains("fenced"), "{}", relay.text());
     ends(&relay).await;
     shop.says(&["status", "--json"], 0, "\"lag_records\":0").await;
 }

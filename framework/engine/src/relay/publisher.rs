@@ -18,7 +18,7 @@ use crate::Failure;
 use crate::back_off::back_off;
 use crate::config::OnBadRecord;
 use crate::kafka::ErrorCode;
-use crate::kafka::producer::{Outgoing, Producer, Transaction, Trouble, Verdict};
+use crate::kafka::producer::{Outgoing, Producer, TRANSACTION_TIMEOUT, Transaction, Trouble, Verdict};
 use crate::position::after;
 use crate::store::{Fence, Store};
 use crate::supervisor::AGAIN_AFTER;
@@ -98,7 +98,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         let (mut failures, mut idle) = (0, Duration::ZERO);
         loop {
             let began = Instant::now();
-            let pause = match self.turn().await {
+            let pause = match self.watched_turn().await {
                 Ok(Turn::Refused) => continue,
                 Ok(Turn::Empty) => {
                     idle = (idle * 2).clamp(IDLE[0], IDLE[1]);
@@ -120,6 +120,18 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
             live.moves(&scope, Cause::Outbox);
             sleep(pause).await;
         }
+    }
+
+    /// Each call of a turn has a limit, but together they can take a minute.
+    async fn watched_turn(&mut self) -> Result<Turn, Failure> {
+        let Running { relay, live, .. } = self.running;
+        let mut turn = std::pin::pin!(self.turn());
+        if let Ok(ended) = timeout(TRANSACTION_TIMEOUT, &mut turn).await {
+            return ended;
+        }
+        let why = "nothing is published: Kafka or the database is slow to answer";
+        live.standstills().hints((&relay.ledger).into(), Cause::Outbox, why, Instant::now());
+        turn.await
     }
 
     async fn turn(&mut self) -> Result<Turn, Failure> {
