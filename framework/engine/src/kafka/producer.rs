@@ -134,7 +134,7 @@ impl Transaction {
     /// Why one is not there. The transaction cannot commit any more.
     pub async fn flush(&mut self) -> Result<(), Trouble> {
         let client = &self.producer.client;
-        let flushed = client.call(|native| Ok(native::flush(native.client(), TRANSACTION_TIMEOUT)?)).await;
+        let flushed = client.call(client::flush).await;
         let trouble = {
             let mut reports = client.reports();
             if reports.delivered != self.sent {

@@ -94,7 +94,10 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
     async fn run(mut self) -> Infallible {
         let Running { relay, live, .. } = self.running;
         let (scope, linger) = (Scope::from(&relay.ledger), relay.section.batch.linger);
-        tracing::info!("{}: this process publishes", relay.settings.name);
+        // A ledger whose deletes fail is claimed again and again.
+        if !live.standstills().holds(&scope, Cause::Table) {
+            tracing::info!("{}: this process publishes", relay.settings.name);
+        }
         let (mut failures, mut idle) = (0, Duration::ZERO);
         loop {
             let began = Instant::now();
@@ -276,7 +279,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         let mut tx = lead.producer.begin().map_err(failed)?;
         send(&mut tx, judged);
         if let Err(trouble) = tx.flush().await {
-            tx.abort().await;
+            // The next producer aborts it.
             return if trouble.is_refusal() { Ok(Some(trouble)) } else { Err(failed(trouble)) };
         }
         let written = tx.ends();

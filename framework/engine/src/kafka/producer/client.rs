@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
+use std::time::{Duration, Instant};
 
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::error::KafkaError;
@@ -10,6 +11,7 @@ use rdkafka::{ClientConfig, ClientContext, Message};
 use tokio::sync::oneshot;
 
 use super::{RETRY_AFTER, TRANSACTION_TIMEOUT, Trouble};
+use crate::kafka::ffi::transaction;
 use crate::kafka::{CLIENT_ID, ErrorCode, FORCED_PROPERTIES};
 use crate::position::after;
 use crate::record::TopicPartition;
@@ -122,6 +124,18 @@ impl ProducerContext for Context {
 
 pub(super) type Native = ThreadedProducer<Context>;
 type Call = Box<dyn FnOnce(&Native) + Send>;
+
+/// Gives up at a refusal: records behind a refused one may get no report before they time out.
+pub(super) fn flush(native: &Native) -> Result<(), Trouble> {
+    let began = Instant::now();
+    let is_doomed = || native.context().reports().trouble.as_ref().is_some_and(Trouble::is_refusal);
+    loop {
+        let flushed = transaction::flush(native.client(), Duration::from_millis(200));
+        if flushed.is_ok() || is_doomed() || began.elapsed() >= TRANSACTION_TIMEOUT {
+            return Ok(flushed?);
+        }
+    }
+}
 
 /// Dropping it never blocks: its thread holds the last reference.
 pub(super) struct Client {
