@@ -454,7 +454,12 @@ impl<S: Store> Supervisor<S> {
                 let topic_id = (!topic_id.is_empty()).then(|| topic_id.to_string());
                 self.topic_ids.insert(Arc::clone(&place.topic), topic_id);
                 let start = Start { offset: claimed.offset, leader_epoch: claimed.leader_epoch };
+                let is_sick = self.live.standstills().holds(&(&place).into(), Cause::Table);
                 self.step(Event::Claimed { place, claim, fence: claimed.fence, start });
+                // It may have left its writer again before the next tick.
+                if is_sick {
+                    self.note();
+                }
             }
             ClaimResult::Halted { place, claim, halt, found } => {
                 self.partitions.learn(&place, claim, found);
