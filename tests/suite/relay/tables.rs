@@ -3,7 +3,11 @@
 use super::*;
 use crate::harness::{Mysql, on_both};
 
-on_both!(the_usual_table_gets_its_position_by_what_check_prints, other_columns_are_named_in_the_file);
+on_both!(
+    a_table_with_a_counter_alone_gets_event_ids,
+    the_usual_table_gets_its_position_by_what_check_prints,
+    other_columns_are_named_in_the_file
+);
 
 /// The statement in a text that begins so.
 fn statement<'t>(text: &'t str, begin: &str) -> &'t str {
@@ -37,6 +41,22 @@ async fn the_usual_table_gets_its_position_by_what_check_prints<P: Home>() {
     assert_eq!(shop.db.count("outbox").await, 0);
 }
 
+async fn a_table_with_a_counter_alone_gets_event_ids<P: Home>() {
+    let mut shop = Shop::<P>::new("counter").await;
+    shop.lines = "outbox = 'outbox'\ncolumns = { position = 'id', event_type = '' }";
+    let table = "CREATE TABLE outbox (id serial UNIQUE, aggregate_type text, aggregate_id text, payload text, sent char(1));
+                 INSERT INTO outbox VALUES (1, 'order', '1', '1', 'N'), (2, 'order', '1', '2', 'N');
+                 CREATE TABLE child (id serial, FOREIGN KEY (id) REFERENCES outbox (id) ON DELETE CASCADE)";
+    shop.db.execute(table).await;
+    shop.says(&["preview"], PREFLIGHT, "a foreign key of child").await;
+    shop.db.execute("DROP TABLE child").await;
+    let said = shop.says(&["preview"], PREFLIGHT, "or run: ").await;
+    shop.db.execute(said.split("or run: ").nth(1).unwrap()).await;
+    shop.run_until_end().await;
+    let [first, second] = <[Read; 2]>::try_from(shop.published().await).unwrap();
+    assert_ne!(first.header("id"), second.header("id"));
+}
+
 async fn other_columns_are_named_in_the_file<P: Home>() {
     let mut shop = Shop::<P>::new("named").await;
     let id = "0a1b2c3d-4e5f-4a6a-8a6a-6a6a6a6a6a6f";
@@ -58,8 +78,8 @@ async fn other_columns_are_named_in_the_file<P: Home>() {
         .skip(1)
         .map(|rest| format!("\ncolumns.{}", rest.split(" in [").next().unwrap()));
     shop.lines = format!("{}{}", shop.lines, keys.collect::<String>()).leak();
-    shop.says(&["run", "--until-end"], PREFLIGHT, "seems to mark as published").await;
-    shop.db.execute(r#"UPDATE "o'@$1" SET published = false"#).await;
+    let said = shop.says(&["check"], PREFLIGHT, "seems to mark as published").await;
+    shop.db.execute(statement(&said, "INSERT INTO")).await;
     shop.says(&["run", "--until-end"], 0, "they go nowhere: published").await;
     let [read] = <[Read; 1]>::try_from(shop.published().await).unwrap();
     assert_eq!((read.key_text(), read.header("id"), read.header("type")), ("7", Some(id), Some("paid")));
@@ -73,6 +93,8 @@ async fn a_row_that_survives_its_delete_is_not_published_again() {
     shop.write(1..=3).await;
     let relay = shop.run();
     logs(&relay, "stay although they are deleted").await;
+    eventually_within(PATIENCE, || shop.says(&["status"], 0, ""), |text| text.contains("stay although"))
+        .await;
     shop.db.execute("DROP RULE keep ON oncesink_outbox").await;
     shop.once(1..=3).await;
 }

@@ -27,6 +27,9 @@ const COLUMNS: &str = "
     WHERE c.TABLE_SCHEMA = ? AND c.TABLE_NAME = ?
     GROUP BY 1, 2, 3, 4, c.ORDINAL_POSITION ORDER BY c.ORDINAL_POSITION";
 
+const REFERRER: &str = "
+    SELECT MIN(TABLE_NAME) FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE UNIQUE_CONSTRAINT_SCHEMA = ? AND REFERENCED_TABLE_NAME = ?";
+
 #[async_trait]
 impl OutboxStore for Mysql {
     const WORDS: Words = Words {
@@ -37,7 +40,9 @@ impl OutboxStore for Mysql {
             include_str!("../../migrations/outbox.sql"),
         ],
         position: "bigint NOT NULL AUTO_INCREMENT UNIQUE",
-        event_id: "char(36) NOT NULL DEFAULT (UUID())",
+        // MySQL refuses to add a column with a random default to a table.
+        event_id: "ALTER TABLE @table@ ADD COLUMN event_id char(36); ALTER TABLE @table@ ALTER event_id SET DEFAULT (UUID()); \
+                   UPDATE @table@ SET event_id = UUID() WHERE event_id IS NULL; ALTER TABLE @table@ MODIFY event_id char(36) NOT NULL DEFAULT (UUID())",
         renumber: "UPDATE @table@ AS o JOIN @numbers@ AS n ON o.@position@ = n.old SET o.@position@ = n.new",
     };
 
@@ -66,7 +71,18 @@ impl OutboxStore for Mysql {
             )),
             Err(error) => return Err(error.into()),
         };
-        Ok(Described { columns, flaw: storage_of(tx, schema, table).await?.problem(schema, table), blind })
+        let referrer = sqlx::query(REFERRER)
+            .bind(schema)
+            .bind(table)
+            .fetch_one(tx.connection())
+            .await?
+            .try_get_unchecked(0)?;
+        Ok(Described {
+            referrer,
+            columns,
+            flaw: storage_of(tx, schema, table).await?.problem(schema, table),
+            blind,
+        })
     }
 
     async fn read(tx: &mut Tx, table: &Table, floor: i64, page: &mut Page) -> Result<(), Failure> {

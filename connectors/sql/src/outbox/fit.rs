@@ -2,7 +2,6 @@
 //!
 //! Pure. Must not: take a column for another that the file does not name.
 
-use oncesink_engine::config::nearest;
 use oncesink_engine::relay::OutboxKeys;
 
 use super::tables::Tables;
@@ -106,11 +105,13 @@ impl<'c> Fit<'c> {
         if found.is_none() && !name.is_empty() {
             let names: Vec<&str> = self.all.iter().map(|column| column.name.as_str()).collect();
             let meant = usual.iter().copied().find(|usual| names.contains(usual));
-            let cure = match meant.or_else(|| nearest(name, names.iter().copied())) {
+            let cure = match meant {
                 Some(meant) => format!("if it is {meant:?}, {}", self.key(key, meant)),
                 None => format!("{}, with one of {}", self.key(key, "..."), names.join(", ")),
             };
-            self.problems.push(format!("has no column {name:?}: {cure}"));
+            let or_none =
+                if ["aggregate_id", "payload"].contains(&key) { "" } else { " (\"\" where there is none)" };
+            self.problems.push(format!("has no column {name:?}: {cure}{or_none}"));
         }
         found
     }
@@ -120,7 +121,7 @@ impl<'c> Fit<'c> {
     }
 
     fn event_id<S: OutboxStore>(&mut self, name: &str, tables: &Tables) -> Option<&'c Column> {
-        let add = format!("ALTER TABLE {} ADD COLUMN event_id {}", tables.outbox, S::WORDS.event_id);
+        let add = S::WORDS.event_id.replace("@table@", &tables.outbox);
         let other =
             self.all.iter().find(|column| ["id", "uuid"].contains(&&*column.name) && !column.is_counter);
         let problem = match (self.find(name), other) {
@@ -185,7 +186,7 @@ fn renumber<S: OutboxStore>(tables: &Tables, position: &str, time: &Column) -> S
         .replace("@position@", position)
         .replace("@numbers@", &numbers);
     format!(
-        " That numbers the rows of now as they are stored; to have them go out by {}, run before the relay starts: {update};",
+        " That numbers the rows of now as they are stored; to have them go out by {} (those of one time in any order), run before the relay starts: {update};",
         time.name
     )
 }

@@ -44,6 +44,8 @@ pub struct Described {
     pub columns: Vec<Column>,
     /// Why it cannot be an outbox, and what helps.
     pub flaw: Option<String>,
+    /// A table with a foreign key to it.
+    pub referrer: Option<String>,
     /// Why the transactions that write to it cannot be seen, and what helps.
     pub blind: Option<String>,
 }
@@ -57,7 +59,7 @@ pub struct Words {
     pub templates: [&'static str; 3],
     /// The definition of a column of positions that is added to a table.
     pub position: &'static str,
-    /// The same for one of event ids.
+    /// Adds a column of event ids to `@table@`.
     pub event_id: &'static str,
     /// Sets `@position@` of `@table@` AS o to `n.new`, where it is `n.old` of `@numbers@`.
     pub renumber: &'static str,

@@ -12,7 +12,9 @@ use super::tables::Tables;
 use super::{OutboxStore, Table, dialect, unfit};
 
 /// How columns begin by which other relays mark what they have published.
-const MARKS: [&str; 5] = ["published", "processed", "sent", "dispatched", "delivered"];
+const MARKS: [&str; 7] = ["published", "processed", "sent", "dispatched", "delivered", "status", "state"];
+/// What such a column says of a row that waits, beside NULL.
+const UNMARKED: &str = "'', '0', '00', 'false', 'n', 'no', 'new', 'pending'";
 
 /// An outbox in the database `S`.
 pub struct Published<S> {
@@ -36,6 +38,13 @@ impl<S: OutboxStore> Sink<S> for Published<S> {
         tables.probe::<S>(tx).await?;
         let [schema, name] = &tables.place;
         let found = S::describe(tx, schema, name).await?;
+        if let Some(child) = found.referrer {
+            let why = format!(
+                "a foreign key of {child} refers to {}, whose rows the relay deletes: drop that foreign key",
+                tables.shown()
+            );
+            return Err(unfit(why).into());
+        }
         let table =
             found.flaw.map_or_else(|| Table::of::<S>(&keys, &tables, &found.columns), Err).map_err(unfit)?;
         let relay = Self::literal(&keys.relay);
@@ -72,6 +81,14 @@ impl<S: OutboxStore> Published<S> {
         (dialect::<S>().text)(text)
     }
 
+    fn enlisting(&self) -> String {
+        let (relays, relay, outbox) = (&self.tables.relays, &self.relay, Self::literal(&self.tables.shown()));
+        format!(
+            "INSERT INTO {relays} (relay, outbox, source) VALUES ({relay}, {outbox}, '{}')",
+            Uuid::new_v4()
+        )
+    }
+
     /// The source. Two relays of one outbox would each publish its events.
     async fn enlisted(&self, tx: &mut S::Tx, name: &str) -> Result<Option<Uuid>, Failure> {
         let (Self { relay, tables: Tables { relays, .. }, .. }, shown) = (self, self.tables.shown());
@@ -92,19 +109,21 @@ impl<S: OutboxStore> Published<S> {
         }
     }
 
-    /// At the first start: to us every row is an event that waits.
+    /// At the first start: to us every row is an event that waits. What a value means is only guessed, so no DELETE is advised.
     async fn refuse_marked(&self, tx: &mut S::Tx) -> Result<(), Failure> {
         let is_mark = |name: &str| {
             MARKS.iter().any(|mark| name.to_lowercase().trim_start_matches("is_").starts_with(mark))
         };
         for column in self.table.others.iter().filter(|column| is_mark(&column.name)) {
-            let rows = format!("FROM {} WHERE {} NOT IN ('0', '00', 'false')", self.table.name, column.text);
-            if !S::ask(tx, &format!("SELECT 1 {rows} LIMIT 1")).await?.is_empty() {
+            let (table, value) = (&self.table.name, &column.text);
+            let marked = format!("SELECT 1 FROM {table} WHERE lower({value}) NOT IN ({UNMARKED}) LIMIT 1");
+            if !S::ask(tx, &marked).await?.is_empty() {
                 return Err(unfit(format!(
-                    "{} has rows that {:?} seems to mark as published, and a relay publishes every row. If they are, move them away, or run: DELETE {rows}; if \
-                     the column means something else, rename it",
+                    "{} has rows that {:?} seems to mark as published, and a relay publishes every row. Remove those that are published. If all that are left \
+                     wait, whatever that column says, confirm it by: {};",
                     self.tables.shown(),
-                    column.name
+                    column.name,
+                    self.enlisting()
                 )));
             }
         }
@@ -192,12 +211,7 @@ impl<S: OutboxStore> Outbox<S> for Published<S> {
     }
 
     async fn enlist(&self, tx: &mut S::Tx) -> Result<(), Failure> {
-        let (relays, relay, outbox) = (&self.tables.relays, &self.relay, Self::literal(&self.tables.shown()));
-        let (source, or_keep) = (Uuid::new_v4(), (dialect::<S>().or_keep)("relay"));
-        let insert = format!(
-            "INSERT INTO {relays} (relay, outbox, source) VALUES ({relay}, {outbox}, '{source}') {or_keep}"
-        );
-        S::ask(tx, &insert).await.map(drop)
+        S::ask(tx, &format!("{} {}", self.enlisting(), (dialect::<S>().or_keep)("relay"))).await.map(drop)
     }
 
     async fn applied(
