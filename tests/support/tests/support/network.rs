@@ -107,10 +107,13 @@ async fn a_late_end_tears_the_next_transaction_and_a_cut_or_held_one_does_not() 
     write(&["late"]);
     producer.commit_transaction(DEADLINE).unwrap();
     assert!(late.is_caught() && !late.is_over());
-    write(&["torn off", "refused"]);
+    write(&["torn off"]);
     assert_eq!(late.over().await, Some(0));
-
+    // Until the marker is written, the partition would take more records into the transaction.
     cluster.wait_decided(&topic).await;
+    producer.send(BaseRecord::<(), _>::to(&topic).payload("refused")).unwrap();
+    producer.flush(DEADLINE).unwrap();
+
     let read = cluster.read_committed(&topic).await;
     let values: Vec<&str> = read.iter().map(|read| read.value_text()).collect();
     assert_eq!(values, ["cut", "held", "late", "torn off"]);
