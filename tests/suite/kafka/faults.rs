@@ -1,8 +1,11 @@
 //! Processes that are killed or frozen at each request of a transaction, and commits without an answer.
 
+use oncesink::kafka::GroupProtocol;
+use oncesink::store::Store;
 use oncesink_test_support::kafka::ApiKey::{EndTxn, Produce, TxnOffsetCommit};
 use oncesink_test_support::kafka::{Cut, KafkaCluster, KafkaOptions};
 
+use super::by_hand::Hand;
 use super::{CLASSIC, CONSUMER, Pipe, end, says};
 use crate::harness::PATIENCE;
 
@@ -74,4 +77,20 @@ async fn commits_without_an_answer() {
     network.pass("doubt");
     pipe.produce(10).await;
     pipe.all_once().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn connections_that_die_without_a_word_cost_one_timeout() {
+    let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
+    let pipe = Pipe::across(&cluster, "k_silence").await;
+    let mut hand = Hand::new(&pipe, GroupProtocol::Cooperative);
+    hand.consumer.properties.insert("client.id".into(), "spared".into());
+    let mut client = hand.join();
+    let places = client.assigned().await;
+    let steps = hand.claim(&places).await;
+
+    cluster.network().half_open("oncesink");
+    hand.store.rows(&places).await.expect_err("no answer");
+    hand.store.recorded(&[pipe.input.as_str().into()]).await.expect("a new monitor");
+    hand.write(&steps).await.expect("a new producer");
 }

@@ -23,6 +23,7 @@ mod close;
 mod ffi;
 pub(crate) mod refusal;
 pub use refusal::Right;
+mod silence;
 mod starts;
 pub use ffi::{DrainQueue, Item, RawHeaders, RawRecord, WriterWake};
 mod mock;

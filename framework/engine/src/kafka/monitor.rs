@@ -31,6 +31,7 @@ use rdkafka::error::KafkaError;
 
 use super::consumer::ClientError;
 use super::ffi::{self, AdminError, OffsetAnswer, OffsetQuery, Patience};
+use super::silence::Silence;
 use super::{ErrorCode, context, refusal, settings};
 use crate::diagnose::brokers::{self, LastWords};
 use crate::record::TopicPartition;
@@ -169,6 +170,8 @@ struct Inner {
     properties: Mutex<BTreeMap<String, String>>,
     client: Mutex<Arc<Client>>,
     unknown: Mutex<Unknown>,
+    /// That of a store, and when it was last looked at.
+    silence: Option<(Silence, Mutex<Instant>)>,
 }
 
 /// Partitions that the client did not know, and since when; whatever it says of others.
@@ -211,7 +214,7 @@ impl Monitor {
     /// # Errors
     /// When librdkafka refuses the properties.
     pub fn new(properties: &BTreeMap<String, String>) -> Result<Self, ClientError> {
-        Self::made_of(properties.clone(), None)
+        Self::made_of(properties.clone(), None, None)
     }
 
     /// The same with properties that are read again when a question fails: a rotated secret makes a new client.
@@ -220,16 +223,23 @@ impl Monitor {
     /// When a secret cannot be read, or librdkafka refuses the properties.
     pub fn renewing(source: PropertySource) -> Result<Self, ClientError> {
         let properties = source().map_err(ClientError)?;
-        Self::made_of(properties, Some(source))
+        Self::made_of(properties, Some(source), None)
+    }
+
+    /// The same as one of the clients of a store.
+    pub(super) fn heeding(source: PropertySource, silence: &Silence) -> Result<Self, ClientError> {
+        Self::made_of(source().map_err(ClientError)?, Some(source), Some(silence))
     }
 
     fn made_of(
         properties: BTreeMap<String, String>,
         source: Option<PropertySource>,
+        silence: Option<&Silence>,
     ) -> Result<Self, ClientError> {
         let client = Mutex::new(Arc::new(create(&properties)?));
         let properties = Mutex::new(properties);
-        Ok(Self(Arc::new(Inner { source, properties, client, unknown: Mutex::default() })))
+        let silence = silence.map(|silence| (silence.clone(), Mutex::new(Instant::now())));
+        Ok(Self(Arc::new(Inner { source, properties, client, unknown: Mutex::default(), silence })))
     }
 
     /// The cluster's id.
@@ -402,8 +412,12 @@ fn config(properties: &BTreeMap<String, String>) -> ClientConfig {
 
 impl Inner {
     fn ask<T>(&self, question: impl FnOnce(&Client) -> Result<T, AdminError>) -> Result<T, MonitorError> {
-        let client = Arc::clone(&locked(&self.client));
+        self.heed_silence();
+        let (client, began) = (Arc::clone(&locked(&self.client)), Instant::now());
         let answer = question(&client);
+        if let (Err(_), Some((silence, _))) = (&answer, &self.silence) {
+            silence.failed(began);
+        }
         ffi::serve(&client);
         let listener = rdkafka::consumer::Consumer::context(&*client);
         answer
@@ -415,6 +429,15 @@ impl Inner {
                 self.renew();
                 self.explained(MonitorError::from(error), listener)
             })
+    }
+
+    fn heed_silence(&self) {
+        let Some((silence, looked)) = &self.silence else { return };
+        // Held until the new client is there, or another question would get the old one.
+        let mut looked = locked(looked);
+        if silence.came_after(std::mem::replace(&mut *looked, Instant::now())) {
+            self.replace_client("Kafka has left a call unanswered; connecting anew");
+        }
     }
 
     /// A question without an answer, by what was said about the connections meanwhile.

@@ -31,6 +31,7 @@ use self::stored::Offsets;
 pub use self::topics::{dead_letter_topic, target_topics};
 pub use self::tx::Tx;
 use super::monitor::locked;
+use super::silence::Silence;
 use super::{Monitor, PropertySource, Seat};
 use crate::config::OnBadRecord;
 use crate::position::StartPolicy;
@@ -98,7 +99,8 @@ impl Shared {
         }
         let source = settings.clone();
         let properties: PropertySource = Arc::new(move || source.properties());
-        let monitor = Monitor::renewing(Arc::clone(&properties));
+        let silence = Silence::default();
+        let monitor = Monitor::heeding(Arc::clone(&properties), &silence);
         let keeps_letters = settings.on_bad_record == OnBadRecord::DeadLetter;
         Ok(Self {
             sink: Arc::clone(&settings.name),
@@ -107,8 +109,8 @@ impl Shared {
             letters: keeps_letters.then(|| dead_letter_topic(&settings.name)),
             monitor: monitor.map_err(|error| Failure::fatal(error.to_string()))?,
             seat: Seat::default(),
-            offsets: Arc::new(Offsets::new(&properties, &settings.group)),
-            producers: Arc::new(Producers::new(&properties, &settings.group)),
+            offsets: Arc::new(Offsets::new(&properties, &settings.group, &silence)),
+            producers: Arc::new(Producers::new(&properties, &settings.group, silence)),
             properties,
             locks: Mutex::default(),
             noting: Turn::default(),

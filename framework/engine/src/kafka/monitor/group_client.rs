@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use rdkafka::consumer::{CommitMode, Consumer};
 use rdkafka::{Offset, TopicPartitionList};
@@ -14,13 +14,14 @@ use rdkafka::{Offset, TopicPartitionList};
 use super::{Client, PropertySource, client_of, config, locked};
 use crate::kafka::ErrorCode;
 use crate::kafka::producer::{GroupOffset, Trouble};
+use crate::kafka::silence::Silence;
 use crate::record::TopicPartition;
 
 /// More than a client has to say between two questions.
 const EVENTS_MAX: usize = 32;
 
-/// A client, and the properties that it was made of.
-type Made = (Arc<Client>, BTreeMap<String, String>);
+/// A client, the properties that it was made of, and when.
+type Made = (Arc<Client>, BTreeMap<String, String>, Instant);
 
 pub(in crate::kafka) struct GroupClient {
     source: PropertySource,
@@ -28,6 +29,7 @@ pub(in crate::kafka) struct GroupClient {
     /// Under `read_committed` an offset that a transaction holds is waited for.
     isolation: &'static str,
     made: Mutex<Option<Made>>,
+    silence: Silence,
     /// The group was refused us, and nothing was answered since.
     is_refused: AtomicBool,
 }
@@ -37,12 +39,14 @@ impl GroupClient {
         source: &PropertySource,
         group: &Arc<str>,
         isolation: &'static str,
+        silence: &Silence,
     ) -> Arc<Self> {
         Arc::new(Self {
             source: Arc::clone(source),
             group: Arc::clone(group),
             isolation,
             made: Mutex::default(),
+            silence: silence.clone(),
             is_refused: AtomicBool::default(),
         })
     }
@@ -94,12 +98,14 @@ impl GroupClient {
         let asked = tokio::task::spawn_blocking(move || {
             let unmade = |reason| Trouble { reason, ..ErrorCode::InvalidArgument.into() };
             let client = this.client().map_err(unmade)?;
-            let answer = this.explained(&client, question(&client));
+            let began = Instant::now();
+            let answer =
+                this.explained(&client, question(&client)).inspect_err(|_| this.silence.failed(began));
             // The secrets may have been rotated.
             if answer.is_err()
                 && let Ok(now) = (this.source)()
             {
-                locked(&this.made).take_if(|(_, properties)| *properties != now);
+                locked(&this.made).take_if(|(_, properties, _)| *properties != now);
             }
             answer
         });
@@ -123,7 +129,8 @@ impl GroupClient {
 
     fn client(&self) -> Result<Arc<Client>, String> {
         let mut made = locked(&self.made);
-        if let Some((client, _)) = &*made {
+        close(made.take_if(|(.., at)| self.silence.came_after(*at)));
+        if let Some((client, ..)) = &*made {
             return Ok(Arc::clone(client));
         }
         let properties = (self.source)()?;
@@ -138,16 +145,20 @@ impl GroupClient {
             .set("retry.backoff.max.ms", "100")
             .set("reconnect.backoff.max.ms", "1000");
         let client = Arc::new(client_of(&config).map_err(|error| error.to_string())?);
-        *made = Some((Arc::clone(&client), properties));
+        *made = Some((Arc::clone(&client), properties, Instant::now()));
         Ok(client)
     }
 }
 
 impl Drop for GroupClient {
-    /// Closing a client blocks.
     fn drop(&mut self) {
-        if let Some(made) = locked(&self.made).take() {
-            std::thread::spawn(move || drop(made));
-        }
+        close(locked(&self.made).take());
+    }
+}
+
+/// Closing a client blocks.
+fn close(made: Option<Made>) {
+    if let Some(made) = made {
+        std::thread::spawn(move || drop(made));
     }
 }

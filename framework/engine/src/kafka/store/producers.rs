@@ -11,6 +11,7 @@ use uuid::Uuid;
 use crate::kafka::PropertySource;
 use crate::kafka::monitor::locked;
 use crate::kafka::producer::{Producer, Transaction, Trouble};
+use crate::kafka::silence::Silence;
 use crate::{Class, Failure};
 
 /// What every transactional.id of a sink in this group begins with.
@@ -23,6 +24,7 @@ pub(super) struct Producers {
     pub(super) group: Arc<str>,
     process: String,
     shelf: Mutex<Shelf>,
+    silence: Silence,
 }
 
 #[derive(Default)]
@@ -47,13 +49,14 @@ pub(super) struct Lease {
 }
 
 impl Producers {
-    pub(super) fn new(properties: &PropertySource, group: &Arc<str>) -> Self {
+    pub(super) fn new(properties: &PropertySource, group: &Arc<str>, silence: Silence) -> Self {
         let process = format!("{:016x}", Uuid::new_v4().as_u64_pair().1);
         Self {
             properties: Arc::clone(properties),
             group: Arc::clone(group),
             process,
             shelf: Mutex::default(),
+            silence,
         }
     }
 
@@ -87,6 +90,7 @@ impl Producers {
     fn lease(self: &Arc<Self>) -> Lease {
         let mut shelf = locked(&self.shelf);
         let (number, back, rests_since) = match shelf.open.pop_front() {
+            Some((number, _, since)) if self.silence.came_after(since) => (number, None, None),
             Some((number, producer, since)) => (number, Some(producer), Some(since)),
             None => (shelf.free.pop().unwrap_or(shelf.numbers), None, None),
         };
@@ -127,12 +131,13 @@ impl Lease {
 impl Drop for Lease {
     fn drop(&mut self) {
         let (from, number) = (Arc::clone(&self.from), self.number);
-        match (self.back.take(), tokio::runtime::Handle::try_current()) {
-            (None, Ok(runtime)) if self.began.is_some() => {
+        match (self.back.take(), self.began, tokio::runtime::Handle::try_current()) {
+            (None, Some(began), Ok(runtime)) => {
+                from.silence.failed(began);
                 runtime
                     .spawn(async move { from.shelve(number, from.open(&from.process, number).await.ok()) });
             }
-            (producer, _) => from.shelve(number, producer),
+            (producer, ..) => from.shelve(number, producer),
         }
     }
 }

@@ -9,6 +9,7 @@ use uuid::Uuid;
 
 use crate::kafka::monitor::GroupClient;
 use crate::kafka::producer::{GroupOffset, Trouble};
+use crate::kafka::silence::Silence;
 use crate::kafka::{ErrorCode, PropertySource, refusal};
 use crate::store::claim_rules::Locked;
 use crate::store::{Fence, Row, TopicIdentity};
@@ -108,10 +109,10 @@ pub(super) struct Offsets {
 }
 
 impl Offsets {
-    pub(super) fn new(properties: &PropertySource, group: &Arc<str>) -> Self {
+    pub(super) fn new(properties: &PropertySource, group: &Arc<str>, silence: &Silence) -> Self {
         Self {
-            latest: GroupClient::new(properties, group, "read_uncommitted"),
-            decided: GroupClient::new(properties, group, "read_committed"),
+            latest: GroupClient::new(properties, group, "read_uncommitted", silence),
+            decided: GroupClient::new(properties, group, "read_committed", silence),
             properties: Arc::clone(properties),
             group: Arc::clone(group),
         }
