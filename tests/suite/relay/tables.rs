@@ -57,6 +57,23 @@ async fn a_table_with_a_counter_alone_gets_event_ids<P: Home>() {
     assert_ne!(first.header("id"), second.header("id"));
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn the_outbox_of_a_relay_in_another_schema_is_refused() {
+    let on_postgres = async { is_taken(<Shop>::new("mine").await, Shop::new("theirs").await).await };
+    let on_mysql = async {
+        let (first, second) = (Shop::<Mysql>::new("mine").await, Shop::<Mysql>::new("theirs").await);
+        is_taken(first, Shop { url: second.db.database.root_url(), ..second }).await;
+    };
+    tokio::join!(on_postgres, on_mysql);
+}
+
+async fn is_taken<P: Home>(first: Shop<P>, mut second: Shop<P>) {
+    first.run_until_end().await;
+    let outbox = first.db.texts("SELECT outbox FROM oncesink_relays").await.remove(0);
+    second.lines = format!("outbox = '{outbox}'").leak();
+    second.says(&["run", "--until-end"], PREFLIGHT, &format!("is the outbox of relay {}", first.name)).await;
+}
+
 async fn other_columns_are_named_in_the_file<P: Home>() {
     let mut shop = Shop::<P>::new("named").await;
     let id = "0a1b2c3d-4e5f-4a6a-8a6a-6a6a6a6a6a6f";

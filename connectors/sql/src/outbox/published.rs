@@ -8,7 +8,7 @@ use oncesink_engine::relay::{Backlog, Entry, Ledger, Outbox, OutboxKeys, Page};
 use oncesink_engine::{Batch, Class, Failure, Sink, SinkError, Statements, TopicPartition, Written};
 use uuid::Uuid;
 
-use super::tables::Tables;
+use super::tables::{RELAYS, Tables};
 use super::{OutboxStore, Table, dialect, unfit};
 
 /// How columns begin by which other relays mark what they have published.
@@ -51,6 +51,7 @@ impl<S: OutboxStore> Sink<S> for Published<S> {
         let mut opened = Self { relay, tables, table, source: None, blind: found.blind, store: PhantomData };
         opened.source = opened.enlisted(tx, &keys.relay).await?;
         if opened.source.is_none() {
+            opened.refuse_taken(tx).await?;
             opened.refuse_marked(tx).await?;
         }
         Ok(opened)
@@ -97,16 +98,39 @@ impl<S: OutboxStore> Published<S> {
             format!("SELECT relay, outbox, source FROM {relays} WHERE relay = {relay} OR outbox = {outbox}");
         let Some(row) = S::ask(tx, &question).await?.pop() else { return Ok(None) };
         match (row.text(0)?, row.text(1)?) {
-            (other, _) if other != name => Err(Failure::fatal(format!(
-                "{shown} is the outbox of relay {other}, and two relays would publish its events twice. To rename that relay, stop it, see that its status \
-                 shows a lag of 0, and run: DELETE FROM {relays} WHERE outbox = {outbox}"
-            ))),
+            (other, _) if other != name => Err(self.taken(&other, relays)),
             (_, other) if other != shown => Err(Failure::fatal(format!(
                 "relay {name} has the outbox {other}; another outbox needs a relay of another name. If that table was renamed, run: UPDATE {relays} SET outbox = \
                  {outbox} WHERE relay = {relay}"
             ))),
             _ => row.token(2).map(Some),
         }
+    }
+
+    /// At the first start: a relay whose offsets are in another schema has its row there.
+    async fn refuse_taken(&self, tx: &mut S::Tx) -> Result<(), Failure> {
+        let schemas = format!(
+            "SELECT concat(table_schema, '') FROM information_schema.tables WHERE table_name = '{RELAYS}' AND table_schema <> {}",
+            Self::literal(&S::names(tx).schema)
+        );
+        let outbox = Self::literal(&self.tables.shown());
+        for schema in S::ask(tx, &schemas).await? {
+            let relays = dialect::<S>().qualified(&schema.text(0)?, RELAYS);
+            let found = S::ask(tx, &format!("SELECT relay FROM {relays} WHERE outbox = {outbox}")).await;
+            if let Some(row) = found.map_err(|failure| failure.context("looking for other relays"))?.pop() {
+                return Err(self.taken(&row.text(0)?, &relays));
+            }
+        }
+        Ok(())
+    }
+
+    fn taken(&self, other: &str, relays: &str) -> Failure {
+        let shown = self.tables.shown();
+        Failure::fatal(format!(
+            "{shown} is the outbox of relay {other}, and two relays would publish its events twice. To rename that relay, stop it, see that its status \
+             shows a lag of 0, and run: DELETE FROM {relays} WHERE outbox = {}",
+            Self::literal(&shown)
+        ))
     }
 
     /// At the first start: to us every row is an event that waits. What a value means is only guessed, so no DELETE is advised.

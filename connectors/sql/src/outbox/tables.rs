@@ -8,7 +8,7 @@ use crate::bookkeeping;
 use crate::offsets::Names;
 use crate::offsets::extra::Extra;
 
-const RELAYS: &str = "oncesink_relays";
+pub(super) const RELAYS: &str = "oncesink_relays";
 const DEAD_EVENTS: &str = "oncesink_dead_events";
 
 /// Their names.
