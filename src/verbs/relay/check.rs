@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use oncesink::Class;
-use oncesink::config::{RelaySection, SinkSection};
+use oncesink::config::{OnBadRecord, RelaySection, SinkSection};
 use oncesink::relay::{Inspection, promise, transactional_id};
 
 use super::{Waiting, ledger_of};
@@ -32,11 +32,7 @@ pub(crate) async fn check(
     let outbox = context.relay(sink)?.inspect(SAMPLED).await;
     match &outbox {
         Ok(outbox) => {
-            found.checks.push(Finding::new(
-                "outbox",
-                &outbox.table,
-                events(sink, relay, outbox, &mut topics),
-            ));
+            found.checks.push(events(sink, relay, outbox, &mut topics));
             found.checks.extend(
                 outbox.remarks.iter().map(|remark| Finding::warning("outbox", &outbox.table, remark.clone())),
             );
@@ -98,17 +94,25 @@ fn events(
     relay: &RelaySection,
     outbox: &Inspection,
     topics: &mut BTreeSet<String>,
-) -> Result<String, String> {
+) -> Finding {
+    let mut first_bad = None;
     for event in &outbox.events {
-        let address = event.address(&relay.topic);
-        topics.insert(
-            address
-                .map_err(|why| {
-                    format!("the event at position {} cannot be published: {why}", event.position)
-                })?
-                .topic,
-        );
+        match event.address(&relay.topic) {
+            Ok(address) => drop(topics.insert(address.topic)),
+            Err(why) => first_bad = first_bad.or(Some((event.position, why))),
+        }
     }
-    let unknown = if topics.is_empty() { "; its topics can be checked once events wait" } else { "" };
-    Ok(format!("{}{unknown}", Waiting::of(sink, outbox)))
+    let Some((position, why)) = first_bad else {
+        let unknown = if topics.is_empty() { "; its topics can be checked once events wait" } else { "" };
+        return Finding::new("outbox", &outbox.table, Ok(format!("{}{unknown}", Waiting::of(sink, outbox))));
+    };
+    let bad = format!("the event at position {position} cannot be published: {why}");
+    match relay.on_bad_event {
+        OnBadRecord::DeadLetter => Finding::warning(
+            "outbox",
+            &outbox.table,
+            format!("{bad}; it will be moved to oncesink_dead_events"),
+        ),
+        _ => Finding::new("outbox", &outbox.table, Err(bad)),
+    }
 }

@@ -61,7 +61,8 @@ async fn dead_events_are_kept_whole_and_the_others_flow<P: Home>() {
            UPDATE oncesink_outbox SET headers = '[1]' WHERE position = 5; UPDATE oncesink_outbox SET headers = '{{"id": "x"}}' WHERE position = 6"#
     );
     shop.db.execute(&rows).await;
-    shop.says(&["check"], PREFLIGHT, "position 2 cannot be published").await;
+    let said = shop.says(&["check"], PREFLIGHT, ".none").await;
+    assert!(said.lines().any(|line| line.contains("WARN") && line.contains("position 2 cannot")), "{said}");
     shop.run_until_end().await;
     // Reading the ledger again keeps nothing twice.
     shop.says(&["reset", &shop.name, &shop.ledger(), "--to", "earliest", "--reason", "x"], 0, "to 0").await;
