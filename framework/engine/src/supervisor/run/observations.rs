@@ -92,7 +92,7 @@ impl<S: Store> Supervisor<S> {
         gone.iter().for_each(|place| self.live.moves(&place.into(), Cause::Stranger));
         for Estranged { place, holder, .. } in &estranged {
             let why = format!(
-                "the group gave it to {holder}, which is no sink, and records wait. End that program, or give it another group"
+                "the group gave it to {holder}, which is no sink or one that hangs, and records wait. End that program, or give it another group"
             );
             self.live.stands(place.into(), Cause::Stranger, holder, &why, "");
         }
