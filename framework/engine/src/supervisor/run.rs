@@ -500,28 +500,6 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    fn stop(&mut self) {
-        tracing::info!("{}: stopping: the transactions in flight are finished", self.settings.name);
-        self.stop_as(Ended::Stopped);
-    }
-
-    fn stop_as(&mut self, ended: Ended) {
-        self.keep_hold();
-        self.stopping = Some(Stopping::Draining { until: Instant::now() + self.settings.drain });
-        self.step(Event::Shutdown);
-        // Drained at once when nothing was open.
-        if let Some(Over::Ended(over @ Ended::Stopped)) = &mut self.over {
-            *over = ended;
-        } else {
-            self.log_lines.ending = Some(ended);
-        }
-    }
-
-    fn withdraw(&mut self) {
-        self.stopping = Some(Stopping::Withdrawing { until: Instant::now() + WITHDRAW_MAX });
-        self.step(Event::DrainOverdue);
-    }
-
     /// Brings what metrics see up to date.
     fn show(&mut self) {
         if !std::mem::take(&mut self.dirty) {
@@ -551,42 +529,6 @@ impl<S: Store> Supervisor<S> {
         }
         let settled = self.partitions.iter().all(|(_, partition)| partition.is_settled());
         self.log_lines.settled(settled, &self.partitions);
-    }
-
-    /// Writers first: their queues must be gone before the client closes.
-    async fn close(mut self, mut events: UnboundedReceiver<kafka::Event>) -> Over {
-        self.watchers.iter().for_each(tokio::task::AbortHandle::abort);
-        for writer in &self.writers {
-            let _ = writer.instructions.send(Instruction::End);
-        }
-        if self.store.seat().is_some() {
-            // Only a member can note why a partition stopped.
-            self.finish_halts().await;
-        }
-        self.consumer.send(Command::Stop { deadline: CLOSE_MAX });
-        let stopped = async {
-            while let Some(event) = events.recv().await {
-                if matches!(event, kafka::Event::Stopped { .. }) {
-                    return;
-                }
-            }
-        };
-        if tokio::time::timeout(CLOSE_MAX + WITHDRAW_MAX, stopped).await.is_err() {
-            tracing::warn!("the Kafka client did not close in time; it is left behind");
-        }
-        self.finish_halts().await;
-        self.let_go().await;
-        self.live.set_joined(false);
-        self.live.rest();
-        self.live.partitions().clear();
-        match self.over.take() {
-            Some(Over::Ended(Ended::Stopped)) => {
-                self.log_lines.ended();
-                Over::Ended(self.log_lines.ending.take().unwrap_or(Ended::Stopped))
-            }
-            Some(over) => over,
-            None => Over::ClientLost,
-        }
     }
 }
 
