@@ -51,7 +51,6 @@ async fn too_large_stops_the_relay_until_it_is_skipped<P: Home>() {
 
 async fn dead_events_are_kept_whole_and_the_others_flow<P: Home>() {
     let mut shop = Shop::<P>::new("dead").await;
-    shop.lines = "on_bad_event = 'dead-letter'";
     let nullable =
         if P::KIND == "mysql" { "MODIFY aggregate_id text" } else { "ALTER aggregate_id DROP NOT NULL" };
     let rows = format!(
@@ -61,6 +60,9 @@ async fn dead_events_are_kept_whole_and_the_others_flow<P: Home>() {
            UPDATE oncesink_outbox SET headers = '[1]' WHERE position = 5; UPDATE oncesink_outbox SET headers = '{{"id": "x"}}' WHERE position = 6"#
     );
     shop.db.execute(&rows).await;
+    let said = shop.says(&["check"], PREFLIGHT, "position 2 cannot be published").await;
+    assert!(said.lines().any(|line| line.contains("FIX") && line.contains("position 2 cannot")), "{said}");
+    shop.lines = "on_bad_event = 'dead-letter'";
     let said = shop.says(&["check"], PREFLIGHT, ".none").await;
     assert!(said.lines().any(|line| line.contains("WARN") && line.contains("position 2 cannot")), "{said}");
     shop.run_until_end().await;
