@@ -1,0 +1,172 @@
+# promtool test rules rules.test.yml
+# One value a minute. Each test has series that must stay silent beside those that must not.
+rule_files: [rules.yml]
+tests:
+  - name: a sink that is down in one process, not one that starts
+    interval: 1m
+    input_series:
+      - series: oncesink_sink_up{sink="orders",instance="a"}
+        values: 0+0x10
+      - series: oncesink_sink_up{sink="orders",instance="b"}
+        values: 1+0x10
+      - series: oncesink_sink_up{sink="starts"}
+        values: 0 0 1+0x8
+    alert_rule_test:
+      - { alertname: OncesinkSinkDown, eval_time: 1m, exp_alerts: [] }
+      - alertname: OncesinkSinkDown
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: critical, sink: orders }
+            exp_annotations: { summary: "Sink orders does not work. /readyz says why." }
+
+  - name: a sink without a process, not one whose process was replaced
+    interval: 1m
+    input_series:
+      - series: oncesink_sink_up{sink="orders"}
+        values: 1 1 stale
+      - series: oncesink_sink_up{sink="moved",instance="a"}
+        values: 1 1 stale
+      - series: oncesink_sink_up{sink="moved",instance="b"}
+        values: _ _ _ _ 1+0x120
+    alert_rule_test:
+      - { alertname: OncesinkSinkGone, eval_time: 3m, exp_alerts: [] }
+      - alertname: OncesinkSinkGone
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: { severity: critical, sink: orders }
+            exp_annotations: { summary: "No process of sink orders answers." }
+
+  - name: a partition that is stopped or refused, not one that a person has paused
+    interval: 1m
+    input_series:
+      - series: oncesink_partition_state{topic="t",partition="0",state="stopped",instance="a"}
+        values: 1 1 stale
+      - series: oncesink_partition_state{topic="t",partition="0",state="stopped",instance="b"}
+        values: _ _ 1 stale
+      - series: oncesink_partition_state{topic="t",partition="1",state="refused"}
+        values: 1 1 1 stale
+      - series: oncesink_partition_state{topic="t",partition="2",state="paused"}
+        values: 1+0x4
+      - series: oncesink_partition_state{topic="t",partition="3",state="running"}
+        values: 1+0x4
+    alert_rule_test:
+      - alertname: OncesinkPartitionStopped
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical, topic: t, partition: "0" }
+            exp_annotations: { summary: "t/0 waits for a person. See oncesink status." }
+          - exp_labels: { severity: critical, topic: t, partition: "1" }
+            exp_annotations: { summary: "t/1 waits for a person. See oncesink status." }
+      - { alertname: OncesinkPartitionStopped, eval_time: 4m, exp_alerts: [] }
+
+  - name: what is blocked for long, not what passes
+    interval: 1m
+    input_series:
+      - series: oncesink_standstills{sink="orders",cause="table"}
+        values: 2+0x10
+      - series: oncesink_standstills{sink="orders",cause="database"}
+        values: 1 1 1 0+0x7
+      - series: oncesink_standstills{sink="orders",cause="stopped"}
+        values: 1+0x10
+    alert_rule_test:
+      - { alertname: OncesinkBlocked, eval_time: 2m, exp_alerts: [] }
+      - alertname: OncesinkBlocked
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, sink: orders, cause: table }
+            exp_annotations: { summary: "Sink orders is held up (table). /readyz says why." }
+
+  - name: lag of one partition, not a burst
+    interval: 1m
+    input_series:
+      - series: oncesink_lag_seconds{topic="t",partition="0"}
+        values: 0+60x20
+      - series: oncesink_lag_seconds{topic="t",partition="1"}
+        values: 0+0x20
+      - series: oncesink_lag_seconds{topic="burst",partition="0"}
+        values: 900 600 400 0+0x17
+    alert_rule_test:
+      - { alertname: OncesinkLag, eval_time: 2m, exp_alerts: [] }
+      - alertname: OncesinkLag
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, topic: t }
+            exp_annotations: { summary: "t is 20m 0s behind." }
+
+  - name: retention is told before it reaches unread records
+    interval: 1m
+    input_series:
+      # Reached in minute 100.
+      - series: oncesink_log_start_offset{topic="stands",partition="0"}
+        values: 0+10x90
+      - series: oncesink_stored_offset{topic="stands",partition="0"}
+        values: 1000+0x90
+      - series: oncesink_lag_records{topic="stands",partition="0"}
+        values: 0+10x90
+      # Reads half as fast as is written. Reached in minute 150.
+      - series: oncesink_log_start_offset{topic="slow",partition="0"}
+        values: 0+10x90
+      - series: oncesink_stored_offset{topic="slow",partition="0"}
+        values: 750+5x90
+      - series: oncesink_lag_records{topic="slow",partition="0"}
+        values: 250+5x90
+      # Most is unread, and it gains.
+      - series: oncesink_log_start_offset{topic="backlog",partition="0"}
+        values: 0+10x90
+      - series: oncesink_stored_offset{topic="backlog",partition="0"}
+        values: 0+20x90
+      - series: oncesink_lag_records{topic="backlog",partition="0"}
+        values: 9000-10x90
+      # Keeps up, while a large segment is deleted.
+      - series: oncesink_log_start_offset{topic="well",partition="0"}
+        values: 0+0x44 900+0x45
+      - series: oncesink_stored_offset{topic="well",partition="0"}
+        values: 1000+10x90
+      - series: oncesink_lag_records{topic="well",partition="0"}
+        values: 5+0x90
+      # All was read, and then deleted.
+      - series: oncesink_log_start_offset{topic="empty",partition="0"}
+        values: 50+0x90
+      - series: oncesink_stored_offset{topic="empty",partition="0"}
+        values: 50+0x90
+      - series: oncesink_lag_records{topic="empty",partition="0"}
+        values: 0+0x90
+    alert_rule_test:
+      - { alertname: OncesinkRetentionNear, eval_time: 55m, exp_alerts: [] }
+      - alertname: OncesinkRetentionNear
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: { severity: critical, topic: stands, partition: "0" }
+            exp_annotations: { summary: "Retention may delete unread records of stands/0." }
+          - exp_labels: { severity: critical, topic: slow, partition: "0" }
+            exp_annotations: { summary: "Retention may delete unread records of slow/0." }
+
+  - name: a dead letter of the first batch
+    interval: 1m
+    input_series:
+      - series: oncesink_records_dead_lettered_total{topic="t",reason="unique"}
+        values: 0 1+0x30
+      - series: oncesink_records_dead_lettered_total{topic="clean",reason="unique"}
+        values: 0+0x30
+    alert_rule_test:
+      - alertname: OncesinkDeadLetters
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: warning, topic: t }
+            exp_annotations: { summary: "Records of t were set aside. See oncesink dead-letters list." }
+      - { alertname: OncesinkDeadLetters, eval_time: 20m, exp_alerts: [] }
+
+  - name: an event that waits in an outbox
+    interval: 1m
+    input_series:
+      - series: oncesink_relay_oldest_event_seconds{relay="shop"}
+        values: 0+60x15
+      - series: oncesink_relay_oldest_event_seconds{relay="busy"}
+        values: 1+0x15
+    alert_rule_test:
+      - { alertname: OncesinkOutboxLag, eval_time: 7m, exp_alerts: [] }
+      - alertname: OncesinkOutboxLag
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: warning, relay: shop }
+            exp_annotations: { summary: "An event of relay shop waits for 15m 0s." }
