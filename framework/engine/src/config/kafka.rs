@@ -10,6 +10,7 @@ use super::secret::Secret;
 use super::section::Section;
 use super::tree::{Node, Table, Value};
 use crate::kafka::GroupProtocol;
+use crate::kafka::login::{self, Login};
 
 /// What librdkafka knows about its properties; given from outside, so that reading a file needs no client.
 pub trait KafkaProperties: Sync {
@@ -81,7 +82,6 @@ const ALIASES: [&str; 2] = ["brokers", "metadata.broker.list"];
 const PROTOCOL: &str = "group.protocol";
 const SESSION_TIMEOUT: &str = "session.timeout.ms";
 const POLL_INTERVAL: &str = "max.poll.interval.ms";
-const MECHANISMS: [&str; 2] = ["sasl.mechanism", "sasl.mechanisms"];
 
 /// A killed process blocks its successor until the group lets it go. The database fences a false eviction off, which makes that one cheap.
 pub(crate) const SESSION_TIMEOUT_MS: &str = "10000";
@@ -148,9 +148,10 @@ pub(crate) fn read(mut section: Section<'_>, known: &dyn KafkaProperties) -> Opt
         }
     });
     let names = known.known();
-    let names: Vec<&str> = names.iter().map(String::as_str).chain(["brokers"]).collect();
+    let names: Vec<&str> = names.iter().map(String::as_str).chain(["brokers"]).chain(login::KEYS).collect();
     let mut properties = BTreeMap::new();
     let mut places: BTreeMap<String, Place> = BTreeMap::new();
+    let count = given.len();
     for (name, (written, node)) in given {
         match property(&name, &written, &node, &names, known) {
             Ok(value) => {
@@ -165,6 +166,12 @@ pub(crate) fn read(mut section: Section<'_>, known: &dyn KafkaProperties) -> Opt
             &section.at,
             "key \"brokers\" is missing in [kafka]; write for instance: brokers = \"localhost:9092\"",
         );
+    }
+    // A key that was refused would be missed here, and told a second time.
+    if properties.len() == count
+        && let Err(mistake) = Login::read(&|key| properties.get(key).map(Secret::expose))
+    {
+        section.problems.add(places.get(mistake.key).unwrap_or(&section.at), format!("kafka: {mistake}"));
     }
     let protocol = match properties.get(PROTOCOL).map(Secret::expose) {
         Some("consumer") => GroupProtocol::Consumer,
@@ -249,10 +256,8 @@ fn property(
             value.template()
         ));
     }
-    if MECHANISMS.contains(&name) && value.expose().trim().eq_ignore_ascii_case("OAUTHBEARER") {
-        return Err(format!(
-            "kafka: {written:?}: OAUTHBEARER needs a token, and this build has no way to get one; write PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"
-        ));
+    if login::KEYS.contains(&name) {
+        return Ok(value);
     }
     match known.check(name, value.expose()) {
         Ok(()) => Ok(value),

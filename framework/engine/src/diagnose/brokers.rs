@@ -13,6 +13,7 @@ use rdkafka::ClientConfig;
 
 use super::greeting;
 use crate::diagnose::{self, Files, Keys, Met, Verify};
+use crate::kafka::login;
 
 /// The names of the properties, as they stand in the section of the file.
 const KEYS: Keys = Keys {
@@ -127,6 +128,7 @@ pub(crate) fn refusal(words: Option<&str>, config: &ClientConfig) -> Option<Stri
     };
     let what = match hint {
         Hint::ServerCertificate | Hint::ClientCertificate => certificates(hint, host, port, config)?,
+        Hint::Password if config.get(login::METHOD).is_some() => refused_token(words, config),
         Hint::Password => "the broker refuses the user of sasl.username, or the password of sasl.password".to_owned(),
         Hint::Mechanism => {
             let offered = words.rsplit("supported mechanisms: ").next().unwrap_or_default();
@@ -138,6 +140,15 @@ pub(crate) fn refusal(words: Option<&str>, config: &ClientConfig) -> Option<Stri
         Hint::Closed => listener(host, port, config)?,
     };
     Some(told(host, port, what))
+}
+
+fn refused_token(words: &str, config: &ClientConfig) -> String {
+    let said = words.split_once("SASL authentication error: ").map_or(words, |(_, said)| said);
+    let cure = match config.get(login::METHOD) {
+        Some(login::MSK) => "the region, and whether the IAM policy allows kafka-cluster:Connect",
+        _ => "the issuer, audience, scope and sasl.oauthbearer.extensions that it expects",
+    };
+    format!("the broker refuses the token ({said}). Look at {cure}")
 }
 
 /// What a listener speaks, if it is not what the configuration says; none when it is, or nobody can be met.

@@ -10,13 +10,14 @@ use std::sync::mpsc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use rdkafka::consumer::{BaseConsumer, Consumer};
+use rdkafka::consumer::Consumer;
 use rdkafka::error::KafkaResult;
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::context::{Context, Note};
 use super::events::{Command, Event, FatalKind};
 use super::ffi::{self, ConsumerQueue, DrainQueue, EventFd, SharedClient, SharedQueue};
+use super::login::{self, Tokens};
 use super::membership::{Action, Input, Membership};
 use super::seat::{Seat, Tenancy};
 use super::settings::ConsumerSettings;
@@ -46,6 +47,7 @@ pub struct ConsumerHandle {
     wake: Arc<EventFd>,
     clock: Arc<Clock>,
     thread: Option<JoinHandle<()>>,
+    tokens: Tokens,
 }
 
 impl ConsumerHandle {
@@ -58,6 +60,11 @@ impl ConsumerHandle {
     /// Time since the thread's last turn; more than a second means that it hangs.
     pub fn last_tick(&self) -> Duration {
         self.clock.since_last()
+    }
+
+    /// Why it cannot log in for want of a token.
+    pub(crate) fn lack_of_token(&self) -> Option<String> {
+        self.tokens.lack().map(|lack| lack.to_string())
     }
 
     /// Waits for the thread to end; blocks, and for ever unless it was told to stop.
@@ -115,10 +122,9 @@ pub fn start_seated(
     events: UnboundedSender<Event>,
     seat: Option<Seat>,
 ) -> Result<(ConsumerHandle, Vec<DrainQueue>), ClientError> {
-    let client: BaseConsumer<Context> = settings
-        .client_config()
-        .create_with_context(Context::default())
+    let client = login::create(&settings.client_config(), Context::default())
         .map_err(|error| ClientError::new(&error))?;
+    let tokens = client.tokens.clone();
     let client: SharedClient = Arc::new(std::mem::ManuallyDrop::new(client));
     let wake = Arc::new(EventFd::new().map_err(|error| ClientError::new(&error))?);
     let queue = ConsumerQueue::of(&client, Arc::clone(&wake))
@@ -149,7 +155,7 @@ pub fn start_seated(
         .name("oncesink-consumer".into())
         .spawn(move || run(turner))
         .map_err(|error| ClientError::new(&error))?;
-    Ok((ConsumerHandle { commands, wake, clock, thread: Some(thread) }, drains))
+    Ok((ConsumerHandle { commands, wake, clock, thread: Some(thread), tokens }, drains))
 }
 
 fn run(turner: Turner) {

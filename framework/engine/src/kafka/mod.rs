@@ -11,6 +11,10 @@ pub(crate) use settings::{ANSWER_MAX, CLIENT_ID, METADATA_EVERY, METADATA_INTERV
 pub use settings::{ConsumerSettings, FORCED_PROPERTIES, GroupProtocol};
 mod properties;
 pub use properties::{PropertyError, check_property, known_properties};
+pub(crate) mod login;
+mod secrets;
+pub(crate) use secrets::Secrets;
+pub use secrets::reload_secrets;
 mod events;
 pub use events::{ClaimNumber, Command, Event, FatalKind, Start, Tenure};
 mod consumer;

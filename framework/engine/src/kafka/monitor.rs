@@ -31,8 +31,9 @@ use rdkafka::error::KafkaError;
 
 use super::consumer::ClientError;
 use super::ffi::{self, AdminError, OffsetAnswer, OffsetQuery, Patience};
+use super::login::{self, LoggedIn, NO_TOKEN, NoToken};
 use super::silence::Silence;
-use super::{ErrorCode, context, refusal, settings};
+use super::{ErrorCode, Secrets, context, refusal, settings};
 use crate::diagnose::brokers::{self, LastWords};
 use crate::record::TopicPartition;
 use crate::topics::Topics;
@@ -65,6 +66,7 @@ impl MonitorError {
     /// The error of the first question, with what helps; a refusal says that itself.
     pub fn with_remedy(&self, brokers: &str) -> String {
         match self {
+            Self::Transient(words) if words.starts_with(NO_TOKEN) => words.clone(),
             Self::Transient(words) => advertised::misled(words, brokers).unwrap_or_else(|| {
                 format!("{self}. Check brokers = {brokers:?} and security.protocol in [kafka]")
             }),
@@ -159,7 +161,7 @@ pub(crate) fn is_login(code: ErrorCode) -> bool {
     matches!(code, ErrorCode::Authentication | ErrorCode::SaslAuthenticationFailed | ErrorCode::SSL)
 }
 
-type Client = BaseConsumer<Listener>;
+type Client = LoggedIn<BaseConsumer<Listener>>;
 
 /// Properties with the secrets as they are now.
 pub type PropertySource = Arc<dyn Fn() -> Result<BTreeMap<String, String>, String> + Send + Sync>;
@@ -168,6 +170,7 @@ struct Inner {
     /// Read again when a question fails.
     source: Option<PropertySource>,
     properties: Mutex<BTreeMap<String, String>>,
+    secrets: Mutex<Secrets>,
     client: Mutex<Arc<Client>>,
     unknown: Mutex<Unknown>,
     /// That of a store, and when it was last looked at.
@@ -236,10 +239,12 @@ impl Monitor {
         source: Option<PropertySource>,
         silence: Option<&Silence>,
     ) -> Result<Self, ClientError> {
+        let secrets = Mutex::new(Secrets::of(&properties));
         let client = Mutex::new(Arc::new(create(&properties)?));
         let properties = Mutex::new(properties);
         let silence = silence.map(|silence| (silence.clone(), Mutex::new(Instant::now())));
-        Ok(Self(Arc::new(Inner { source, properties, client, unknown: Mutex::default(), silence })))
+        let unknown = Mutex::default();
+        Ok(Self(Arc::new(Inner { source, properties, secrets, client, unknown, silence })))
     }
 
     /// The cluster's id.
@@ -389,7 +394,7 @@ fn client_of(config: &ClientConfig) -> Result<Client, ClientError> {
     if let Some(flaw) = brokers::flaw_of_files(config) {
         return Err(ClientError(flaw));
     }
-    config.create_with_context(Listener::default()).map_err(|error| ClientError::new(&error))
+    login::create(config, Listener::default()).map_err(|error| ClientError::new(&error))
 }
 
 fn config(properties: &BTreeMap<String, String>) -> ClientConfig {
@@ -413,13 +418,23 @@ fn config(properties: &BTreeMap<String, String>) -> ClientConfig {
 impl Inner {
     fn ask<T>(&self, question: impl FnOnce(&Client) -> Result<T, AdminError>) -> Result<T, MonitorError> {
         self.heed_silence();
-        let (client, began) = (Arc::clone(&locked(&self.client)), Instant::now());
+        if locked(&self.secrets).is_look_due() {
+            self.renew();
+        }
+        let client = Arc::clone(&locked(&self.client));
+        let listener = client.context();
+        if !listener.answered.load(Ordering::Relaxed)
+            && let Some(lack) = client.tokens.lack_when_tried()
+        {
+            self.renew();
+            return Err(lack.into());
+        }
+        let began = Instant::now();
         let answer = question(&client);
         if let (Err(_), Some((silence, _))) = (&answer, &self.silence) {
             silence.failed(began);
         }
         ffi::serve(&client);
-        let listener = rdkafka::consumer::Consumer::context(&*client);
         answer
             .inspect(|_| {
                 listener.answered.store(true, Ordering::Relaxed);
@@ -427,7 +442,10 @@ impl Inner {
             })
             .map_err(|error| {
                 self.renew();
-                self.explained(MonitorError::from(error), listener)
+                match client.tokens.lack() {
+                    Some(lack) => MonitorError::Transient(lack.to_string()),
+                    None => self.explained(MonitorError::from(error), listener),
+                }
             })
     }
 
@@ -456,11 +474,12 @@ impl Inner {
         }
     }
 
-    /// A question failed: perhaps because the secrets have changed. Then the next one is asked with those of now.
+    /// Where the secrets have changed, the next question is asked with those of now.
     fn renew(&self) {
         let Some(Ok(now)) = self.source.as_ref().map(|source| source()) else { return };
-        let changed = *locked(&self.properties) != now;
-        if changed {
+        let mut secrets = locked(&self.secrets);
+        if secrets.differ_from(&now) == Ok(true) {
+            *secrets = Secrets::of(&now);
             *locked(&self.properties) = now;
             self.replace_client("the secrets of [kafka] have changed, the monitor's client is replaced");
         }
@@ -471,6 +490,9 @@ impl Inner {
         match create(&properties) {
             Ok(fresh) => {
                 tracing::warn!("{why}");
+                // Or a refusal would be taken for one at the start, which ends a sink.
+                let answered = locked(&self.client).context().answered.load(Ordering::Relaxed);
+                fresh.context().answered.store(answered, Ordering::Relaxed);
                 let old = std::mem::replace(&mut *locked(&self.client), Arc::new(fresh));
                 // Destroying a client may wait for its connections.
                 std::thread::spawn(move || drop(old));
@@ -517,6 +539,16 @@ fn ends_of(place: &TopicPartition, answers: &[Found]) -> Result<Ends, String> {
     };
     let ((log_start, _), (high_watermark, leader_epoch), (last_stable, _)) = (of(0)?, of(1)?, of(2)?);
     Ok(Ends { log_start, high_watermark, last_stable, leader_epoch })
+}
+
+impl From<NoToken> for MonitorError {
+    fn from(lack: NoToken) -> Self {
+        if lack.is_refusal {
+            Self::Authentication(lack.to_string())
+        } else {
+            Self::Transient(lack.to_string())
+        }
+    }
 }
 
 impl From<AdminError> for MonitorError {

@@ -43,5 +43,8 @@ pub fn headers(given: &[Header]) -> Vec<Header> {
 /// # Errors
 /// Its words.
 pub fn client(settings: &ConsumerSettings) -> Result<(), String> {
-    settings.client_config().create_native_config().map(drop).map_err(|error| error.to_string())
+    super::login::for_librdkafka(&settings.client_config())
+        .create_native_config()
+        .map(drop)
+        .map_err(|error| error.to_string())
 }

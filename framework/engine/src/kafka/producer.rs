@@ -20,8 +20,8 @@ use rdkafka::{Offset, TopicPartitionList};
 
 use self::client::{Client, Native, Reports};
 pub use self::words::{GroupOffset, Header, Member, Outgoing, Trouble, Verdict};
-use super::ErrorCode;
 use super::ffi::transaction as native;
+use super::{ErrorCode, PropertySource, Secrets};
 use crate::record::TopicPartition;
 
 /// After this long the brokers abort a transaction, and a call is given up.
@@ -35,6 +35,7 @@ const SENT_ONCE: Duration = Duration::from_millis(350);
 pub struct Producer {
     client: Client,
     found: HashSet<String>,
+    secrets: Secrets,
 }
 
 impl Producer {
@@ -43,6 +44,7 @@ impl Producer {
     /// # Errors
     /// The brokers do not answer or do not allow it, or librdkafka refuses the properties.
     pub async fn open(properties: &BTreeMap<String, String>, id: &str) -> Result<Self, Trouble> {
+        let secrets = Secrets::of(properties);
         let client = Client::new(properties, id)?;
         let opened = client.call(|native| {
             // Asked before a broker is connected, librdkafka looks again only after half a second.
@@ -50,7 +52,12 @@ impl Producer {
             Ok(native.init_transactions(TRANSACTION_TIMEOUT)?)
         });
         opened.await?;
-        Ok(Self { client, found: HashSet::new() })
+        Ok(Self { client, found: HashSet::new(), secrets })
+    }
+
+    /// Whether a look at the secrets was called for, and they have changed since it was opened.
+    pub(super) fn is_outdated(&self, source: &PropertySource) -> bool {
+        self.secrets.is_look_due() && self.secrets.are_outdated(source)
     }
 
     /// Whether a topic is there, asked once. Without this its first record waits for up to a second, and one for a missing topic for three.

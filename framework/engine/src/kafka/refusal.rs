@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::ErrorCode;
+use super::{ErrorCode, login};
 use crate::command_hints::quoted;
 
 type Properties = BTreeMap<String, String>;
@@ -90,6 +90,9 @@ impl Right<'_> {
     fn granted(self, properties: &Properties) -> (String, String) {
         match self {
             Self::Id(id) => grant(properties, "Write", "transactional-id", id),
+            Self::IdsFrom(prefix) if is_iam(properties) => {
+                grant(properties, "Write", "transactional-id", &format!("{prefix}*"))
+            }
             Self::IdsFrom(prefix) => {
                 let (user, grant) = Self::Id(prefix).granted(properties);
                 (user, format!("{grant} --resource-pattern-type prefixed"))
@@ -104,7 +107,13 @@ impl Right<'_> {
 fn grant(properties: &Properties, operation: &str, kind: &str, name: &str) -> (String, String) {
     let get = |key: &str| properties.get(key).map(String::as_str).unwrap_or_default();
     let protocol = get("security.protocol").to_ascii_lowercase();
+    if is_iam(properties) {
+        return ("our AWS identity".to_owned(), policy(operation, kind, name));
+    }
     let (user, principal) = match (protocol.as_str(), get("sasl.username")) {
+        _ if !get(login::METHOD).is_empty() => {
+            ("the subject of the token".to_owned(), "User:'its subject'".to_owned())
+        }
         ("ssl", _) => ("the subject of ssl.certificate.location".to_owned(), "User:'its subject'".to_owned()),
         (protocol, user) if protocol.starts_with("sasl") && !user.is_empty() => {
             (format!("user {user}"), quoted(&format!("User:{user}")))
@@ -119,9 +128,35 @@ fn grant(properties: &Properties, operation: &str, kind: &str, name: &str) -> (S
     (user, grant)
 }
 
+/// Under IAM, Kafka's own lists of rights have no effect.
+fn policy(operation: &str, kind: &str, name: &str) -> String {
+    let [describe, act] = match (kind, operation) {
+        ("group", _) => ["DescribeGroup", "AlterGroup"],
+        ("topic", "Read") => ["DescribeTopic", "ReadData"],
+        ("topic", _) => ["DescribeTopic", "WriteData"],
+        _ => ["DescribeTransactionalId", "AlterTransactionalId"],
+    };
+    format!("in its IAM policy allow kafka-cluster:{describe} and kafka-cluster:{act} on the {kind} {name}")
+}
+
+fn is_iam(properties: &Properties) -> bool {
+    properties.get(login::METHOD).is_some_and(|method| method.eq_ignore_ascii_case(login::MSK))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_right_is_granted_to_whom_the_token_names() {
+        let grant = |method: &str| {
+            Right::IdsFrom("a-").grant(&[(login::METHOD.to_owned(), method.to_owned())].into())
+        };
+        assert!(grant("oidc").contains("--allow-principal User:'its subject'"));
+        assert!(
+            grant("aws-msk-iam").ends_with("kafka-cluster:AlterTransactionalId on the transactional-id a-*")
+        );
+    }
 
     #[test]
     fn a_refusal_names_the_group_the_cause_and_the_key_or_grant() {

@@ -6,6 +6,7 @@ use rdkafka::ClientConfig;
 use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
 use rdkafka::client::DefaultClientContext;
 
+use super::login::{self, LoggedIn};
 use super::producer::{TRANSACTION_TIMEOUT, Trouble};
 use super::{CLIENT_ID, ErrorCode, FORCED_PROPERTIES};
 
@@ -22,7 +23,7 @@ pub async fn create(
     config.set("client.id", CLIENT_ID);
     config
         .extend(properties.clone().into_iter().filter(|(key, _)| !FORCED_PROPERTIES.contains(&key.as_str())));
-    let admin: AdminClient<DefaultClientContext> = config.create()?;
+    let admin: LoggedIn<AdminClient<_>> = login::create(&config, DefaultClientContext)?;
     let topic = NewTopic { config: settings.to_vec(), ..NewTopic::new(name, 1, TopicReplication::Fixed(-1)) };
     let patience = Some(TRANSACTION_TIMEOUT);
     let options = AdminOptions::new().request_timeout(patience).operation_timeout(patience);

@@ -5,6 +5,7 @@
 mod beginning;
 mod ending;
 mod epochs;
+mod login;
 mod notes;
 mod observations;
 mod oversized;
@@ -471,6 +472,7 @@ impl<S: Store> Supervisor<S> {
     fn tick(&mut self) {
         self.step(Event::Tick(self.began.elapsed()));
         self.look_for_oversized();
+        self.watch_login();
         self.look();
         self.live.speak();
         self.note();

@@ -278,7 +278,7 @@ fn mistakes_are_named_with_place_key_and_remedy() {
         (
             kafka("sasl.mechanism = \"OAUTHBEARER\""),
             &[],
-            "oncesink.toml:3: kafka: \"sasl.mechanism\": OAUTHBEARER needs a token, and this build has no way to get one",
+            "oncesink.toml:3: kafka: \"sasl.mechanism\": OAUTHBEARER needs a token; say in sasl.oauthbearer.method where from",
         ),
         (
             kafka("heartbeat.interval.ms = 100\ngroup.protocol = \"consumer\""),

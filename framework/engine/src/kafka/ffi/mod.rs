@@ -21,6 +21,8 @@ pub(super) use list::set_leader_epoch;
 mod conf;
 pub(super) mod transaction;
 pub(super) use conf::property_names;
+mod token;
+pub(super) use token::{Inlet, Owner, WithInlet};
 mod mock;
 pub(super) use mock::make_usable;
 mod group;

@@ -18,10 +18,11 @@ use tokio::io::unix::AsyncFd;
 use super::eventfd::{EventFd, ONE};
 use super::record::{Item, NativeEvent};
 use crate::kafka::context::Context;
+use crate::kafka::login::LoggedIn;
 use crate::record::TopicPartition;
 
 /// The client, shared with the queues made from it. Nobody drops it by accident: the thread takes it out and closes it, or it stays for ever.
-pub(in crate::kafka) type SharedClient = Arc<ManuallyDrop<BaseConsumer<Context>>>;
+pub(in crate::kafka) type SharedClient = Arc<ManuallyDrop<LoggedIn<BaseConsumer<Context>>>>;
 
 /// A queue handle that is destroyed with this value, before its client.
 struct Handle {

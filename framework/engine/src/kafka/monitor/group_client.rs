@@ -3,7 +3,6 @@
 //! Must not: ask by `ListConsumerGroupOffsets`. It finds the coordinator by the same code as `DescribeConsumerGroups`, in which librdkafka 2.12.1 ends the
 //! process when an answer is overdue.
 
-use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -12,16 +11,16 @@ use rdkafka::consumer::{CommitMode, Consumer};
 use rdkafka::{Offset, TopicPartitionList};
 
 use super::{Client, PropertySource, client_of, config, locked};
-use crate::kafka::ErrorCode;
 use crate::kafka::producer::{GroupOffset, Trouble};
 use crate::kafka::silence::Silence;
+use crate::kafka::{ErrorCode, Secrets};
 use crate::record::TopicPartition;
 
 /// More than a client has to say between two questions.
 const EVENTS_MAX: usize = 32;
 
-/// A client, the properties that it was made of, and when.
-type Made = (Arc<Client>, BTreeMap<String, String>, Instant);
+/// A client, what it was made of, and when.
+type Made = (Arc<Client>, Secrets, Instant);
 
 pub(in crate::kafka) struct GroupClient {
     source: PropertySource,
@@ -102,10 +101,8 @@ impl GroupClient {
             let answer =
                 this.explained(&client, question(&client)).inspect_err(|_| this.silence.failed(began));
             // The secrets may have been rotated.
-            if answer.is_err()
-                && let Ok(now) = (this.source)()
-            {
-                locked(&this.made).take_if(|(_, properties, _)| *properties != now);
+            if answer.is_err() {
+                locked(&this.made).take_if(|(_, secrets, _)| secrets.are_outdated(&this.source));
             }
             answer
         });
@@ -129,11 +126,14 @@ impl GroupClient {
 
     fn client(&self) -> Result<Arc<Client>, String> {
         let mut made = locked(&self.made);
-        close(made.take_if(|(.., at)| self.silence.came_after(*at)));
+        close(made.take_if(|(_, secrets, at)| {
+            self.silence.came_after(*at) || secrets.is_look_due() && secrets.are_outdated(&self.source)
+        }));
         if let Some((client, ..)) = &*made {
             return Ok(Arc::clone(client));
         }
         let properties = (self.source)()?;
+        let secrets = Secrets::of(&properties);
         let mut config = config(&properties);
         config
             .set("group.id", &*self.group)
@@ -145,7 +145,7 @@ impl GroupClient {
             .set("retry.backoff.max.ms", "100")
             .set("reconnect.backoff.max.ms", "1000");
         let client = Arc::new(client_of(&config).map_err(|error| error.to_string())?);
-        *made = Some((Arc::clone(&client), properties, Instant::now()));
+        *made = Some((Arc::clone(&client), secrets, Instant::now()));
         Ok(client)
     }
 }

@@ -12,6 +12,7 @@ use tokio::sync::oneshot;
 
 use super::{RETRY_AFTER, TRANSACTION_TIMEOUT, Trouble};
 use crate::kafka::ffi::transaction;
+use crate::kafka::login::{self, LoggedIn};
 use crate::kafka::{CLIENT_ID, ErrorCode, FORCED_PROPERTIES};
 use crate::position::after;
 use crate::record::TopicPartition;
@@ -122,7 +123,7 @@ impl ProducerContext for Context {
     }
 }
 
-pub(super) type Native = ThreadedProducer<Context>;
+pub(super) type Native = LoggedIn<ThreadedProducer<Context>>;
 type Call = Box<dyn FnOnce(&Native) + Send>;
 
 /// Gives up at a refusal: records behind a refused one may get no report before they time out.
@@ -146,7 +147,7 @@ pub(super) struct Client {
 
 impl Client {
     pub(super) fn new(properties: &BTreeMap<String, String>, id: &str) -> Result<Self, Trouble> {
-        let native: Arc<Native> = Arc::new(config(properties, id).create_with_context(Context::default())?);
+        let native: Arc<Native> = Arc::new(login::create(&config(properties, id), Context::default())?);
         let (calls, called) = mpsc::channel::<Call>();
         let owned = Arc::clone(&native);
         std::thread::Builder::new()
@@ -179,7 +180,10 @@ impl Client {
             ErrorCode::PurgeQueue | ErrorCode::State => {
                 self.native.begin_transaction().err().map_or(trouble, Trouble::from)
             }
-            _ => trouble,
+            _ => match self.native.tokens.lack() {
+                Some(lack) => Trouble { reason: format!("{trouble}; {lack}"), ..trouble },
+                None => trouble,
+            },
         }
     }
 }

@@ -78,7 +78,7 @@ impl Producers {
 
     pub(super) async fn begin(self: &Arc<Self>) -> Result<(Transaction, Lease), Failure> {
         let mut lease = self.lease();
-        let producer = match lease.back.take() {
+        let producer = match lease.back.take().filter(|producer| !producer.is_outdated(&self.properties)) {
             Some(producer) => producer,
             None => self.open(&self.process, lease.number).await?,
         };

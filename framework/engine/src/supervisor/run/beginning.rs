@@ -26,6 +26,7 @@ impl<S: Store> Supervisor<S> {
         let topics = subscription.topics();
         let no_topic_yet = topics.is_empty();
         let properties = settings.properties().map_err(Failure::fatal)?;
+        let credentials = Credentials::new(properties.clone());
         let consumer = settings.consumer(&topics, partitions, &properties);
         let (consumer, queues) = kafka::start_seated(&consumer, settings.writers, events, store.seat())
             .map_err(|error| Failure::fatal(error.to_string()))?;
@@ -150,7 +151,7 @@ impl<S: Store> Supervisor<S> {
             reading_ends: false,
             noting: None,
             dirty: false,
-            credentials: Credentials::new(properties),
+            credentials,
             starts: Vec::new(),
             halts: tokio::task::JoinSet::new(),
             unassigns: Vec::new(),

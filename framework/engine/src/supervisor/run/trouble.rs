@@ -189,6 +189,8 @@ impl<S: Store> Supervisor<S> {
     pub(super) fn login_refused(&mut self, reason: &str) {
         let why = format!("Kafka refuses the login: {reason}");
         self.live.standstills().stands_for(LOGIN_LASTS, Scope::Sink, Cause::Login, "", &why, Instant::now());
+        // A token may have been revoked, or a certificate replaced.
+        kafka::reload_secrets();
         match self.credentials.refused(self.settings.properties(), Instant::now()) {
             Verdict::Renew => {
                 tracing::warn!(

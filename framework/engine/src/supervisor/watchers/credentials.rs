@@ -5,6 +5,8 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use crate::kafka::Secrets;
+
 /// A refusal that lasts is said this often.
 const SAID_EVERY: Duration = Duration::from_secs(60);
 
@@ -12,6 +14,9 @@ const SAID_EVERY: Duration = Duration::from_secs(60);
 pub(crate) struct Credentials {
     made_with: BTreeMap<String, String>,
     said: Option<Instant>,
+    /// The same with the content of the certificates.
+    pub(crate) secrets: Secrets,
+    pub(crate) lacks_token: bool,
 }
 
 /// What follows from a refusal.
@@ -29,7 +34,7 @@ pub(crate) enum Verdict {
 
 impl Credentials {
     pub(crate) fn new(made_with: BTreeMap<String, String>) -> Self {
-        Self { made_with, said: None }
+        Self { secrets: Secrets::of(&made_with), made_with, said: None, lacks_token: false }
     }
 
     /// A login was refused; `now` are the properties with the secrets as they are now.

@@ -1,0 +1,123 @@
+//! Where AWS credentials come from.
+//!
+//! Invariant: the first source that is set up decides. Where it fails the next one is not tried: that would be another identity, such as the node's.
+
+use std::collections::HashMap;
+use std::path::Path;
+
+use jiff::Timestamp;
+use ureq::http::Method;
+
+use super::{Msk, sts, variable};
+use crate::kafka::login::http::{self, Call};
+use crate::kafka::login::token::{self, NoToken};
+
+const SOURCES: &str = "AWS_ACCESS_KEY_ID, AWS_PROFILE, or the role of the service account, task or instance";
+
+pub(super) struct Credentials {
+    pub(super) id: String,
+    pub(super) secret: String,
+    pub(super) session: Option<String>,
+    pub(super) expires: Timestamp,
+}
+
+impl Credentials {
+    /// Out of an answer whose fields `get` gives; the services differ in what they call the session's token.
+    pub(super) fn temporary(
+        get: impl Fn(&str) -> Option<String>,
+        session: &str,
+        from: &str,
+    ) -> Result<Self, NoToken> {
+        let without = |name: &str| NoToken::away(format!("{from} answers without {name}"));
+        let field = |name| get(name).ok_or_else(|| without(name));
+        Ok(Self {
+            id: field("AccessKeyId")?,
+            secret: field("SecretAccessKey")?,
+            session: Some(field(session)?),
+            expires: field("Expiration")?.parse().map_err(|_| without("a time in Expiration"))?,
+        })
+    }
+
+    /// Variables and profiles have the same names.
+    fn written(get: impl Fn(&str) -> Option<String>) -> Option<Self> {
+        let (id, secret) = (get("AWS_ACCESS_KEY_ID")?, get("AWS_SECRET_ACCESS_KEY")?);
+        Some(Self { id, secret, session: get("AWS_SESSION_TOKEN"), expires: Timestamp::MAX })
+    }
+}
+
+pub(super) fn find(msk: &Msk) -> Result<Credentials, NoToken> {
+    if variable("AWS_ACCESS_KEY_ID").or_else(|| variable("AWS_SECRET_ACCESS_KEY")).is_some() {
+        let half = || NoToken::refused("set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY".to_owned());
+        return Credentials::written(variable).ok_or_else(half);
+    }
+    if let Some(file) = variable(sts::WEB_IDENTITY) {
+        return sts::by_web_identity(msk, &file);
+    }
+    if let Some(credentials) = of_profile()? {
+        return Ok(credentials);
+    }
+    let of_task =
+        variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI").map(|path| format!("http://169.254.170.2{path}"));
+    if let Some(url) = of_task.or_else(|| variable("AWS_CONTAINER_CREDENTIALS_FULL_URI")) {
+        return of_container(&url).map_err(|lack| lack.look_at("the role of the task or pod"));
+    }
+    if variable("AWS_EC2_METADATA_DISABLED").is_some_and(|value| value.eq_ignore_ascii_case("true")) {
+        return Err(NoToken::refused("there are no AWS credentials".to_owned()).look_at(SOURCES));
+    }
+    of_instance().map_err(|lack| lack.look_at(SOURCES))
+}
+
+fn of_profile() -> Result<Option<Credentials>, NoToken> {
+    const FILE: &str = "AWS_SHARED_CREDENTIALS_FILE";
+    let usual =
+        || Some(format!("{}/.aws/credentials", variable("HOME")?)).filter(|file| Path::new(file).exists());
+    let text = variable(FILE).or_else(usual).map(|file| token::read(FILE, &file)).transpose()?;
+    let named = variable("AWS_PROFILE");
+    let name = named.as_deref().unwrap_or("default");
+    let keys = section(&text.unwrap_or_default(), name);
+    match Credentials::written(|key| keys.get(key).cloned()) {
+        None if keys.is_empty() && named.is_none() => Ok(None),
+        Some(credentials) if !keys.contains_key("ROLE_ARN") => Ok(Some(credentials)),
+        _ => Err(NoToken::refused(format!(
+            "the AWS profile {name} is not one of plain keys in the credentials file; SSO, credential_process and role_arn are not read. \
+             Set the variables that this prints: aws configure export-credentials --format env"
+        ))),
+    }
+}
+
+/// Its keys in upper case.
+fn section(text: &str, name: &str) -> HashMap<String, String> {
+    let head = format!("[{name}]");
+    let lines = text.lines().map(str::trim).skip_while(|line| !line.starts_with(&head)).skip(1);
+    let lines = lines.take_while(|line| !line.starts_with('[')).filter(|line| !line.starts_with(['#', ';']));
+    let pairs = lines.filter_map(|line| line.split_once('='));
+    pairs.map(|(key, value)| (key.trim().to_ascii_uppercase(), value.trim().to_owned())).collect()
+}
+
+/// ECS, and Pod Identity on EKS.
+fn of_container(url: &str) -> Result<Credentials, NoToken> {
+    const FILE: &str = "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE";
+    let pass = variable(FILE).map(|file| token::read(FILE, &file)).transpose()?;
+    let pass = pass.or_else(|| variable("AWS_CONTAINER_AUTHORIZATION_TOKEN"));
+    fetch(url, pass.as_deref().map(|pass| ("Authorization", pass)))
+}
+
+/// EC2, by version 2 of its metadata service.
+fn of_instance() -> Result<Credentials, NoToken> {
+    let base =
+        variable("AWS_EC2_METADATA_SERVICE_ENDPOINT").unwrap_or_else(|| "http://169.254.169.254".to_owned());
+    let base = base.trim_end_matches('/');
+    let (url, header) =
+        (format!("{base}/latest/api/token"), Some(("X-aws-ec2-metadata-token-ttl-seconds", "60")));
+    let pass = Call { method: Method::PUT, url: &url, header, ..Call::default() }.send(|_| None)?;
+    let header = Some(("X-aws-ec2-metadata-token", pass.trim()));
+    let roles = format!("{base}/latest/meta-data/iam/security-credentials/");
+    let role = Call { url: &roles, header, ..Call::default() }.send(|_| None)?;
+    fetch(&format!("{roles}{}", role.trim()), header)
+}
+
+fn fetch(url: &str, header: Option<(&str, &str)>) -> Result<Credentials, NoToken> {
+    let answer = Call { url, header, ..Call::default() }.send(|_| None)?;
+    let answer: serde_json::Value = serde_json::from_str(&answer).unwrap_or_default();
+    Credentials::temporary(|name| answer[name].as_str().map(str::to_owned), "Token", http::place(url))
+}

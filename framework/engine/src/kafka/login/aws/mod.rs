@@ -1,0 +1,68 @@
+//! The token of Amazon MSK: a signed URL that nobody calls, which the broker has IAM check.
+
+mod credentials;
+mod signature;
+mod sts;
+
+use base64::Engine;
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use jiff::Timestamp;
+
+use self::signature::Request;
+use super::token::{self, NoToken, Token};
+
+#[derive(PartialEq)]
+pub(super) struct Msk {
+    pub(super) region: String,
+    /// Assumed with the credentials that were found.
+    pub(super) role: Option<String>,
+    pub(super) ca: Option<String>,
+}
+
+impl Msk {
+    /// With fresh credentials each time: a token ends with them, and brokers refuse one that ends soon.
+    pub(super) fn token(&self) -> Result<Token, NoToken> {
+        let mut credentials = credentials::find(self)?;
+        if let Some(role) = &self.role {
+            credentials = sts::assume(self, role, &credentials)?;
+        }
+        let host = format!("kafka.{}.amazonaws.com", self.region);
+        let query = [("Action", "kafka-cluster:Connect")];
+        let request = Request { host: &host, region: &self.region, service: "kafka-cluster", query: &query };
+        let query = request.signed(&credentials, Timestamp::now())?;
+        let url = format!("https://{host}/?{query}&User-Agent=oncesink%2F{}", env!("CARGO_PKG_VERSION"));
+        let expires = token::in_seconds(signature::SECONDS).min(credentials.expires);
+        Token::new(&BASE64_URL_SAFE_NO_PAD.encode(url), expires, "the AWS credentials")
+    }
+}
+
+/// The cluster's, which need not be that of this machine.
+pub(super) fn region_of(brokers: &str) -> Option<&str> {
+    brokers.split_once(".amazonaws.com")?.0.rsplit('.').next().filter(|region| is_region(region))
+}
+
+pub(super) fn is_region(text: &str) -> bool {
+    text.matches('-').count() >= 2
+        && text.ends_with(|c: char| c.is_ascii_digit())
+        && text.chars().all(|c| matches!(c, 'a'..='z' | '0'..='9' | '-'))
+}
+
+/// As in Amazon's own tools, an empty one is not set.
+fn variable(name: &str) -> Option<String> {
+    std::env::var(name).ok().filter(|value| !value.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_region_is_in_the_names_of_the_brokers() {
+        for (brokers, region) in [
+            ("b-1.shop.abc123.c2.kafka.eu-central-1.amazonaws.com:9098,b-2", Some("eu-central-1")),
+            ("boot-abc.c1.kafka-serverless.us-gov-west-1.amazonaws.com:9098", Some("us-gov-west-1")),
+            ("shop.eu-west-1.elb.amazonaws.com:9098", None),
+            ("kafka:9098", None),
+        ] {
+            assert_eq!(super::region_of(brokers), region);
+        }
+    }
+}

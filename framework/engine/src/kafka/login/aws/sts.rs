@@ -1,0 +1,67 @@
+//! The credentials of a role, from Amazon's Security Token Service.
+//!
+//! Must not: quote more of a refusal than its code; the message can repeat a session's token.
+
+use jiff::Timestamp;
+use ureq::http::Method;
+
+use super::credentials::Credentials;
+use super::signature::Request;
+use super::{Msk, variable};
+use crate::kafka::login::http::{self, Call};
+use crate::kafka::login::method::ROLE;
+use crate::kafka::login::token::{self, NoToken};
+
+pub(super) const WEB_IDENTITY: &str = "AWS_WEB_IDENTITY_TOKEN_FILE";
+const VERSION: (&str, &str) = ("Version", "2011-06-15");
+
+/// For the token of a Kubernetes service account.
+pub(super) fn by_web_identity(msk: &Msk, file: &str) -> Result<Credentials, NoToken> {
+    let role = variable("AWS_ROLE_ARN");
+    let role = role.ok_or_else(|| NoToken::refused(format!("{WEB_IDENTITY} is set without AWS_ROLE_ARN")))?;
+    let form = [
+        ("Action", "AssumeRoleWithWebIdentity"),
+        ("RoleArn", &role),
+        ("RoleSessionName", &session_name()),
+        ("WebIdentityToken", &token::read(WEB_IDENTITY, file)?),
+        VERSION,
+    ];
+    ask(&Call { method: Method::POST, url: &endpoint(msk), header: None, form: &form, ca: msk.ca.as_deref() })
+        .map_err(|lack| lack.look_at("AWS_ROLE_ARN and the trust policy of that role"))
+}
+
+pub(super) fn assume(msk: &Msk, role: &str, own: &Credentials) -> Result<Credentials, NoToken> {
+    let endpoint = endpoint(msk);
+    let host = endpoint.split('/').nth(2).unwrap_or_default();
+    let query = [("Action", "AssumeRole"), ("RoleArn", role), ("RoleSessionName", &session_name()), VERSION];
+    let request = Request { host, region: &msk.region, service: "sts", query: &query };
+    let url = format!("{}/?{}", endpoint.trim_end_matches('/'), request.signed(own, Timestamp::now())?);
+    ask(&Call { url: &url, ca: msk.ca.as_deref(), ..Call::default() })
+        .map_err(|lack| lack.look_at(&format!("{ROLE} and the trust policy of that role")))
+}
+
+/// Always the same: it is a part of the principal, which must not change when a connection logs in again.
+fn session_name() -> String {
+    variable("AWS_ROLE_SESSION_NAME").unwrap_or_else(|| "oncesink".to_owned())
+}
+
+fn endpoint(msk: &Msk) -> String {
+    variable("AWS_ENDPOINT_URL_STS").or_else(|| variable("AWS_ENDPOINT_URL")).unwrap_or_else(|| {
+        let china = if msk.region.starts_with("cn-") { ".cn" } else { "" };
+        format!("https://sts.{}.amazonaws.com{china}/", msk.region)
+    })
+}
+
+fn ask(call: &Call<'_>) -> Result<Credentials, NoToken> {
+    let answer = call.send(|body| element(body, "Code")).map_err(|lack| {
+        // They come with the status of a refusal.
+        let passes = ["(Throttling)", "(IDPCommunicationError)"].iter().any(|code| lack.why.contains(code));
+        if passes { NoToken::away(lack.why) } else { lack }
+    })?;
+    Credentials::temporary(|name| element(&answer, name), "SessionToken", http::place(call.url))
+}
+
+/// Those that are read hold words, times and base64, in which XML escapes nothing.
+fn element(xml: &str, name: &str) -> Option<String> {
+    Some(xml.split_once(&format!("<{name}>"))?.1.split_once('<')?.0.trim().to_owned())
+}

@@ -1,0 +1,111 @@
+//! One request to whoever hands out tokens or credentials.
+//!
+//! Must not: follow a redirect, which would take a secret elsewhere, or put a query into words.
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use ureq::http::{Method, Request, Uri};
+use ureq::tls::{PemItem, RootCerts, TlsConfig, TlsProvider, parse_pem};
+use ureq::{Agent, Proxy};
+
+use super::method::CA;
+use super::token::{self, NoToken};
+
+pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
+const BODY_MAX: u64 = 1 << 20;
+
+/// All but what RFC 3986 calls unreserved; Amazon's signatures need exactly this.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
+#[derive(Default)]
+pub(super) struct Call<'c> {
+    pub(super) method: Method,
+    pub(super) url: &'c str,
+    pub(super) header: Option<(&'c str, &'c str)>,
+    pub(super) form: &'c [(&'c str, &'c str)],
+    /// A file of authorities in place of the system's.
+    pub(super) ca: Option<&'c str>,
+}
+
+impl Call<'_> {
+    /// The body of a good answer. Of a bad one, `quote` picks what may be shown.
+    pub(super) fn send(&self, quote: impl FnOnce(&str) -> Option<String>) -> Result<String, NoToken> {
+        let place = place(self.url);
+        let uri =
+            parse(self.url).ok_or_else(|| NoToken::refused("an address is no URL of HTTP".to_owned()))?;
+        let (status, body) = self.exchange(&self.agent(&uri)?).map_err(|error| match error.to_string() {
+            words if words.contains("certificate verify failed") => NoToken::refused(format!(
+                "the certificate of {place} is not believed; {CA} names the authority ({words})"
+            )),
+            words => NoToken::away(format!("{place} does not answer ({words})")),
+        })?;
+        if status == 200 {
+            return Ok(body);
+        }
+        let quoted = quote(&body).map(|words| format!(" ({words})")).unwrap_or_default();
+        let is_refusal = !matches!(status, 408 | 429 | 500..);
+        Err(NoToken { why: format!("{place} answers with HTTP {status}{quoted}"), is_refusal })
+    }
+
+    fn agent(&self, uri: &Uri) -> Result<Agent, NoToken> {
+        let tls = TlsConfig::builder().provider(TlsProvider::NativeTls).root_certs(authorities(self.ca)?);
+        // A proxy could read plain HTTP, and would ask the metadata of its own machine.
+        let proxy = Proxy::try_from_env().filter(|_| uri.scheme_str() == Some("https") && !is_local(uri));
+        let config = Agent::config_builder().tls_config(tls.build()).proxy(proxy).max_redirects(0);
+        Ok(config.timeout_global(Some(TIMEOUT)).http_status_as_error(false).build().new_agent())
+    }
+
+    fn exchange(&self, agent: &Agent) -> Result<(u16, String), ureq::Error> {
+        let mut request = Request::builder().method(&self.method).uri(self.url);
+        if let Some((name, value)) = self.header {
+            request = request.header(name, value);
+        }
+        let mut answer = if self.method == Method::GET {
+            agent.run(request.body(())?)?
+        } else {
+            let request = request.header("Content-Type", "application/x-www-form-urlencoded");
+            agent.run(request.body(encoded(self.form))?)?
+        };
+        let body = answer.body_mut().with_config().limit(BODY_MAX).read_to_vec()?;
+        Ok((answer.status().as_u16(), String::from_utf8_lossy(&body).into_owned()))
+    }
+}
+
+/// A URL of HTTP without a user.
+pub(super) fn parse(url: &str) -> Option<Uri> {
+    let uri: Uri = url.parse().ok()?;
+    (matches!(uri.scheme_str()?, "http" | "https") && !uri.authority()?.as_str().contains('@')).then_some(uri)
+}
+
+/// What may be shown of a URL.
+pub(super) fn place(url: &str) -> &str {
+    url.split_once('?').map_or(url, |(place, _)| place)
+}
+
+/// As a form or a query.
+pub(super) fn encoded(pairs: &[(&str, &str)]) -> String {
+    let pairs = pairs.iter().map(|(name, value)| format!("{name}={}", utf8_percent_encode(value, ESCAPED)));
+    Vec::from_iter(pairs).join("&")
+}
+
+fn is_local(uri: &Uri) -> bool {
+    let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
+    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
+}
+
+fn authorities(file: Option<&str>) -> Result<RootCerts, NoToken> {
+    // "probe" is librdkafka's word for those of the system.
+    let Some(file) = file.filter(|file| *file != "probe") else { return Ok(RootCerts::PlatformVerifier) };
+    let pem = token::read(CA, file).map_err(|lack| NoToken::refused(lack.why))?;
+    let found =
+        Vec::from_iter(parse_pem(pem.as_bytes()).map_while(Result::ok).filter_map(|item| match item {
+            PemItem::Certificate(certificate) => Some(certificate),
+            _ => None,
+        }));
+    if found.is_empty() {
+        return Err(NoToken::refused(format!("{CA} = {file}: no certificate in PEM form")));
+    }
+    Ok(RootCerts::new_with_certs(&found))
+}

@@ -1,0 +1,182 @@
+//! Which login the keys of `[kafka]` ask for. They have librdkafka's names where it has any.
+//!
+//! Invariant: a key that is given has an effect, or is refused. Must not: read a file or contact anybody.
+
+use std::ffi::CString;
+use std::time::Duration;
+
+use super::aws::{self, Msk};
+use super::http;
+use super::oidc::{Issuer, Proof};
+use super::token::{NoToken, Token};
+
+pub(crate) const METHOD: &str = "sasl.oauthbearer.method";
+pub(super) const URL: &str = "sasl.oauthbearer.token.endpoint.url";
+pub(super) const CLIENT: &str = "sasl.oauthbearer.client.id";
+pub(super) const SECRET: &str = "sasl.oauthbearer.client.secret";
+pub(super) const ASSERTION: &str = "sasl.oauthbearer.client.assertion.file";
+pub(super) const SCOPE: &str = "sasl.oauthbearer.scope";
+pub(super) const TOKEN_FILE: &str = "sasl.oauthbearer.token.file";
+pub(super) const ROLE: &str = "sasl.oauthbearer.aws.role.arn";
+pub(super) const CA: &str = "https.ca.location";
+const REGION: &str = "sasl.oauthbearer.aws.region";
+const EXTENSIONS: &str = "sasl.oauthbearer.extensions";
+const PROTOCOL: &str = "security.protocol";
+
+/// The keys that never reach librdkafka.
+pub(crate) const KEYS: [&str; 11] =
+    [METHOD, URL, CLIENT, SECRET, ASSERTION, SCOPE, TOKEN_FILE, ROLE, CA, REGION, EXTENSIONS];
+
+/// The method for Amazon MSK.
+pub(crate) const MSK: &str = "aws-msk-iam";
+const METHODS: &str = "oidc, file or aws-msk-iam";
+const KERBEROS: &str = "Kerberos (GSSAPI) needs Cyrus SASL (libsasl2), which this build lacks; \
+                        write PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER into sasl.mechanism";
+
+/// Gives the value of a key.
+type Keys<'k> = dyn Fn(&str) -> Option<&'k str> + 'k;
+
+#[derive(Debug, thiserror::Error)]
+#[error("{key:?}: {what}")]
+pub(crate) struct Mistake {
+    /// One that was given.
+    pub(crate) key: &'static str,
+    what: String,
+}
+
+fn mistake(key: &'static str, what: impl Into<String>) -> Mistake {
+    Mistake { key, what: what.into() }
+}
+
+#[derive(PartialEq)]
+pub(crate) struct Login {
+    source: Source,
+    /// Names and values in turn.
+    pub(super) extensions: Vec<CString>,
+}
+
+#[derive(PartialEq)]
+enum Source {
+    Issuer(Issuer),
+    File(String),
+    Msk(Msk),
+}
+
+impl Login {
+    /// None for one that needs no token of ours.
+    pub(crate) fn read(get: &Keys<'_>) -> Result<Option<Self>, Mistake> {
+        let Some(method) = method(get)? else {
+            return only(get, &[], "without sasl.mechanism = \"OAUTHBEARER\"").map(|()| None);
+        };
+        let (source, keys): (_, &[&str]) = match method.to_ascii_lowercase().as_str() {
+            "oidc" => (issuer(get)?, &[METHOD, URL, CLIENT, SECRET, ASSERTION, SCOPE, CA, EXTENSIONS]),
+            "file" => (Source::File(needed(get, TOKEN_FILE)?), &[METHOD, TOKEN_FILE, EXTENSIONS]),
+            MSK => (msk(get)?, &[METHOD, REGION, ROLE, CA]),
+            _ => return Err(mistake(METHOD, format!("unknown value; write {METHODS}"))),
+        };
+        only(get, keys, &format!("with {METHOD} = {method:?}"))?;
+        let extensions = get(EXTENSIONS).map_or(Some(Vec::new()), extensions);
+        let extensions = extensions.ok_or_else(|| {
+            mistake(
+                EXTENSIONS,
+                "write name=value,name=value in ASCII; a name has letters only, and is not auth",
+            )
+        })?;
+        Ok(Some(Self { source, extensions }))
+    }
+
+    /// Blocks.
+    pub(super) fn token(&self) -> Result<Token, NoToken> {
+        match &self.source {
+            Source::Issuer(issuer) => issuer.token(),
+            Source::File(path) => Token::of_file(path),
+            Source::Msk(msk) => msk.token(),
+        }
+    }
+
+    /// A file is cheap to read, and nobody tells when it has changed.
+    pub(super) fn pause_max(&self) -> Duration {
+        Duration::from_secs(if matches!(self.source, Source::File(_)) { 10 } else { 12 * 3600 })
+    }
+}
+
+fn method<'k>(get: &Keys<'k>) -> Result<Option<&'k str>, Mistake> {
+    let with_sasl =
+        get(PROTOCOL).is_some_and(|protocol| protocol.trim().to_ascii_lowercase().starts_with("sasl"));
+    let key = if get("sasl.mechanisms").is_some() { "sasl.mechanisms" } else { "sasl.mechanism" };
+    match get(key).map(|mechanism| mechanism.trim().to_ascii_uppercase()).as_deref() {
+        None if with_sasl => {
+            Err(mistake(PROTOCOL, format!("no mechanism is named, and the default, {KERBEROS}")))
+        }
+        Some("GSSAPI" | "KERBEROS") if with_sasl => Err(mistake(key, KERBEROS)),
+        Some("AWS_MSK_IAM") => Err(mistake(key, format!("write OAUTHBEARER, and {METHOD} = {MSK:?}"))),
+        Some("OAUTHBEARER") => match get(METHOD) {
+            _ if get(key) != Some("OAUTHBEARER") => Err(mistake(key, "write exactly OAUTHBEARER")),
+            // For development librdkafka makes unsigned ones itself.
+            None if get("enable.sasl.oauthbearer.unsecure.jwt") == Some("true") => Ok(None),
+            None => {
+                Err(mistake(key, format!("OAUTHBEARER needs a token; say in {METHOD} where from: {METHODS}")))
+            }
+            Some(_) if !with_sasl => {
+                Err(mistake(key, format!("OAUTHBEARER needs {PROTOCOL} = \"SASL_SSL\"")))
+            }
+            method => Ok(method),
+        },
+        _ => Ok(None),
+    }
+}
+
+fn only(get: &Keys<'_>, used: &[&str], when: &str) -> Result<(), Mistake> {
+    let idle = KEYS.into_iter().find(|key| get(key).is_some() && !used.contains(key));
+    idle.map_or(Ok(()), |key| Err(mistake(key, format!("it has no effect {when}"))))
+}
+
+fn needed(get: &Keys<'_>, key: &'static str) -> Result<String, Mistake> {
+    match get(key) {
+        None => Err(mistake(METHOD, format!("this method needs {key}"))),
+        Some("") => Err(mistake(key, "it must not be empty")),
+        Some(value) => Ok(value.to_owned()),
+    }
+}
+
+fn issuer(get: &Keys<'_>) -> Result<Source, Mistake> {
+    let (url, client) = (needed(get, URL)?, needed(get, CLIENT)?);
+    if http::parse(&url).is_none() {
+        return Err(mistake(URL, "write https://host/path, without user and password"));
+    }
+    let proof = match (get(SECRET), get(ASSERTION)) {
+        (_, None) => Proof::Secret(needed(get, SECRET)?),
+        (None, Some(_)) => Proof::AssertionFile(needed(get, ASSERTION)?),
+        _ => return Err(mistake(ASSERTION, format!("write either this or {SECRET}"))),
+    };
+    let [scope, ca] = [SCOPE, CA].map(|key| get(key).map(str::to_owned));
+    Ok(Source::Issuer(Issuer { url, client, proof, scope, ca }))
+}
+
+fn msk(get: &Keys<'_>) -> Result<Source, Mistake> {
+    let Some(region) = get(REGION).or_else(|| aws::region_of(get("bootstrap.servers")?)) else {
+        return Err(mistake(METHOD, format!("the names of the brokers tell no region; write {REGION}")));
+    };
+    if !aws::is_region(region) {
+        return Err(mistake(REGION, "write a region such as eu-central-1"));
+    }
+    if get(ROLE).is_some_and(|role| !role.starts_with("arn:")) {
+        return Err(mistake(ROLE, "write arn:aws:iam::ACCOUNT:role/NAME"));
+    }
+    let [role, ca] = [ROLE, CA].map(|key| get(key).map(str::to_owned));
+    Ok(Source::Msk(Msk { region: region.to_owned(), role, ca }))
+}
+
+/// None where RFC 7628 does not allow them.
+fn extensions(text: &str) -> Option<Vec<CString>> {
+    let mut all = Vec::new();
+    for pair in text.split(',') {
+        let (name, value) = pair.split_once('=').map(|(name, value)| (name.trim(), value.trim()))?;
+        let is_name = !["", "auth"].contains(&name) && name.chars().all(|c| c.is_ascii_alphabetic());
+        if !is_name || value.is_empty() || !value.chars().all(|c| matches!(c, ' '..='~')) {
+            return None;
+        }
+        all.extend([CString::new(name).ok()?, CString::new(value).ok()?]);
+    }
+    Some(all)
+}

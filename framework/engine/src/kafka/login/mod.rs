@@ -1,0 +1,85 @@
+//! Logins by token. librdkafka is built without curl, so tokens are got here.
+//!
+//! Invariant: every client of the user's brokers is made by [`create`]. Must not: put a token or a secret into words.
+
+mod aws;
+mod http;
+mod keeper;
+mod method;
+mod oidc;
+mod token;
+
+use std::ops::Deref;
+use std::sync::Arc;
+
+use rdkafka::config::FromClientConfigAndContext;
+use rdkafka::error::{KafkaError, KafkaResult};
+use rdkafka::{ClientConfig, ClientContext};
+
+use self::keeper::Keeper;
+pub(super) use self::keeper::renew_all;
+pub(crate) use self::method::{KEYS, Login, METHOD, MSK};
+pub(super) use self::token::{NO_TOKEN, NoToken};
+use super::ffi::{Owner, WithInlet};
+
+/// A client that is given tokens for as long as it lives, if its login needs any.
+pub(super) struct LoggedIn<T> {
+    client: WithInlet<T>,
+    pub(super) tokens: Tokens,
+}
+
+impl<T> Deref for LoggedIn<T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        &self.client
+    }
+}
+
+/// Does not wait for a token: librdkafka connects once it has one.
+pub(super) fn create<C: ClientContext, T: FromClientConfigAndContext<C> + Owner>(
+    config: &ClientConfig,
+    context: C,
+) -> KafkaResult<LoggedIn<T>> {
+    let login = Login::read(&|key| config.get(key));
+    let login = login.map_err(|mistake| KafkaError::ClientCreation(mistake.to_string()))?;
+    let (client, inlet) = WithInlet::new(for_librdkafka(config).create_with_context(context)?);
+    let keeper = login.map(Keeper::of).transpose();
+    let keeper = keeper.map_err(|error| KafkaError::ClientCreation(error.to_string()))?;
+    if let Some(keeper) = &keeper {
+        keeper.serve(inlet);
+    }
+    Ok(LoggedIn { client, tokens: Tokens(keeper) })
+}
+
+/// Without the keys that are read here.
+pub(super) fn for_librdkafka(config: &ClientConfig) -> ClientConfig {
+    let mut config = config.clone();
+    for key in KEYS {
+        config.remove(key);
+    }
+    config
+}
+
+/// Tells why a client cannot log in. Without a token librdkafka only waits, and says nothing.
+#[derive(Clone)]
+pub(super) struct Tokens(Option<Arc<Keeper>>);
+
+impl Tokens {
+    /// Why there is no valid token now.
+    pub(super) fn lack(&self) -> Option<NoToken> {
+        self.0.as_ref()?.lack()
+    }
+
+    /// The same once the first one was asked for; blocks until then.
+    pub(super) fn lack_when_tried(&self) -> Option<NoToken> {
+        self.0.as_ref()?.wait_until_tried();
+        self.lack()
+    }
+}
+
+impl std::fmt::Debug for Tokens {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Tokens")
+    }
+}

@@ -1,0 +1,93 @@
+//! A token, how long it lasts, and why there is none.
+
+use std::ffi::CString;
+use std::time::Duration;
+
+use base64::Engine;
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use jiff::Timestamp;
+
+use super::method::TOKEN_FILE;
+
+/// What the words of a [`NoToken`] begin with.
+pub(in crate::kafka) const NO_TOKEN: &str = "no token: ";
+
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{NO_TOKEN}{why}")]
+pub(in crate::kafka) struct NoToken {
+    pub(super) why: String,
+    /// Waiting will hardly mend it.
+    pub(in crate::kafka) is_refusal: bool,
+}
+
+impl NoToken {
+    pub(super) fn away(why: String) -> Self {
+        Self { why, is_refusal: false }
+    }
+
+    pub(super) fn refused(why: String) -> Self {
+        Self { why, is_refusal: true }
+    }
+
+    pub(super) fn look_at(self, what: &str) -> Self {
+        Self { why: format!("{}. Look at {what}", self.why), ..self }
+    }
+}
+
+pub(super) struct Token {
+    pub(super) text: CString,
+    pub(super) expires: Timestamp,
+}
+
+impl Token {
+    pub(super) fn new(text: &str, expires: Timestamp, from: &str) -> Result<Self, NoToken> {
+        // The characters of RFC 6750.
+        let is_token =
+            !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "-._~+/=".contains(c));
+        let Some(text) = CString::new(text).ok().filter(|_| is_token) else {
+            return Err(NoToken::refused(format!(
+                "{from} must give the token alone: one line, without quotes, JSON or the word Bearer"
+            )));
+        };
+        if expires <= Timestamp::now() {
+            return Err(NoToken::away(format!(
+                "the token of {from} expired at {expires}. Renew it, or set the clock of this machine"
+            )));
+        }
+        Ok(Self { text, expires })
+    }
+
+    pub(super) fn of_file(path: &str) -> Result<Self, NoToken> {
+        let text = read(TOKEN_FILE, path)?;
+        // Only the broker knows when an opaque one ends.
+        Self::new(&text, expiry(&text).unwrap_or_else(|| in_seconds(3600)), &format!("{TOKEN_FILE} = {path}"))
+    }
+
+    pub(super) fn left(&self) -> Duration {
+        self.expires.duration_since(Timestamp::now()).try_into().unwrap_or_default()
+    }
+}
+
+pub(super) fn in_seconds(seconds: u64) -> Timestamp {
+    Timestamp::now().checked_add(Duration::from_secs(seconds)).unwrap_or(Timestamp::MAX)
+}
+
+/// The end of a JWT. Whether it is genuine is the broker's business.
+pub(super) fn expiry(token: &str) -> Option<Timestamp> {
+    let claims = BASE64_URL_SAFE_NO_PAD.decode(token.split('.').nth(1)?.trim_end_matches('=')).ok()?;
+    let claims: serde_json::Value = serde_json::from_slice(&claims).ok()?;
+    Timestamp::from_second(claims["exp"].as_f64()? as i64).ok()
+}
+
+/// A file that another program writes, perhaps only after our start. `key` is what names it.
+pub(super) fn read(key: &str, path: &str) -> Result<String, NoToken> {
+    let flaw = |flaw: &str| format!("{key} = {path}: {flaw}");
+    let bytes =
+        std::fs::read(path).map_err(|error| NoToken::away(flaw(&format!("cannot be read: {error}"))))?;
+    let text = String::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
+    let text = text.ok_or_else(|| NoToken::refused(flaw("no UTF-8 text; save it as UTF-8")))?;
+    match text.trim_start_matches('\u{feff}').trim() {
+        "" => Err(NoToken::away(flaw("it is empty"))),
+        text => Ok(text.to_owned()),
+    }
+}

@@ -1,0 +1,36 @@
+//! What keeps a running client logged in: a token that is missing is told, and secrets that have changed make a new client.
+
+use super::*;
+
+impl<S: Store> Supervisor<S> {
+    pub(super) fn watch_login(&mut self) {
+        self.tell_of_token();
+        if self.stopping.is_none() && self.over.is_none() && self.credentials.secrets.is_look_due() {
+            self.look_at_secrets();
+        }
+    }
+
+    fn tell_of_token(&mut self) {
+        let lack = self.consumer.lack_of_token();
+        let lacked = std::mem::replace(&mut self.credentials.lacks_token, lack.is_some());
+        match lack {
+            Some(why) => self.live.stands(Scope::Sink, Cause::Login, "token", &why, "; trying again"),
+            None if lacked => self.live.moves(&Scope::Sink, Cause::Login),
+            None => {}
+        }
+    }
+
+    fn look_at_secrets(&mut self) {
+        let name = &self.settings.name;
+        match self.settings.properties().and_then(|now| self.credentials.secrets.differ_from(&now)) {
+            Ok(false) => {}
+            Ok(true) => {
+                tracing::info!(
+                    "{name}: secrets or certificates of [kafka] have changed: making a new client"
+                );
+                self.replace_client("login");
+            }
+            Err(flaw) => tracing::warn!("{name}: {flaw}; the Kafka client keeps what it has"),
+        }
+    }
+}
