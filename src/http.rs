@@ -2,6 +2,8 @@
 //!
 //! Invariant: answers come from a snapshot and never wait for Kafka or the database, so that a probe tells of this process alone.
 
+mod first_zero;
+
 use std::future::Future;
 use std::io::ErrorKind;
 use std::net::SocketAddr;
@@ -10,13 +12,14 @@ use std::time::{Duration, Instant};
 
 use axum::Router;
 use axum::extract::State;
-use axum::http::{StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::IntoResponse;
 use axum::routing::get;
 use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, PrometheusHandle};
-use oncesink::metrics::{Kind, LIST, Live};
+use oncesink::metrics::{Kind, LIST, Live, RELAY_METRICS};
 use tokio::net::TcpListener;
 
+use self::first_zero::{FirstZero, SCRAPER};
 use crate::exit::Failed;
 
 /// The text format's version is part of its type.
@@ -35,7 +38,7 @@ pub(crate) fn recorder() -> Result<PrometheusHandle, Failed> {
 
 fn builder() -> Result<PrometheusBuilder, BuildError> {
     let mut builder = PrometheusBuilder::new();
-    for metric in LIST {
+    for metric in LIST.iter().chain(RELAY_METRICS) {
         if let Kind::Histogram(bounds) = metric.kind {
             builder = builder.set_buckets_for_metric(Matcher::Full(metric.name.to_owned()), bounds)?;
         }
@@ -102,6 +105,7 @@ async fn keep_up(recorded: PrometheusHandle) {
 struct Sources {
     live: Arc<dyn Live>,
     recorded: PrometheusHandle,
+    first_zero: Arc<FirstZero>,
 }
 
 fn routes(live: Arc<dyn Live>, recorded: PrometheusHandle) -> Router {
@@ -109,11 +113,14 @@ fn routes(live: Arc<dyn Live>, recorded: PrometheusHandle) -> Router {
         .route("/metrics", get(metrics))
         .route("/healthz", get(healthz))
         .route("/readyz", get(readyz))
-        .with_state(Sources { live, recorded })
+        .with_state(Sources { live, recorded, first_zero: Arc::default() })
 }
 
-async fn metrics(State(sources): State<Sources>) -> impl IntoResponse {
+async fn metrics(State(sources): State<Sources>, headers: HeaderMap) -> impl IntoResponse {
     let mut text = sources.recorded.render();
+    if headers.contains_key(SCRAPER) {
+        text = sources.first_zero.apply(&text);
+    }
     text.push_str(&oncesink::metrics::render_sinks(&sources.live.sink_series()));
     text.push_str(&oncesink::metrics::render(&sources.live.partition_series()));
     ([(header::CONTENT_TYPE, TEXT)], text)

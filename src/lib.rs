@@ -26,6 +26,7 @@ mod place;
 mod registry;
 mod relays;
 mod signals;
+mod systemd;
 mod verbs;
 
 use std::process::ExitCode;

@@ -9,7 +9,7 @@ use oncesink::{Ended, LiveSink};
 use super::{Context, who};
 use crate::exit::{Exit, Failed};
 use crate::http::{self, Bound};
-use crate::signals;
+use crate::{signals, systemd};
 
 /// `any_port`: another than the configured one will do, where that is taken.
 pub(crate) async fn run(context: Context, until_end: bool, any_port: bool) -> Result<Exit, Failed> {
@@ -31,6 +31,7 @@ pub(crate) async fn run(context: Context, until_end: bool, any_port: bool) -> Re
         tasks.push(task.map_err(|failure| super::at(sink, failure))?);
     }
     let live = Arc::new(All(tasks.iter().map(oncesink::SinkTask::live).collect()));
+    tokio::spawn(systemd::notify(live.clone(), stopped.clone()));
     let serving = tokio::spawn(bound.serve(live, recorded, std::future::pending()));
     let ended = oncesink::run(tasks, signals::stopped(stopped)).await;
     serving.abort();

@@ -99,6 +99,11 @@ pub(super) const fn counter(
     Metric { name, kind: Kind::Counter, labels, unit: Unit::Count, help }
 }
 
+pub(super) fn gauge((name, help): (&'static str, &'static str), labels: &'static [&'static str]) -> Metric {
+    let unit = if name.ends_with("_seconds") { Unit::Seconds } else { Unit::Count };
+    Metric { name, kind: Kind::Gauge, labels, unit, help }
+}
+
 pub(super) const fn histogram(
     name: &'static str,
     labels: &'static [&'static str],
@@ -168,7 +173,7 @@ pub const LIST: &[Metric] = &[
     counter(
         names::CLIENTS_REPLACED,
         &["group", "cause"],
-        "Kafka clients that were replaced, by cause: starved (a partition was behind and got nothing), login (refused, and the secrets have changed), died.",
+        "Kafka clients that were replaced, by cause: starved (a partition was behind and got nothing), login (secrets or certificates have changed), died.",
     ),
     counter(
         names::OFFSET_GAPS,

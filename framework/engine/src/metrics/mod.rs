@@ -16,3 +16,13 @@ mod sinks;
 pub use sinks::{SINK_METRICS, SinkSeries, render_sinks};
 
 pub(crate) mod emit;
+
+/// Every metric there is, by what it tells of.
+pub fn catalog() -> [(&'static str, Vec<Metric>); 4] {
+    [
+        ("Sinks", sinks::listed()),
+        ("Partitions", partitions::listed()),
+        ("Records and transactions", LIST.to_vec()),
+        ("Relays", RELAY_METRICS.to_vec()),
+    ]
+}

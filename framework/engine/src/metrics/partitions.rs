@@ -4,6 +4,7 @@
 
 use std::fmt::Write;
 
+use super::list::{Metric, gauge};
 use super::sinks::SinkSeries;
 
 /// What is known of one partition, at the moment of the question. What is unknown is `None`, and absent in the text.
@@ -90,7 +91,10 @@ const GAUGES: [(&str, &str, Value); 8] = [
     ("oncesink_buffered_records", "Records read and not yet committed.", |p| Some(p.buffered_records as f64)),
 ];
 
-const STATE: (&str, &str) = ("oncesink_partition_state", "1 for the present state.");
+const STATE: (&str, &str) = (
+    "oncesink_partition_state",
+    "1 for the present state: claiming, running, blocked, stopped, paused (by a person), refused, elsewhere.",
+);
 
 /// Names of all series per partition.
 pub const PARTITION_METRICS: [&str; 9] = [
@@ -104,6 +108,11 @@ pub const PARTITION_METRICS: [&str; 9] = [
     GAUGES[7].0,
     STATE.0,
 ];
+
+pub(super) fn listed() -> Vec<Metric> {
+    let gauges = GAUGES.map(|(name, help, _)| gauge((name, help), &["group", "topic", "partition"]));
+    gauges.into_iter().chain([gauge(STATE, &["group", "topic", "partition", "state"])]).collect()
+}
 
 /// The series as Prometheus text, to follow an exporter's own.
 pub fn render(series: &[PartitionSeries]) -> String {

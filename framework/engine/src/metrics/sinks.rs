@@ -4,6 +4,7 @@
 
 use std::fmt::Write;
 
+use super::list::{Metric, gauge};
 use super::partitions::{escaped, family};
 
 /// A sink that has not ended as it was told to.
@@ -30,6 +31,10 @@ const STANDSTILLS: (&str, &str) = (
 
 /// Names of all series per sink.
 pub const SINK_METRICS: [&str; 2] = [UP.0, STANDSTILLS.0];
+
+pub(super) fn listed() -> Vec<Metric> {
+    vec![gauge(UP, &["group", "sink"]), gauge(STANDSTILLS, &["group", "sink", "cause"])]
+}
 
 /// The series as Prometheus text, to follow an exporter's own.
 pub fn render_sinks(series: &[SinkSeries]) -> String {

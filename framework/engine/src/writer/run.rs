@@ -322,6 +322,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     fn instruct(&mut self, instruction: Instruction) {
         match instruction {
             Instruction::HandOver { place, claim, fence, start, alone, waited } => {
+                // Its counters are there from now on, at 0.
+                self.meter(&place.topic);
                 let begins = place.clone();
                 self.step(Event::HandedOver { place, claim, fence, start, alone, waited });
                 self.holdings.hand_over(&begins);

@@ -1,0 +1,88 @@
+//! What systemd is told under `Type=notify`: that we have started, what `/readyz` says, that nothing hangs, and that we stop.
+//!
+//! Must not: make the start depend on Kafka or the database. They are waited for without end, and systemd would kill who waits.
+
+use std::io;
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::net::{SocketAddr, UnixDatagram};
+use std::sync::Arc;
+use std::time::Duration;
+
+use oncesink::metrics::Live;
+use tokio::sync::watch;
+
+const EVERY: Duration = Duration::from_millis(500);
+/// In characters; systemd drops a message of more than 4096 bytes, and the watchdog's word with it.
+const STATUS_MAX: usize = 500;
+
+/// Until the process ends; does nothing where nobody listens.
+pub(crate) async fn notify(live: Arc<dyn Live>, mut stopped: watch::Receiver<bool>) {
+    let Some(socket) = std::env::var("NOTIFY_SOCKET").ok().filter(|name| !name.is_empty()) else { return };
+    let mut warned = false;
+    loop {
+        // Each message says everything, so that one may be lost.
+        let sent = send(&socket, &message(&*live, *stopped.borrow()));
+        if let Err(error) = sent
+            && !std::mem::replace(&mut warned, true)
+        {
+            tracing::warn!("NOTIFY_SOCKET = {socket}: systemd cannot be told: {error}; trying again");
+        }
+        tokio::select! {
+            () = tokio::time::sleep(EVERY) => {}
+            Ok(()) = stopped.changed() => {}
+        }
+    }
+}
+
+fn message(live: &dyn Live, is_stopping: bool) -> String {
+    let (state, status) = match live.ready() {
+        _ if is_stopping => ("STOPPING", "stopping".to_owned()),
+        Ok(()) => ("READY", [vec!["running".to_owned()], live.standing()].concat().join("\n")),
+        Err(why) => ("READY", why),
+    };
+    let status: String = status.replace('\n', "; ").chars().take(STATUS_MAX).collect();
+    let watchdog = if live.healthy().is_ok() { "WATCHDOG=1\n" } else { "" };
+    format!("{state}=1\n{watchdog}STATUS={status}\n")
+}
+
+fn send(name: &str, message: &str) -> io::Result<usize> {
+    let address = match name.strip_prefix('@') {
+        Some(name) => SocketAddr::from_abstract_name(name)?,
+        None => SocketAddr::from_pathname(name)?,
+    };
+    let socket = UnixDatagram::unbound()?;
+    socket.set_nonblocking(true)?;
+    socket.send_to_addr(message.as_bytes(), &address)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    struct Waiting {
+        hangs: bool,
+    }
+
+    impl Live for Waiting {
+        fn partition_series(&self) -> Vec<oncesink::metrics::PartitionSeries> {
+            Vec::new()
+        }
+
+        fn healthy(&self) -> Result<(), String> {
+            if self.hangs { Err("no turn".into()) } else { Ok(()) }
+        }
+
+        fn ready(&self) -> Result<(), String> {
+            Err("no table\nno topic".into())
+        }
+    }
+
+    #[test]
+    fn the_watchdog_is_fed_by_who_waits_and_not_by_who_hangs() {
+        assert_eq!(
+            message(&Waiting { hangs: false }, false),
+            "READY=1\nWATCHDOG=1\nSTATUS=no table; no topic\n"
+        );
+        assert!(!message(&Waiting { hangs: true }, false).contains("WATCHDOG"));
+    }
+}
