@@ -2,6 +2,7 @@
 
 mod configurations;
 mod form;
+mod metrics;
 mod pipeline;
 mod reference;
 mod session;

@@ -2,12 +2,14 @@
 //!
 //! The table is a ledger: each record says its partition and its place in it, so that missing, doubled and reordered rows all show.
 
+mod directions;
 mod mocked;
 mod mysql;
 mod place;
 mod pooled;
 mod sqlite;
 
+pub(crate) use directions::Directions;
 pub(crate) use mocked::Mocked;
 pub(crate) use mysql::Mysql;
 pub(crate) use place::{Home, Open, Place};

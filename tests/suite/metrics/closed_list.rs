@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use oncesink::metrics::{Kind, LIST, PARTITION_METRICS, SINK_METRICS};
+use oncesink::metrics::{Kind, RELAY_METRICS, catalog};
 
 use super::{caught_up, running, scraped};
 use crate::harness::Rig;
@@ -12,33 +12,23 @@ async fn a_run_shows_the_list_and_nothing_else() {
     let mut rig = Rig::new("closed", 2).await;
     // Under the other policies there is no series of dead letters.
     rig.sink_lines = "on_bad_record = \"dead-letter\"".to_owned();
-    rig.produce(100).await;
     let (process, http) = running(&rig).await;
+    // From the claim on, so that the first one is a rise.
+    scraped(&http, |scrape| scrape.types.contains_key("oncesink_records_dead_lettered_total")).await;
+    rig.produce(100).await;
+    scraped(&http, |scrape| scrape.sum("oncesink_records_read_total", &[]) == 200.0).await;
     let scrape = scraped(&http, |scrape| caught_up(&rig, scrape) && scrape.types.len() > 20).await;
 
     let mut expected: BTreeMap<&str, (&str, BTreeSet<&str>)> = BTreeMap::new();
-    for metric in LIST {
+    for metric in
+        catalog().iter().flat_map(|(_, metrics)| metrics).filter(|metric| !RELAY_METRICS.contains(metric))
+    {
         let kind = match metric.kind {
             Kind::Counter => "counter",
             Kind::Gauge => "gauge",
             Kind::Histogram(_) => "histogram",
         };
         expected.insert(metric.name, (kind, metric.labels.iter().copied().collect()));
-    }
-    for name in PARTITION_METRICS {
-        let mut labels: BTreeSet<&str> = ["group", "topic", "partition"].into();
-        if name == "oncesink_partition_state" {
-            labels.insert("state");
-        }
-        expected.insert(name, ("gauge", labels));
-    }
-
-    for name in SINK_METRICS {
-        let mut labels: BTreeSet<&str> = ["group", "sink"].into();
-        if name == "oncesink_standstills" {
-            labels.insert("cause");
-        }
-        expected.insert(name, ("gauge", labels));
     }
 
     let types: BTreeMap<&str, &str> = scrape.types.iter().map(|(name, kind)| (&**name, &**kind)).collect();

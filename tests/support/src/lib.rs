@@ -24,6 +24,7 @@ mod names;
 mod ports;
 pub mod postgres;
 pub mod process;
+pub mod prometheus;
 pub mod proxy;
 pub mod scrape;
 mod secured;
@@ -31,8 +32,10 @@ mod servers;
 mod sockets;
 pub mod sqlite;
 pub mod tls;
+pub mod tokens;
 mod url;
 pub mod watched;
+pub mod web;
 mod workdir;
 
 pub use eventually::{eventually, eventually_within};

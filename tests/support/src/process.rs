@@ -239,6 +239,11 @@ impl Process {
         self.child.signal(Signal::SIGTERM);
     }
 
+    /// SIGHUP.
+    pub fn hang_up(&self) {
+        self.child.signal(Signal::SIGHUP);
+    }
+
     /// SIGINT.
     pub fn interrupt(&self) {
         self.child.signal(Signal::SIGINT);

@@ -37,7 +37,7 @@ pub struct Scrape {
 
 /// The listener of a running command.
 #[derive(Clone, Debug)]
-pub struct Http(String);
+pub struct Http(pub(crate) String);
 
 impl Http {
     /// Finds the port that the command picked and logged.

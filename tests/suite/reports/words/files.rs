@@ -69,23 +69,15 @@ async fn a_run_to_the_end_beside_a_running_sink_takes_a_free_port() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn sighup_ends_in_good_order_and_under_nohup_it_ends_nothing() {
+async fn sighup_ends_nothing() {
     let room = Room::new("sighup", 10).await;
-    let hangup = |pid: u32| {
-        std::process::Command::new("kill").args(["-HUP", &pid.to_string()]).status().expect("kill")
-    };
     let process = room.shell("exec $oncesink run").start();
     room.rows_reach(10).await;
-    hangup(process.pid());
-    assert_eq!(process.wait_exit(PATIENCE).await, 0);
-    assert!(process.text().contains("SIGHUP: stopping"), "{}", process.text());
-
-    let process = room.shell("trap '' HUP; exec $oncesink run").start();
+    process.hang_up();
+    process.wait_for_line(|line| line.text.contains("SIGHUP: certificates"), PATIENCE).await;
+    process.hang_up();
     room.produce(10..20);
     room.rows_reach(20).await;
-    hangup(process.pid());
-    room.produce(20..30);
-    room.rows_reach(30).await;
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
 }

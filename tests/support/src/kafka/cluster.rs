@@ -47,6 +47,18 @@ impl KafkaOptions {
         self
     }
 
+    /// The listener `TOKEN`, whose tokens this class checks. A session ends with its token.
+    pub(super) fn token_listener(self, port: u16, class: &str) -> Self {
+        self.listener("TOKEN", port)
+            .set("listener.name.token.sasl.enabled.mechanisms", "OAUTHBEARER")
+            .set("listener.name.token.oauthbearer.connections.max.reauth.ms", "3600000")
+            .set("listener.name.token.oauthbearer.sasl.server.callback.handler.class", class)
+            .set(
+                "listener.name.token.oauthbearer.sasl.jaas.config",
+                "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;",
+            )
+    }
+
     /// One more listener behind a relay, for a cluster of one broker.
     pub fn behind(mut self, relay: &Fetches) -> Self {
         self.listeners.push(("RELAY".into(), relay.way));
@@ -105,7 +117,7 @@ impl KafkaCluster {
         Self::start_with(options, installed(), &[])
     }
 
-    fn start_with(options: &KafkaOptions, installed: &Installed, java_options: &[String]) -> Self {
+    pub(super) fn start_with(options: &KafkaOptions, installed: &Installed, java_options: &[String]) -> Self {
         let folder = Workdir::new("kafka");
         let cluster_id = random_kafka_id();
         let network = options.has_network.then(|| Network::start(options.brokers));

@@ -15,7 +15,7 @@ use crate::cache;
 const VERSION: &str = "4.4.0";
 
 /// Paths of the cached pieces.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Installed {
     pub(super) class_path: String,
     pub(super) formatted: PathBuf,
@@ -98,7 +98,7 @@ fn java_identity(class_path: &str) -> u64 {
     hasher.finish()
 }
 
-fn run(mut command: Command) {
+pub(super) fn run(mut command: Command) {
     let output =
         command.stdin(Stdio::null()).output().unwrap_or_else(|e| panic!("cannot run {command:?}: {e}"));
     assert!(

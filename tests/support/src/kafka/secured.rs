@@ -1,4 +1,4 @@
-//! A broker that is spoken to through TLS: with a password, with a client certificate, and under an expired certificate; beside the plain listener,
+//! A broker that is spoken to through TLS: with a password, with a token, with a client certificate, and under an expired certificate; beside the plain listener,
 //! which the tests' own clients use.
 //!
 //! Invariant: the certificates name `localhost`, never an address, so that a client which connects to `127.0.0.1` meets a wrong host name.
@@ -8,10 +8,11 @@ use std::ops::Deref;
 use std::path::PathBuf;
 
 use super::client::plain_consumer;
+use super::install::installed;
 use super::{Kafka, KafkaCluster, KafkaOptions, scram};
-use crate::ports;
 use crate::tls::{Authority, Identity};
 use crate::workdir::Workdir;
+use crate::{ports, tokens};
 
 /// A cluster of one broker with secured listeners.
 #[derive(Debug)]
@@ -27,13 +28,19 @@ struct Ports {
     password: u16,
     certificate: u16,
     expired: u16,
+    token: u16,
 }
 
 impl SecuredKafka {
     /// Starts the broker, with server certificates of this authority, whose clients it believes.
     pub fn start_blocking(authority: &Authority) -> Self {
         let folder = Workdir::new("kafka-tls");
-        let ports = Ports { password: ports::free(), certificate: ports::free(), expired: ports::free() };
+        let ports = Ports {
+            password: ports::free(),
+            certificate: ports::free(),
+            expired: ports::free(),
+            token: ports::free(),
+        };
         let good = keystore(&folder, "good", &authority.issue("broker", &["localhost"]));
         let old = keystore(&folder, "expired", &authority.issue_expired("broker", &["localhost"]));
         let trusted = folder.path().join("ca.pem");
@@ -45,14 +52,16 @@ impl SecuredKafka {
             .listener("EXPIRED", ports.expired)
             .set(
                 "listener.security.protocol.map",
-                "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,PASSWORD:SASL_SSL,CERTIFICATE:SSL,EXPIRED:SASL_SSL",
+                "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,PASSWORD:SASL_SSL,CERTIFICATE:SSL,EXPIRED:SASL_SSL,TOKEN:SASL_SSL",
             )
             .set("sasl.enabled.mechanisms", "SCRAM-SHA-512")
             .set("ssl.keystore.type", "PEM")
             .set("ssl.truststore.type", "PEM")
             .set("ssl.truststore.location", &trusted)
             .set("listener.name.certificate.ssl.client.auth", "required");
-        for (listener, store) in [("password", &good), ("certificate", &good), ("expired", &old)] {
+        for (listener, store) in
+            [("password", &good), ("certificate", &good), ("expired", &old), ("token", &good)]
+        {
             let key = format!("listener.name.{listener}.ssl.keystore.location");
             options = options.set(&key, &store.display().to_string());
         }
@@ -62,7 +71,13 @@ impl SecuredKafka {
                 "org.apache.kafka.common.security.scram.ScramLoginModule required;",
             );
         }
-        Self { cluster: KafkaCluster::start_blocking(&options), ports, _folder: folder }
+        let keys = folder.path().join("keys.json");
+        fs::write(&keys, tokens::key_set()).expect("writing the issuer's keys");
+        let keys = format!("file:{}", keys.display());
+        let allowed = format!("-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={keys}");
+        let cluster =
+            KafkaCluster::start_with(&with_tokens(options, ports.token, &keys), installed(), &[allowed]);
+        Self { cluster, ports, _folder: folder }
     }
 
     /// Makes a user, or gives it another password. A short moment passes until the broker believes it.
@@ -73,6 +88,11 @@ impl SecuredKafka {
     /// The port of SASL_SSL with SCRAM-SHA-512; reached as `localhost`.
     pub fn password_port(&self) -> u16 {
         self.ports.password
+    }
+
+    /// The port of SASL_SSL with OAUTHBEARER, for [`tokens`].
+    pub fn token_port(&self) -> u16 {
+        self.ports.token
     }
 
     /// The port of SSL that demands a client certificate.
@@ -93,6 +113,18 @@ impl Deref for SecuredKafka {
     fn deref(&self) -> &Kafka {
         &self.cluster
     }
+}
+
+fn with_tokens(options: KafkaOptions, port: u16, keys: &str) -> KafkaOptions {
+    options
+        .token_listener(
+            port,
+            "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
+        )
+        .set("sasl.oauthbearer.jwks.endpoint.url", keys)
+        .set("sasl.oauthbearer.expected.issuer", tokens::ISSUER)
+        .set("sasl.oauthbearer.expected.audience", tokens::AUDIENCE)
+        .set("sasl.oauthbearer.clock.skew.seconds", "0")
 }
 
 /// What a broker calls a keystore: key and certificate in one file.

@@ -1,0 +1,54 @@
+//! What systemd and Kubernetes are told.
+
+use oncesink_test_support::process::Launch;
+use tokio::net::UnixDatagram;
+
+use super::*;
+
+async fn hears(socket: &UnixDatagram, words: &str) -> String {
+    let heard = async {
+        loop {
+            let mut message = Vec::with_capacity(4096);
+            socket.recv_buf(&mut message).await.unwrap();
+            if let Some(message) = String::from_utf8(message).ok().filter(|message| message.contains(words)) {
+                return message;
+            }
+        }
+    };
+    tokio::time::timeout(PATIENCE, heard).await.expect(words)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stopped_partition_is_told_and_neither_restarts_nor_holds_up_a_rollout() {
+    let mut rig = Rig::new("managers", 1).await;
+    rig.produce(1).await;
+    let launch = rig.command(&["run"]);
+    let name = launch.path("notify");
+    let socket = UnixDatagram::bind(&name).unwrap();
+    let process = launch.env("NOTIFY_SOCKET", name.to_str().unwrap()).start();
+    hears(&socket, "READY=1\nWATCHDOG=1\nSTATUS=running\n").await;
+
+    send_bad_record(&rig).await;
+    assert!(hears(&socket, "/0: stopped").await.contains("WATCHDOG=1"));
+    let http = Http::of(&process).await;
+    eventually_within(PATIENCE, || http.get("/readyz"), |(status, _)| *status == 503).await;
+    for probe in values(&text("kubernetes/oncesink.yaml"), "path: ") {
+        assert_eq!(http.get(probe).await.0, 200, "{probe}");
+    }
+
+    process.terminate();
+    hears(&socket, "STOPPING=1").await;
+    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_manifest_has_a_configuration_that_listens_where_it_is_probed() {
+    let manifest = text("kubernetes/oncesink.yaml");
+    let file = manifest.split_once("oncesink.toml: |").unwrap().1.split_once("---").unwrap().0;
+    let file =
+        values(&manifest, "mountPath: ").iter().fold(file.to_owned(), |file, mount| file.replace(mount, "."));
+    let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &file).file("db", "x");
+    let (code, lines) = launch.args(["config", "--resolved"]).run(PATIENCE).await;
+    let listen = format!("0.0.0.0:{}", values(&manifest, "containerPort: ")[0]);
+    assert!(code == 0 && lines.iter().any(|line| line.text.contains(&listen)), "{lines:#?}");
+}

@@ -1,0 +1,32 @@
+//! The files of `deploy/`, held against the running command.
+
+mod managers;
+mod prometheus;
+
+use std::path::PathBuf;
+
+use oncesink_test_support::documents::root;
+use oncesink_test_support::eventually_within;
+use oncesink_test_support::kafka::Record;
+use oncesink_test_support::scrape::Http;
+
+use crate::harness::{PATIENCE, Rig};
+
+fn path(name: &str) -> PathBuf {
+    root().join("deploy").join(name)
+}
+
+fn text(name: &str) -> String {
+    std::fs::read_to_string(path(name)).expect("a file of deploy/")
+}
+
+/// What stands behind this key, wherever a line begins with it.
+fn values<'t>(text: &'t str, key: &str) -> Vec<&'t str> {
+    let values = Vec::from_iter(text.lines().filter_map(|line| line.trim().strip_prefix(key)));
+    assert!(!values.is_empty(), "no {key}");
+    values
+}
+
+async fn send_bad_record(rig: &Rig) {
+    rig.kafka.produce(&rig.topic, [Record::to(0).value("no JSON")]).await;
+}

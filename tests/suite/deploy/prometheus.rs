@@ -1,0 +1,100 @@
+//! Rules and dashboard on a real Prometheus.
+
+use oncesink_test_support::documents::Page;
+use oncesink_test_support::prometheus::{Prometheus, promtool};
+use serde_json::Value;
+
+use super::*;
+use crate::harness::Directions;
+
+const RULES: &str = "prometheus/rules.yml";
+const TESTS: &str = "prometheus/rules.test.yml";
+
+async fn has_data(prometheus: &Prometheus, query: &str) {
+    let look = async || (query.to_owned(), prometheus.query(query).await);
+    eventually_within(PATIENCE, look, |(_, numbers)| !numbers.is_empty()).await;
+}
+
+/// Pending, or firing.
+async fn alerts(prometheus: &Prometheus, name: &str) {
+    has_data(prometheus, &format!("ALERTS{{alertname='Oncesink{name}'}}")).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn promtool_checks_and_tests_every_rule() {
+    for (verb, file) in [("check", RULES), ("test", TESTS)] {
+        let (code, lines) =
+            promtool().args([verb, "rules", path(file).to_str().unwrap()]).run(PATIENCE).await;
+        assert_eq!(code, 0, "{lines:#?}");
+    }
+    for alert in values(&text(RULES), "- alert: ") {
+        assert!(values(&text(TESTS), "- alertname: ").contains(&alert), "{alert} has no test");
+        assert!(Page::read("docs/metrics.md").text.contains(alert), "{alert} is not in the manual");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_query_of_the_dashboard_has_data() {
+    let mut all = Directions::new(Rig::new("dashboard", 1).await).await;
+    all.rig.sink_lines = "on_bad_record = 'dead-letter'".to_owned();
+    let process = all.command("run").start();
+    all.flow(&process).await;
+    let prometheus = Prometheus::start(&Http::of(&process).await, &path(RULES)).await;
+    has_data(&prometheus, "up == 1").await;
+    all.flow(&process).await;
+
+    let dashboard: Value = serde_json::from_str(&text("grafana/dashboard.json")).unwrap();
+    let panels = dashboard["panels"].as_array().unwrap();
+    let targets = Vec::from_iter(panels.iter().flat_map(|panel| panel["targets"].as_array().unwrap()));
+    assert!(targets.len() > 20);
+    for target in targets {
+        let query = target["expr"].as_str().unwrap().replace("$group", &all.rig.topic);
+        has_data(&prometheus, &query.replace("$__rate_interval", "5m").replace("$__range", "1h")).await;
+    }
+    let groups = dashboard["templating"]["list"][1]["query"].as_str().unwrap();
+    has_data(&prometheus, &groups.replace("label_values", "").replace(", group", "{group!=''}")).await;
+    // The tests of the rules would not notice a name that the command does not have.
+    for word in
+        text(RULES).split([' ', '\n', '(', ')', '{', '[', ',']).filter(|word| word.contains("oncesink_"))
+    {
+        has_data(&prometheus, word).await;
+    }
+    has_data(&prometheus, "absent(ALERTS)").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dead_letter_before_the_first_scrape_is_an_increase() {
+    let mut rig = Rig::new("first_letter", 1).await;
+    rig.sink_lines = "on_bad_record = 'dead-letter'".to_owned();
+    rig.produce(5).await;
+    send_bad_record(&rig).await;
+    let process = rig.run();
+    let http = Http::of(&process).await;
+    let letters = async || http.scrape().await.sum("oncesink_records_dead_lettered_total", &[]);
+    eventually_within(PATIENCE, letters, |letters| *letters == 1.0).await;
+    alerts(&Prometheus::start(&http, &path(RULES)).await, "DeadLetters").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn real_trouble_raises_its_alerts() {
+    let mut rig = Rig::new("alerts", 1).await;
+    rig.produce(1).await;
+    let process = rig.run();
+    let prometheus = Prometheus::start(&Http::of(&process).await, &path(RULES)).await;
+    rig.all_once().await;
+
+    rig.schema.execute(&format!("ALTER TABLE \"{}\" RENAME TO away", rig.topic)).await;
+    rig.produce(1).await;
+    alerts(&prometheus, "Blocked").await;
+    rig.schema.execute(&format!("ALTER TABLE away RENAME TO \"{}\"", rig.topic)).await;
+    rig.all_once().await;
+
+    send_bad_record(&rig).await;
+    rig.produce(10).await;
+    rig.kafka.delete_records(&rig.topic, 0, 1).await;
+    for alert in ["PartitionStopped", "SinkDown", "RetentionNear"] {
+        alerts(&prometheus, alert).await;
+    }
+    process.kill9();
+    alerts(&prometheus, "SinkGone").await;
+}

@@ -1,0 +1,29 @@
+//! The list in `docs/metrics.md` is that of the code.
+
+use oncesink::metrics::{Kind, Metric, catalog};
+use oncesink_test_support::documents::{Page, root};
+
+const PAGE: &str = "docs/metrics.md";
+const MARK: &str = "<!-- From here on: ONCESINK_WRITE_MANUAL=1 scripts/test documents::metrics -->\n";
+
+fn row(metric: &Metric) -> String {
+    let kind = match metric.kind {
+        Kind::Counter => "counter",
+        Kind::Gauge => "gauge",
+        Kind::Histogram(_) => "histogram",
+    };
+    format!("| `{}` | {kind} | {} | {} |\n", metric.name, metric.labels.join(", "), metric.help)
+}
+
+#[test]
+fn the_list_is_that_of_the_code() {
+    let mut page = format!("{}{MARK}", Page::read(PAGE).text.split_once(MARK).expect("the mark").0);
+    for (title, metrics) in catalog() {
+        page += &format!("\n## {title}\n\n| metric | type | labels | meaning |\n|---|---|---|---|\n");
+        page.extend(metrics.iter().map(row));
+    }
+    if std::env::var_os("ONCESINK_WRITE_MANUAL").is_some() {
+        std::fs::write(root().join(PAGE), &page).expect("writing the page");
+    }
+    assert!(Page::read(PAGE).text == page, "{PAGE} is not what the code says: {MARK}");
+}

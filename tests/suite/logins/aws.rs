@@ -1,0 +1,149 @@
+//! Amazon MSK's login, with stand-ins for all of Amazon.
+//!
+//! Invariant: each command is made by [`Cloud::command`], which points STS and the instance's metadata at loopback and hides the credentials of whoever runs the tests.
+
+use std::sync::Mutex;
+
+use oncesink_test_support::kafka::IamKafka;
+use oncesink_test_support::web::{self, Answer, Request};
+
+use super::*;
+
+const TOKEN: &str =
+    "security.protocol = 'SASL_PLAINTEXT'\nsasl.mechanism = 'OAUTHBEARER'\n[kafka.sasl.oauthbearer]\n";
+const ROLE: &str = "arn:aws:iam::1:role/sink";
+const PASS: &str = "pass+s3cret";
+const KEYS: &str = "ACCESS_KEY_ID=lasting SECRET_ACCESS_KEY=lasting-s3cret";
+const PROFILES: &str = "[sso]\r\nsso_session = a\r\n\r\n[shop]\r\naws_access_key_id=lasting\r\naws_secret_access_key = lasting-s3cret\r\n[other]\r\naws_access_key_id = other\r\n";
+const LATER: &str = "2999-01-01T00:00:00Z";
+
+struct Cloud {
+    rig: Rig,
+    url: String,
+    /// The keys that were handed out.
+    given: Arc<Mutex<Vec<&'static str>>>,
+    _kafka: IamKafka,
+}
+
+impl Cloud {
+    async fn start(stem: &str) -> Self {
+        let kafka = IamKafka::start().await;
+        let mut rig = rig_on(&kafka.cluster, stem).await;
+        rig.brokers.clone_from(&kafka.address);
+        rig.kafka_lines = format!("{TOKEN}method = 'aws-msk-iam'\naws.region = 'eu-central-1'\n");
+        let given = Arc::<Mutex<Vec<_>>>::default();
+        let noted = Arc::clone(&given);
+        let url = web::serve(None, move |request| answer(request, &mut noted.lock().unwrap()));
+        Self { rig, url, given, _kafka: kafka }
+    }
+
+    /// `variables` are without their `AWS_`.
+    fn command(&self, args: &[&str], variables: &str) -> Launch {
+        let inherited = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
+        let launch = inherited
+            .filter(|name| name.starts_with("AWS_"))
+            .fold(self.rig.command(args), |launch, name| launch.env(&name, ""))
+            .env("AWS_ENDPOINT_URL_STS", &self.url)
+            .env("AWS_EC2_METADATA_SERVICE_ENDPOINT", &self.url)
+            .env("AWS_SHARED_CREDENTIALS_FILE", "profiles")
+            .file("profiles", PROFILES)
+            .file("pass", PASS);
+        let variables = variables.split(' ').filter_map(|pair| pair.split_once('='));
+        variables.fold(launch, |launch, (name, value)| launch.env(&format!("AWS_{name}"), value))
+    }
+
+    fn given(&self) -> String {
+        let mut given = std::mem::take(&mut *self.given.lock().unwrap());
+        given.sort_unstable();
+        given.dedup();
+        given.join(" ")
+    }
+}
+
+fn answer(request: &Request, given: &mut Vec<&'static str>) -> Answer {
+    let passes = |name| request.get(name) == PASS;
+    let of_instance = passes("x-aws-ec2-metadata-token");
+    let asks = |action| {
+        ["Action", "RoleArn", "RoleSessionName", "Version"].map(|name| request.get(name))
+            == [action, ROLE, "oncesink", "2011-06-15"]
+    };
+    let is_signed = request.get("X-Amz-Credential").ends_with("/eu-central-1/sts/aws4_request");
+    let (id, end) = match &*request.route {
+        "PUT /latest/api/token" if !request.get("x-aws-ec2-metadata-token-ttl-seconds").is_empty() => {
+            return Some((200, PASS.into()));
+        }
+        "GET /latest/meta-data/iam/security-credentials/" if of_instance => {
+            return Some((200, "node\n".into()));
+        }
+        "GET /latest/meta-data/iam/security-credentials/node" if of_instance => ("instance", LATER),
+        "GET /pod" if passes("authorization") => ("pod", LATER),
+        "GET /pod/old" => ("old", "2020-01-01T00:00:00Z"),
+        "POST /" if asks("AssumeRoleWithWebIdentity") && passes("WebIdentityToken") => ("web", LATER),
+        "GET /" if asks("AssumeRole") && is_signed => ("role", LATER),
+        _ => return Some((403, "<Error><Code>AccessDenied</Code><Message>s3cret</Message></Error>".into())),
+    };
+    given.push(id);
+    let body = match id {
+        "web" | "role" => format!(
+            "<Credentials><AccessKeyId>{id}</AccessKeyId><SecretAccessKey>{id}-s3cret</SecretAccessKey>\n\
+             <SessionToken>{id}+s3cret/=</SessionToken><Expiration>{end}</Expiration></Credentials>"
+        ),
+        _ => format!(
+            r#"{{"AccessKeyId":"{id}","SecretAccessKey":"{id}-s3cret","Token":"{id}+s3cret/=","Expiration":"{end}"}}"#
+        ),
+    };
+    Some((200, body))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_first_source_of_credentials_decides() {
+    let mut cloud = Cloud::start("aws").await;
+    let pod = format!("CONTAINER_CREDENTIALS_FULL_URI={}/pod", cloud.url);
+    let web = format!("WEB_IDENTITY_TOKEN_FILE=pass ROLE_ARN={ROLE}");
+    for (variables, given) in [
+        (&*format!("{KEYS} {web}"), ""),
+        ("ACCESS_KEY_ID=a SECRET_ACCESS_KEY=a-s3cret SESSION_TOKEN=a+s3cret/=", ""),
+        (&format!("{web} {pod}"), "web"),
+        ("PROFILE=shop", ""),
+        (&format!("{pod} CONTAINER_AUTHORIZATION_TOKEN_FILE=pass"), "pod"),
+        (&format!("{pod} CONTAINER_AUTHORIZATION_TOKEN={PASS}"), "pod"),
+        ("", "instance"),
+    ] {
+        cloud.rig.produce(5).await;
+        says(cloud.command(&["run", "--until-end"], variables), 0, "").await;
+        assert_eq!(cloud.given(), given, "{variables}");
+    }
+    cloud.rig.each_once().await;
+
+    for (variables, words) in [
+        ("ACCESS_KEY_ID=a", "set both"),
+        (&format!("{KEYS}x"), "allows kafka-cluster:Connect"),
+        (&format!("{web}x"), "403 (AccessDenied). Look at AWS_ROLE_ARN"),
+        ("WEB_IDENTITY_TOKEN_FILE=pass", "without AWS_ROLE_ARN"),
+        ("PROFILE=sso", "the AWS profile sso"),
+        ("PROFILE=absent", "the AWS profile absent"),
+        (&pod, "403. Look at the role of the task"),
+        (&format!("{pod}/old"), "expired at 2020"),
+        ("EC2_METADATA_DISABLED=true", "there are no AWS credentials"),
+    ] {
+        says(cloud.command(&["check"], variables), 3, words).await;
+    }
+    assert_eq!(cloud.given(), "old", "nobody fell back on the instance");
+
+    // The broker would not take these keys themselves.
+    cloud.rig.kafka_lines += &format!("aws.role.arn = '{ROLE}'");
+    says(cloud.command(&["check"], "ACCESS_KEY_ID=a SECRET_ACCESS_KEY=b"), 0, "").await;
+    assert_eq!(cloud.given(), "role");
+}
+
+/// Here because this broker looks at them.
+#[tokio::test(flavor = "multi_thread")]
+async fn extensions_and_an_opaque_token_reach_the_broker() {
+    let mut cloud = Cloud::start("extensions").await;
+    for (more, exit, words) in [("", 0, ""), (", pool=1", 3, "pool")] {
+        cloud.rig.kafka_lines = format!(
+            "{TOKEN}method = 'file'\ntoken.file = 'token'\nextensions = 'logicalCluster=lkc-1{more}'"
+        );
+        says(cloud.command(&["check"], "").file("token", "opaque"), exit, words).await;
+    }
+}

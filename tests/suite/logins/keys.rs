@@ -1,0 +1,37 @@
+//! What the file can get wrong of a login. `config` makes no client.
+
+use super::*;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_login_that_cannot_work_is_refused_with_its_line() {
+    let sasl = |mechanism: &str| format!("security.protocol = 'SASL_SSL'\nsasl.mechanism = '{mechanism}'\n");
+    let token = |keys: &str| format!("{}sasl.oauthbearer = {{ {keys} }}", sasl("OAUTHBEARER"));
+    let oidc = |url: &str, more: &str| {
+        token(&format!("method = 'oidc', client.id = 'a', token.endpoint.url = '{url}'{more}"))
+    };
+    let file = |more: &str| token(&format!("method = 'file', token.file = 't'{more}"));
+    for (lines, words) in [
+        (sasl("GSSAPI"), ":4: kafka: \"sasl.mechanism\": Kerberos (GSSAPI) needs Cyrus SASL"),
+        ("security.protocol = 'sasl_ssl'".to_owned(), "the default, Kerberos"),
+        (sasl("AWS_MSK_IAM"), "method = \"aws-msk-iam\""),
+        (sasl("oauthbearer"), "write exactly OAUTHBEARER"),
+        (token("method = 'odic'"), ":5: kafka: \"sasl.oauthbearer.method\": unknown value"),
+        (token("method = 'file', token.fiel = 't'"), "sasl.oauthbearer.token.file"),
+        (token("method = 'aws-msk-iam'"), "write sasl.oauthbearer.aws.region"),
+        (token("method = 'aws-msk-iam', aws.region = 'Frankfurt'"), "such as eu-central-1"),
+        (oidc("https://localhost", ""), "needs sasl.oauthbearer.client.secret"),
+        (oidc("localhost/token", ""), "write https://host/path"),
+        (oidc("https://a:s3cret@localhost", ""), "without user and password"),
+        (oidc("https://localhost", ", client.secret = 's3cret', client.assertion.file = 'a'"), "either"),
+        (file(", scope = 'a'"), "scope\": it has no effect with"),
+        (file(", extensions = 'logical_cluster=a'"), "letters only"),
+        (file("").replace("OAUTHBEARER", "PLAIN"), "no effect without"),
+        (file("").replace("SASL_SSL", "SSL"), "needs security.protocol"),
+    ] {
+        let file = format!(
+            "[kafka]\nbrokers = 'localhost'\n{lines}\n[sinks.a]\ntopics = ['t']\ntarget = {{ kind = 'sqlite', url = 'sqlite:a.db' }}"
+        );
+        let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &file);
+        says(launch.args(["config", "--resolved"]), 2, words).await;
+    }
+}

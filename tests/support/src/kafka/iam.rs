@@ -1,0 +1,48 @@
+//! A broker that checks signatures as Amazon MSK has them checked; `kafka/SignedUrls.java` says whom it lets in.
+
+use std::process::Command;
+
+use super::install::{Installed, installed, run};
+use super::{KafkaCluster, KafkaOptions};
+use crate::ports;
+use crate::workdir::Workdir;
+
+/// A cluster of one such broker.
+#[derive(Debug)]
+pub struct IamKafka {
+    /// By its plain listener.
+    pub cluster: KafkaCluster,
+    /// Of the listener with SASL_PLAINTEXT.
+    pub address: String,
+    _classes: Workdir,
+}
+
+impl IamKafka {
+    /// Starts it.
+    pub async fn start() -> Self {
+        tokio::task::spawn_blocking(Self::start_blocking).await.expect("starting the broker")
+    }
+
+    fn start_blocking() -> Self {
+        let (usual, classes, port) = (installed(), Workdir::new("iam"), ports::free());
+        // Debian's runtime has the compiler, without the command javac.
+        let mut compile = Command::new("java");
+        compile.args([
+            "-m",
+            "jdk.compiler/com.sun.tools.javac.Main",
+            "-proc:none",
+            "-cp",
+            &usual.class_path,
+            "-d",
+        ]);
+        compile.arg(classes.path()).arg(concat!(env!("CARGO_MANIFEST_DIR"), "/kafka/SignedUrls.java"));
+        run(compile);
+        let class_path = format!("{}:{}", usual.class_path, classes.path().display());
+        let options = KafkaOptions::one().token_listener(port, "SignedUrls").set(
+            "listener.security.protocol.map",
+            "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,TOKEN:SASL_PLAINTEXT",
+        );
+        let cluster = KafkaCluster::start_with(&options, &Installed { class_path, ..usual.clone() }, &[]);
+        Self { cluster, address: format!("localhost:{port}"), _classes: classes }
+    }
+}

@@ -1,0 +1,75 @@
+//! A Prometheus on loopback that scrapes one process and talks to nobody else, and its `promtool`.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use serde_json::{Value, json};
+
+use crate::process::{Launch, Process};
+use crate::scrape::Http;
+use crate::{cache, ports};
+
+fn program(name: &str) -> PathBuf {
+    let named = std::env::var_os("ONCESINK_TEST_PROMETHEUS").map(PathBuf::from);
+    named.unwrap_or_else(|| cache::entry("prometheus", unpack).join("usr/bin")).join(name)
+}
+
+/// Debian's, since conda-forge's has no `promtool`. Installing it would start a service that listens on every address.
+fn unpack(place: &Path) {
+    std::fs::create_dir(place).expect("making a folder");
+    // Later releases have promtool in a package of its own.
+    for package in ["prometheus", "promtool"] {
+        if place.join("usr/bin").join(package).exists() {
+            continue;
+        }
+        let script =
+            format!("apt-get download -qq {package} && dpkg -x {package}_*.deb . && rm {package}_*.deb");
+        let output = Command::new("sh").args(["-c", &script]).current_dir(place).output().expect("a shell");
+        assert!(
+            output.status.success(),
+            "{}Run apt-get update, or name a folder with prometheus and promtool in ONCESINK_TEST_PROMETHEUS",
+            String::from_utf8_lossy(&output.stderr)
+        );
+    }
+}
+
+/// `promtool`, without arguments yet.
+pub fn promtool() -> Launch {
+    Launch::new(program("promtool"))
+}
+
+/// Ends when it is dropped.
+pub struct Prometheus {
+    url: String,
+    _process: Process,
+}
+
+impl Prometheus {
+    /// Scrapes, and evaluates these rules, every second.
+    pub async fn start(target: &Http, rules: &Path) -> Self {
+        let address = format!("127.0.0.1:{}", ports::free());
+        let config = json!({
+            "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
+            "rule_files": [rules],
+            "scrape_configs": [{"job_name": "oncesink", "static_configs": [{"targets": [target.0]}]}],
+        });
+        let launch = Launch::new(program("prometheus")).file("prometheus.yml", &config.to_string());
+        let process =
+            launch.args(["--config.file", "prometheus.yml", "--web.listen-address", &address]).start();
+        process.wait_for_line(|line| line.text.contains("Server is ready"), Duration::from_secs(120)).await;
+        Self { url: format!("http://{address}/api/v1/query"), _process: process }
+    }
+
+    /// The numbers that a query gives now; NaN is none.
+    pub async fn query(&self, query: &str) -> Vec<f64> {
+        let url = format!("{}?query={}", self.url, utf8_percent_encode(query, NON_ALPHANUMERIC));
+        let (_, lines) =
+            Launch::new("curl").args(["-sS", "--noproxy", "*", &url]).run(Duration::from_secs(60)).await;
+        let answer: Value = serde_json::from_str(&lines[0].text).unwrap_or_default();
+        let series = answer["data"]["result"].as_array().unwrap_or_else(|| panic!("{query}: {lines:?}"));
+        let numbers = series.iter().filter_map(|series| series["value"][1].as_str()?.parse::<f64>().ok());
+        numbers.filter(|number| number.is_finite()).collect()
+    }
+}

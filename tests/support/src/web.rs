@@ -1,0 +1,79 @@
+//! A small HTTP server on loopback, with or without TLS, whose answers a test makes.
+
+use std::collections::HashMap;
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpListener;
+
+use openssl::pkey::PKey;
+use openssl::ssl::{SslAcceptor, SslMethod};
+use openssl::x509::X509;
+
+use crate::tls::Identity;
+
+/// What a client sent.
+pub struct Request {
+    /// Method and path, such as `GET /`.
+    pub route: String,
+    /// Those of the query and of a form, and the headers in lower case.
+    fields: HashMap<String, String>,
+}
+
+impl Request {
+    /// A parameter or a header; empty where it is missing.
+    pub fn get(&self, name: &str) -> &str {
+        self.fields.get(name).map_or("", String::as_str)
+    }
+
+    fn read(stream: impl Read) -> Option<Self> {
+        let mut reader = BufReader::new(stream);
+        let head =
+            Vec::from_iter((&mut reader).lines().map_while(Result::ok).take_while(|line| !line.is_empty()));
+        let (target, _) = head.first()?.rsplit_once(' ')?;
+        let (route, query) = target.split_once('?').unwrap_or((target, ""));
+        let headers = head.iter().filter_map(|line| line.split_once(": "));
+        let fields = headers.map(|(name, value)| (name.to_lowercase(), value.to_owned())).collect();
+        let (mut request, mut form) = (Self { route: route.to_owned(), fields }, String::new());
+        reader.take(request.get("content-length").parse().unwrap_or(0)).read_to_string(&mut form).ok()?;
+        for (name, value) in query.split('&').chain(form.split('&')).filter_map(|pair| pair.split_once('=')) {
+            let value = value.replace('+', " ");
+            let value = percent_encoding::percent_decode_str(&value).decode_utf8_lossy();
+            request.fields.insert(name.to_owned(), value.into_owned());
+        }
+        Some(request)
+    }
+}
+
+/// Status and body; none closes the connection.
+pub type Answer = Option<(u16, String)>;
+
+/// Serves until the process ends; gives its URL.
+pub fn serve(identity: Option<&Identity>, answer: impl Fn(&Request) -> Answer + Send + 'static) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let scheme = if identity.is_some() { "https" } else { "http" };
+    let url = format!("{scheme}://{}", listener.local_addr().expect("an address"));
+    let tls = identity.map(acceptor);
+    std::thread::spawn(move || {
+        for stream in listener.incoming().flatten() {
+            match &tls {
+                Some(tls) => tls.accept(stream).ok().and_then(|stream| exchange(stream, &answer)),
+                None => exchange(stream, &answer),
+            };
+        }
+    });
+    url
+}
+
+fn exchange(mut stream: impl Read + Write, answer: impl Fn(&Request) -> Answer) -> Option<()> {
+    let (status, body) = answer(&Request::read(&mut stream)?)?;
+    let text =
+        format!("HTTP/1.1 {status} -\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}", body.len());
+    stream.write_all(text.as_bytes()).ok()
+}
+
+fn acceptor(identity: &Identity) -> SslAcceptor {
+    let mut tls = SslAcceptor::mozilla_intermediate_v5(SslMethod::tls()).expect("TLS");
+    tls.set_certificate(&X509::from_pem(identity.certificate.as_bytes()).expect("PEM"))
+        .expect("a certificate");
+    tls.set_private_key(&PKey::private_key_from_pem(identity.key.as_bytes()).expect("PEM")).expect("a key");
+    tls.build()
+}
