@@ -56,6 +56,8 @@ impl Prometheus {
             "scrape_configs": [{"job_name": "oncesink", "static_configs": [{"targets": [target.0]}]}],
         });
         let launch = Launch::new(program("prometheus")).file("prometheus.yml", &config.to_string());
+        // Debian's default is the folder of the system's own Prometheus.
+        let launch = launch.args(["--storage.tsdb.path", "data"]);
         let process =
             launch.args(["--config.file", "prometheus.yml", "--web.listen-address", &address]).start();
         process.wait_for_line(|line| line.text.contains("Server is ready"), Duration::from_secs(120)).await;
