@@ -17,6 +17,7 @@ impl KafkaProperties for Properties {
             "bootstrap.servers",
             "metadata.broker.list",
             "security.protocol",
+            "sasl.mechanism",
             "sasl.password",
             "session.timeout.ms",
             "heartbeat.interval.ms",
