@@ -12,7 +12,8 @@ use oncesink::relay::{OutboxStore, Published};
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{Meaning, Moved, Preflight, Reset, StatusRow, VerbError};
 use oncesink::{
-    BadRecord, ConfigSource, Failure, Record, Sink, SinkError, SinkSettings, SinkTask, TopicPartition,
+    BadRecord, Checked, ConfigSource, Failure, Record, Sink, SinkError, SinkSettings, SinkTask,
+    TopicPartition,
 };
 
 use crate::exit::Failed;
@@ -116,7 +117,8 @@ pub(crate) trait AnyKind: Send + Sync {
     ) -> Result<Report, VerbError>;
 
     /// What `run` does before it consumes anything, without waiting for what does not answer.
-    async fn rehearse(&self, kafka: &KafkaSection, sink: &SinkSection, who: &str) -> Result<(), Failure>;
+    async fn rehearse(&self, kafka: &KafkaSection, sink: &SinkSection, who: &str)
+    -> Result<Checked, Failure>;
 
     /// Opens the sink in a transaction that is rolled back, and says where each of these topics' rows would go.
     async fn targets(
@@ -194,6 +196,7 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
         let mut settings = SinkSettings::new(kafka, sink);
         settings.until_end = until_end;
         let task = SinkTask::new::<S, K>(settings, store, config_of::<S, K>(sink));
+        let task = task.start_group(sink.start_group.clone()).mirror_offsets(sink.mirror_offsets);
         Ok(task.bad_records_max(sink.bad_records_max).dedupe(sink.dedupe.clone()))
     }
 
@@ -211,10 +214,14 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
         Ok(letters::replay::<S, K>(&settings, dedupe, &store, &*kept, &config, selection, permissions).await)
     }
 
-    async fn rehearse(&self, kafka: &KafkaSection, sink: &SinkSection, who: &str) -> Result<(), Failure> {
+    async fn rehearse(
+        &self,
+        kafka: &KafkaSection,
+        sink: &SinkSection,
+        who: &str,
+    ) -> Result<Checked, Failure> {
         let store = Arc::new(S::of(sink, &sink.group, who)?);
-        let settings = SinkSettings::new(kafka, sink);
-        oncesink::check::<S, K>(&settings, &store, &config_of::<S, K>(sink), false).await.map(drop)
+        oncesink::rehearse::<S, K>(kafka, sink, &store, &config_of::<S, K>(sink)).await
     }
 
     async fn targets(

@@ -94,6 +94,8 @@ pub use oncesink_engine::Sink;
 /// The name that it had at first.
 #[doc(hidden)]
 pub use oncesink_engine::command_hints as remedy;
+#[doc(hidden)]
+pub use oncesink_engine::rehearse;
 #[doc(inline)]
 pub use oncesink_engine::{
     BadRecord, Batch, BatchLimits, Checked, Class, CommitFailure, ConfigSource, Counts, DataError,

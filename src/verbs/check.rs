@@ -114,9 +114,18 @@ pub(crate) async fn look(context: &Context) -> Result<Findings, Failed> {
 /// Whatever else `run` would refuse: above all, to fill a table that has rows already.
 async fn rehearse(context: &Context, sink: &SinkSection, findings: &mut Findings) -> Result<(), Failed> {
     let kind = context.registry.of(sink)?;
-    if let Err(failure) = kind.rehearse(&context.config.kafka, sink, &who()).await {
-        findings.checks.push(Finding::new("start", &sink.name, Err(failure.to_string())));
-        findings.promises.retain(|promise| !promise.starts_with(&format!("{}: ", sink.name)));
+    match kind.rehearse(&context.config.kafka, sink, &who()).await {
+        Ok(checked) => {
+            findings.checks.extend(checked.start.map(|says| Finding::new("start", &sink.name, Ok(says))));
+            findings.checks.extend(checked.mirror.map(|verdict| match verdict {
+                Err(says) => Finding::warning("mirror", &sink.group, says),
+                exact => Finding::new("mirror", &sink.group, exact),
+            }));
+        }
+        Err(failure) => {
+            findings.checks.push(Finding::new("start", &sink.name, Err(failure.to_string())));
+            findings.promises.retain(|promise| !promise.starts_with(&format!("{}: ", sink.name)));
+        }
     }
     Ok(())
 }

@@ -58,6 +58,12 @@ fn check_line(reset: &Reset, sink: &SinkSection, places: &[Place]) -> Result<(),
             sink.topics.join(" ")
         )));
     }
+    if let (None, Some(group)) = (reset.to, &sink.start_group) {
+        return Err(Failed::configuration(format!(
+            "{}: start = \"group:{group}\" holds for the first start only; say where to go with --to",
+            sink.name
+        )));
+    }
     if reset.expect.is_some() && !matches!(places, [Place { partition: Some(_), .. }]) {
         return Err(Failed::configuration("--expect needs one partition: TOPIC/PARTITION"));
     }

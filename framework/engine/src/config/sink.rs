@@ -13,6 +13,7 @@ use super::target::{self, Kind, TargetSection};
 use super::tree::{Node, Table, Value};
 use crate::inbox::Dedupe;
 use crate::position::StartPolicy;
+use crate::supervisor::handover;
 use crate::topics::Topics;
 
 pub(crate) const WRITERS: i64 = 2;
@@ -41,6 +42,10 @@ pub struct SinkSection {
     pub group: String,
     /// Where a topic begins that has no stored offset.
     pub start: StartPolicy,
+    /// `start = "group:NAME"`, which takes the place of the policy: see [`SinkTask::start_group`](crate::SinkTask::start_group).
+    pub start_group: Option<String>,
+    /// Stored offsets are told to the Kafka group too.
+    pub mirror_offsets: bool,
     /// Connections, each with one transaction at a time.
     pub writers: usize,
     /// Limits of one batch.
@@ -183,7 +188,9 @@ pub(crate) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
     let topics = section.required("topics", "[\"orders\"]", |node| Ok(node.clone()));
     let group = section.optional("group", |node| group(section::filled(node)?));
     let start_at = section.place_of("start");
-    let start = section.optional("start", policy).unwrap_or_default();
+    let (start, start_group) = section.optional("start", start).unwrap_or_default();
+    let mirror_at = section.place_of("mirror_offsets");
+    let mirror_offsets = section.optional("mirror_offsets", section::boolean).unwrap_or_default();
     let writers_at = section.place_of("writers");
     let writers = section.optional("writers", |node| section::integer(node, 1, 64));
     let batch_node = section.take("batch");
@@ -235,12 +242,18 @@ pub(crate) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
     if to_kafka && start != StartPolicy::Earliest {
         problems.add(&start_at, format!("{path}.start: {}", crate::kafka::ONLY_EARLIEST));
     }
+    let group = group.unwrap_or_else(|| format!("oncesink-{name}"));
+    if let Some((key, why)) = handover::conflict(start_group.as_deref(), mirror_offsets, &group, to_kafka) {
+        problems.add(if key == "start" { &start_at } else { &mirror_at }, format!("{path}.{key}: {why}"));
+    }
     let target = target?;
     Some(SinkSection {
         name: name.to_owned(),
         topics,
-        group: group.unwrap_or_else(|| format!("oncesink-{name}")),
+        group,
         start,
+        start_group,
+        mirror_offsets,
         writers: usize::try_from(writers).ok()?,
         batch,
         memory,
@@ -368,6 +381,18 @@ fn group(text: &str) -> Result<String, String> {
         ));
     }
     Ok(text.to_owned())
+}
+
+/// A policy, or `group:NAME`.
+fn start(node: &Node) -> Result<(StartPolicy, Option<String>), String> {
+    const EXAMPLE: &str = "\"group:connect-orders\"";
+    match section::text(node).ok().and_then(|text| text.strip_prefix("group:")) {
+        Some(name) if name.is_empty() || name != name.trim() || name.contains('\0') => {
+            Err(format!("the group's name follows the colon, without blanks around it, as in {EXAMPLE}"))
+        }
+        Some(name) => Ok((StartPolicy::Earliest, Some(name.to_owned()))),
+        None => Ok((policy(node).map_err(|message| format!("{message}, or a group like {EXAMPLE}"))?, None)),
+    }
 }
 
 fn policy(node: &Node) -> Result<StartPolicy, String> {

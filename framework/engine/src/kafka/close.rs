@@ -97,6 +97,7 @@ impl Turner {
                     Note::Revoked(_) | Note::Lost(_) | Note::Panicked => {
                         starts::answer_revoke_with_nothing(&self.client);
                     }
+                    Note::Mirrored(_) => {}
                     Note::Error { code, reason } => self.send(Event::Error { code, reason }),
                 }
             }

@@ -19,6 +19,7 @@ use super::events::{Command, Event, FatalKind};
 use super::ffi::{self, ConsumerQueue, DrainQueue, EventFd, SharedClient, SharedQueue};
 use super::login::{self, Tokens};
 use super::membership::{Action, Input, Membership};
+use super::mirror::{self, Mirror, Teller};
 use super::seat::{Seat, Tenancy};
 use super::settings::ConsumerSettings;
 use super::{ErrorCode, Oversized, starts};
@@ -28,6 +29,8 @@ use crate::record::TopicPartition;
 const TURN: Duration = Duration::from_millis(100);
 /// For a thread whose handle was dropped without a stop.
 const ABANDONED: Duration = Duration::from_secs(30);
+/// How long an end waits for the group to take the last mirrored offsets.
+const MIRROR_MAX: Duration = Duration::from_secs(3);
 
 /// A client that could not be made.
 #[derive(Debug, thiserror::Error)]
@@ -122,6 +125,17 @@ pub fn start_seated(
     events: UnboundedSender<Event>,
     seat: Option<Seat>,
 ) -> Result<(ConsumerHandle, Vec<DrainQueue>), ClientError> {
+    start_mirrored(settings, writers, events, seat, None)
+}
+
+/// The same with offsets to tell the group.
+pub(crate) fn start_mirrored(
+    settings: &ConsumerSettings,
+    writers: usize,
+    events: UnboundedSender<Event>,
+    seat: Option<Seat>,
+    mirror: Option<Mirror>,
+) -> Result<(ConsumerHandle, Vec<DrainQueue>), ClientError> {
     let client = login::create(&settings.client_config(), Context::default())
         .map_err(|error| ClientError::new(&error))?;
     let tokens = client.tokens.clone();
@@ -148,6 +162,7 @@ pub fn start_seated(
         clock: Arc::clone(&clock),
         membership,
         seat,
+        teller: mirror.map(|mirror| Teller::new(mirror, settings.group_id.clone())),
         commands: received,
         events,
     };
@@ -183,6 +198,7 @@ pub(super) struct Turner {
     clock: Arc<Clock>,
     membership: Membership,
     seat: Option<Seat>,
+    teller: Option<Teller>,
     pub(super) commands: mpsc::Receiver<Command>,
     pub(super) events: UnboundedSender<Event>,
 }
@@ -199,7 +215,11 @@ impl Turner {
             seat.set(None);
         }
         match end {
-            End::Stop(deadline) => self.close(Instant::now() + deadline),
+            End::Stop(deadline) => {
+                let deadline = Instant::now() + deadline;
+                self.finish_mirror();
+                self.close(deadline);
+            }
             // The writers see the fatal event and leave; a stop may shorten the wait for them.
             End::Fatal => self.close(Instant::now() + ABANDONED),
         }
@@ -216,7 +236,35 @@ impl Turner {
         }
         self.step(Input::Tick);
         self.tell_seat();
+        self.tell_group();
         Ok(())
+    }
+
+    fn tell_group(&mut self) {
+        // What waits in the queue may be the loss of these very partitions.
+        let is_member = || ffi::member(&self.client).is_some() && self.queue.is_empty();
+        let Some(teller) = self.teller.as_mut().filter(|_| is_member()) else { return };
+        let Some(offsets) = teller.due(&self.membership.places().collect(), Instant::now()) else { return };
+        if let Err(error) = mirror::list(offsets).and_then(|list| self.queue.commit(&list)) {
+            teller.answered(Err(error));
+        }
+    }
+
+    /// Before the group is left: only a member may commit in a group that has others.
+    fn finish_mirror(&mut self) {
+        let Some(teller) = &mut self.teller else { return };
+        teller.hurry();
+        let until = Instant::now() + MIRROR_MAX;
+        while Instant::now() < until
+            && self.serve().is_ok()
+            && self.teller.as_ref().is_some_and(Teller::is_behind)
+        {
+            self.tell_group();
+            self.sleep();
+        }
+        if let Some(teller) = self.teller.take() {
+            teller.end();
+        }
     }
 
     /// At every turn, since a generation can change without an event. The group gives a partition of ours away only in a generation that we enter after its
@@ -295,6 +343,11 @@ impl Turner {
                 Some(refused) => Event::Oversized(refused),
                 None => Event::Error { code, reason },
             }),
+            Note::Mirrored(answer) => {
+                if let Some(teller) = &mut self.teller {
+                    teller.answered(answer);
+                }
+            }
             Note::Panicked => {
                 // The list is unknown, so everything goes; the next assignment begins anew.
                 let places = starts::assigned(&self.client);

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use rdkafka::client::ClientContext;
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, Consumer, ConsumerContext};
-use rdkafka::error::KafkaError;
+use rdkafka::error::{KafkaError, KafkaResult};
 use rdkafka::types::{RDKafkaErrorCode, RDKafkaRespErr};
 use rdkafka::{Statistics, TopicPartitionList};
 
@@ -28,6 +28,8 @@ pub(super) enum Note {
         code: RDKafkaErrorCode,
         reason: String,
     },
+    /// The answer to a commit of mirrored offsets.
+    Mirrored(KafkaResult<()>),
     /// A callback panicked; the group is in an unknown state.
     Panicked,
 }
@@ -80,6 +82,11 @@ impl ClientContext for Context {
 }
 
 impl ConsumerContext for Context {
+    fn commit_callback(&self, result: KafkaResult<()>, list: &TopicPartitionList) {
+        let of_each = |()| list.elements().iter().try_for_each(|element| element.error());
+        self.note(Note::Mirrored(result.and_then(of_each)));
+    }
+
     /// Replaces the default, which would assign at offsets that nobody chose.
     fn rebalance(&self, consumer: &BaseConsumer<Self>, code: RDKafkaRespErr, list: &mut TopicPartitionList) {
         let noted = catch_unwind(AssertUnwindSafe(|| {

@@ -4,7 +4,7 @@
 //! its thread turns rebalances into [`Event`]s and carries out [`Command`]s, records reach a writer through its own [`DrainQueue`] and never through
 //! the thread. The [`Monitor`] asks about topics and offsets on a client of its own, since a consumer's connection answers only behind its fetches.
 //!
-//! Invariants: every start is an absolute offset, only the store [`Kafka`] commits to the group, and unsafe code stands in one module.
+//! Invariants: every start is an absolute offset, only the store [`Kafka`] keeps its positions in the group, and unsafe code stands in one module.
 
 mod settings;
 pub(crate) use settings::{ANSWER_MAX, CLIENT_ID, METADATA_EVERY, METADATA_INTERVAL, QUEUE_KILOBYTES_MAX};
@@ -21,6 +21,9 @@ mod consumer;
 mod context;
 mod membership;
 pub use consumer::{ClientError, ConsumerHandle, start, start_seated};
+mod mirror;
+pub(crate) use consumer::start_mirrored;
+pub(crate) use mirror::{MIRRORED, Mirror};
 mod seat;
 pub use seat::Seat;
 mod close;
@@ -42,7 +45,7 @@ pub use monitor::{
     ClusterFacts, Ends, Holder, IdAnswer, Monitor, MonitorError, Output, Oversized, PropertySource,
     TopicFacts, TopicState,
 };
-pub(crate) use monitor::{LogReader, is_login};
+pub(crate) use monitor::{GroupClient, LogReader, is_login};
 mod store;
 pub use producer::Outgoing;
 #[cfg(feature = "testing")]

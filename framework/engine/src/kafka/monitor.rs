@@ -13,7 +13,7 @@ mod sample;
 mod writing;
 
 pub use group::Holder;
-pub(super) use group_client::GroupClient;
+pub(crate) use group_client::GroupClient;
 pub(crate) use log_reader::LogReader;
 pub use oversized::Oversized;
 pub use writing::{IdAnswer, Output};

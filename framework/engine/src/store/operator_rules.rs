@@ -264,7 +264,11 @@ pub fn reset_one(
                 "{topic} is recorded with {count} partitions: {place} has no start of its own yet"
             )));
         }
-        None => return Err(VerbError::Refused(format!("{topic} was never claimed in group {group}"))),
+        None => {
+            return Err(VerbError::Refused(format!(
+                "{topic} was never claimed in group {group}; to begin where another consumer stopped, write start = \"group:NAME\" with its group"
+            )));
+        }
     }
     match (expect, row) {
         (Some(expect), Some(row)) => expected(place, expect, row.offset)?,

@@ -83,7 +83,7 @@ pub(crate) struct TopicSet(Arc<Mutex<BTreeSet<Arc<str>>>>);
 
 impl TopicSet {
     /// Gives whether it is new here.
-    fn insert(&self, topic: &Arc<str>) -> bool {
+    pub(super) fn insert(&self, topic: &Arc<str>) -> bool {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(Arc::clone(topic))
     }
 

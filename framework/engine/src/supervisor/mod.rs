@@ -6,6 +6,7 @@
 mod claimer;
 mod completeness;
 mod expiry;
+pub(crate) mod handover;
 mod live;
 mod log_lines;
 mod new_topics;
@@ -26,7 +27,7 @@ mod watchers;
 pub(crate) use claimer::AGAIN_AFTER;
 pub(crate) use live::Held;
 pub use live::LiveSink;
-pub use preflight::{Checked, check};
+pub use preflight::{Checked, check, rehearse};
 pub(crate) use run::{before_it_began, told};
 pub use settings::SinkSettings;
 pub use sinks::{Ended, SinkTask, run};

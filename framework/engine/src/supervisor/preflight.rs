@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::back_off::back_off;
-use crate::config::Secret;
+use crate::config::{KafkaSection, Secret, SinkSection};
 use crate::error::{Class, Failure, SinkError};
 use crate::inbox;
 use crate::kafka::{Monitor, TopicFacts, TopicState};
@@ -18,6 +18,7 @@ use crate::sink::Sink;
 use crate::store::{Identity, Starts, Store, TopicIdentity};
 use crate::supervisor::claimer::{AGAIN_AFTER, TopicSet};
 use crate::supervisor::completeness::Completeness;
+use crate::supervisor::handover::Handover;
 use crate::supervisor::live::LiveSink;
 use crate::supervisor::samples;
 use crate::supervisor::settings::{Options, SinkSettings};
@@ -48,6 +49,13 @@ pub struct Checked {
     pub partitions: BTreeMap<Arc<str>, i32>,
     /// With `until_end`: the last stable offsets at the start.
     pub ends: BTreeMap<TopicPartition, i64>,
+    /// For people: what is taken from the group that `start` names.
+    #[doc(hidden)]
+    pub start: Option<String>,
+    /// For people: whether the mirrored offsets are the stored ones.
+    #[doc(hidden)]
+    pub mirror: Option<Result<String, String>>,
+    pub(crate) handover: Handover,
     pub(crate) begun: TopicSet,
     pub(crate) unidentified: TopicSet,
     pub(crate) subscription: Subscription,
@@ -66,6 +74,21 @@ pub async fn check<S: Store, K: Sink<S>>(
 ) -> Result<Checked, Failure> {
     let live = wait.then(|| LiveSink::new(Arc::clone(&settings.name), Arc::clone(&settings.group)));
     check_for::<S, K>(settings, &Options::default(), store, config, live.as_ref()).await
+}
+
+/// The same without waiting, for a sink of the file with its `start` and `mirror_offsets`.
+///
+/// # Errors
+/// As [`check`].
+pub async fn rehearse<S: Store, K: Sink<S>>(
+    kafka: &KafkaSection,
+    sink: &SinkSection,
+    store: &Arc<S>,
+    config: &ConfigSource<K::Config>,
+) -> Result<Checked, Failure> {
+    let (start_group, mirror_offsets) = (sink.start_group.clone(), sink.mirror_offsets);
+    let options = Options { start_group, mirror_offsets, ..Options::default() };
+    check_for::<S, K>(&SinkSettings::new(kafka, sink), &options, store, config, None).await
 }
 
 /// The same; what is waited for is told there, and without it nothing is.
@@ -125,9 +148,12 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
             tracing::info!("{}: {dedupe}", settings.name);
         }
     }
+    let handover = Handover::new(settings, options, &**store, &monitor, &partitions)?;
+    let (heritage, mirror) = patience.wait(Peer::Kafka, || handover.look(settings, &**store)).await?;
     patience
         .wait(Peer::Database, || async {
-            let past = claimed_from_the_past(settings, store, &topics, &opened.tables).await?;
+            let mut past = claimed_from_the_past(settings, store, &topics, &opened.tables).await?;
+            past.retain(|topic| !heritage.fills_table_of(topic, &opened.tables));
             first_claims(settings, store, opened.sink.as_ref(), &partitions, &opened.tables, &past).await
         })
         .await?;
@@ -136,6 +162,13 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     }
     let targets: BTreeMap<Arc<str>, Arc<str>> =
         opened.tables.into_iter().map(|(topic, table)| (topic, settings.with_name(&table))).collect();
+    let begun = TopicSet::default();
+    if let Some(old) = handover.old.as_ref().filter(|_| wait) {
+        // Should their rows be lost before a claim, that must not begin them at their beginning.
+        for topic in patience.wait(Peer::Kafka, || old.take(settings, &**store, &identity, &targets)).await? {
+            begun.insert(&topic);
+        }
+    }
     if wait {
         patience.wait(Peer::Database, || absent(settings, store, &identity, &unknown, &targets)).await?;
         let first = First { settings, store, monitor: &monitor, identity: &identity, targets: &targets };
@@ -157,7 +190,10 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         targets,
         partitions,
         ends,
-        begun: TopicSet::default(),
+        start: handover.old.as_ref().map(|old| old.words(&heritage)),
+        mirror,
+        handover,
+        begun,
         unidentified: TopicSet::default(),
         subscription,
         completeness,
@@ -392,7 +428,8 @@ async fn first_claims<S: Store, K: Sink<S>>(
         if holds {
             return Err(Failure::fatal(format!(
                 "sinks.{name}: {table} holds rows already, and group {:?} has no stored offset for it: reading from {} would write again what another group \
-                 may have written. If the group or the database was renamed, name the old one. If the rows come from elsewhere, write \
+                 may have written. If the group or the database was renamed, name the old one. To go on where Kafka Connect or another consumer stopped, write \
+                 sinks.{name}.start = \"group:connect-NAME\" with its group. If the rows come from elsewhere, write \
                  sinks.{name}.into_rows = \"accept\"; to begin with new records only, sinks.{name}.start = \"latest\"",
                 settings.group, settings.start
             )));

@@ -6,6 +6,7 @@ mod beginning;
 mod ending;
 mod epochs;
 mod login;
+mod mirroring;
 mod notes;
 mod observations;
 mod oversized;
@@ -165,6 +166,7 @@ struct Supervisor<S: Store> {
     inboxes: Option<Inboxes>,
     observations: UnboundedSender<Observation>,
     consumer: ConsumerHandle,
+    mirror: Option<kafka::Mirror>,
     writers: Vec<WriterHandle>,
     claimer: Arc<Claimer<S>>,
     looked: Looked,
@@ -255,6 +257,9 @@ impl<S: Store> Supervisor<S> {
 
     fn step(&mut self, event: Event) {
         let stored = matches!(event, Event::Stored { .. });
+        if !stored {
+            self.mirror();
+        }
         let effects = self.partitions.step(event);
         self.dirty = true;
         if stored {

@@ -178,11 +178,18 @@ impl SinkSettings {
 pub(crate) struct Options {
     pub(crate) bad_records_max: Option<BadRecordsMax>,
     pub(crate) dedupe: Option<Dedupe>,
+    pub(crate) start_group: Option<String>,
+    pub(crate) mirror_offsets: bool,
 }
 
 impl Default for Options {
     fn default() -> Self {
-        Self { bad_records_max: Some(defaults::BAD_RECORDS_MAX), dedupe: None }
+        Self {
+            bad_records_max: Some(defaults::BAD_RECORDS_MAX),
+            dedupe: None,
+            start_group: None,
+            mirror_offsets: false,
+        }
     }
 }
 

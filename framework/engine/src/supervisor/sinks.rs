@@ -73,6 +73,19 @@ impl SinkTask {
         Self { options: Options { dedupe: dedupe.into(), ..self.options }, ..self }
     }
 
+    /// Topics without stored offsets begin at the committed offsets of this group, in place of [`SinkSettings::start`]. The sink is refused, or ends, when
+    /// somebody reads in that group.
+    #[must_use]
+    pub fn start_group(self, group: impl Into<Option<String>>) -> Self {
+        Self { options: Options { start_group: group.into(), ..self.options }, ..self }
+    }
+
+    /// Stored offsets are also committed to the sink's Kafka group, about once a second and at the end. No position is taken from there.
+    #[must_use]
+    pub fn mirror_offsets(self, mirror_offsets: bool) -> Self {
+        Self { options: Options { mirror_offsets, ..self.options }, ..self }
+    }
+
     /// The same within another task, which is given the sink, the switch that stops it, and the signal to stop.
     pub(crate) fn within<F: Future<Output = Ended> + Send + 'static>(
         self,

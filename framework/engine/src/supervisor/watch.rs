@@ -42,6 +42,8 @@ pub(crate) enum Observation {
     Reached(Option<Vec<Row>>),
     /// All partitions that have records waiting in a stranger's hands.
     Estranged(Vec<Estranged>),
+    /// Another program reads the same records for the same tables.
+    Rival(crate::Failure),
     /// What a note in a partition's row said, and under which claim it was written.
     Noted(TopicPartition, Option<ClaimNumber>, Option<String>),
 }

@@ -10,8 +10,10 @@ use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd, RawFd};
 use std::ptr::{self, NonNull};
 use std::sync::Arc;
 
+use rdkafka::TopicPartitionList;
 use rdkafka::bindings as native;
 use rdkafka::consumer::{BaseConsumer, Consumer};
+use rdkafka::error::{IsError, KafkaError, KafkaResult};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
@@ -109,6 +111,15 @@ impl ConsumerQueue {
         // SAFETY: the client is valid; the handle that comes back is ours to destroy and refers to the client's queue.
         let queue = unsafe { native::rd_kafka_queue_get_consumer(client.client().native_ptr()) };
         Handle::adopt(queue, wake, client).map(Self)
+    }
+
+    /// Commits without waiting. The answer comes by this queue; that of the safe binding's commit comes to nobody.
+    pub(in crate::kafka) fn commit(&self, offsets: &TopicPartitionList) -> KafkaResult<()> {
+        let (client, queue) = (self.0.client.client().native_ptr(), self.0.queue.as_ptr());
+        // SAFETY: client, queue and list are valid, and the list is copied; without a callback the answer is an event.
+        let code =
+            unsafe { native::rd_kafka_commit_queue(client, offsets.ptr(), queue, None, ptr::null_mut()) };
+        if code.is_error() { Err(KafkaError::ConsumerCommit(code.into())) } else { Ok(()) }
     }
 
     /// Whether nothing waits in it.

@@ -57,6 +57,16 @@ impl Monitor {
         }
     }
 
+    /// How many members a group has, under either protocol. Not for a sink that runs: see [`holders`](Self::holders).
+    pub(crate) async fn members(&self, group: &str) -> Result<usize, MonitorError> {
+        let asked = group.to_owned();
+        let found = self.ask(move |client| ffi::describe_group(client, &asked, TIMEOUT)).await?;
+        found
+            .readable
+            .then_some(found.members)
+            .ok_or_else(|| MonitorError::Authorization(format!("group {group}")))
+    }
+
     /// Whether the brokers take this session timeout; brokers that do not say so are taken to.
     async fn takes(&self, session: u64) -> bool {
         let limits = self.ask(|client| {

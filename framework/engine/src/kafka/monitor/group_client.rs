@@ -22,7 +22,7 @@ const EVENTS_MAX: usize = 32;
 /// A client, what it was made of, and when.
 type Made = (Arc<Client>, Secrets, Instant);
 
-pub(in crate::kafka) struct GroupClient {
+pub(crate) struct GroupClient {
     source: PropertySource,
     group: Arc<str>,
     /// Under `read_committed` an offset that a transaction holds is waited for.
@@ -34,7 +34,7 @@ pub(in crate::kafka) struct GroupClient {
 }
 
 impl GroupClient {
-    pub(in crate::kafka) fn new(
+    pub(crate) fn new(
         source: &PropertySource,
         group: &Arc<str>,
         isolation: &'static str,
@@ -50,7 +50,7 @@ impl GroupClient {
         })
     }
 
-    pub(in crate::kafka) async fn offsets(
+    pub(crate) async fn offsets(
         self: &Arc<Self>,
         places: &[TopicPartition],
         timeout: Duration,
@@ -76,7 +76,7 @@ impl GroupClient {
         .await
     }
 
-    pub(in crate::kafka) async fn commit(self: &Arc<Self>, offsets: Vec<GroupOffset>) -> Result<(), Trouble> {
+    pub(crate) async fn commit(self: &Arc<Self>, offsets: Vec<GroupOffset>) -> Result<(), Trouble> {
         self.ask(move |client| {
             let mut list = TopicPartitionList::new();
             for GroupOffset { place, offset, metadata } in offsets {
@@ -120,7 +120,7 @@ impl GroupClient {
     }
 
     /// A new client needs up to a second to find the group. What is wrong, the first question tells.
-    pub(in crate::kafka) fn prepare(&self) {
+    pub(crate) fn prepare(&self) {
         let _ = self.client();
     }
 

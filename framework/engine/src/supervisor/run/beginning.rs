@@ -1,6 +1,7 @@
 //! What one client's life begins with: the client, its writers, and those who work beside the loop.
 
 use super::*;
+use crate::supervisor::handover;
 use crate::supervisor::strangers::Strangers;
 
 impl<S: Store> Supervisor<S> {
@@ -28,8 +29,10 @@ impl<S: Store> Supervisor<S> {
         let properties = settings.properties().map_err(Failure::fatal)?;
         let credentials = Credentials::new(properties.clone());
         let consumer = settings.consumer(&topics, partitions, &properties);
-        let (consumer, queues) = kafka::start_seated(&consumer, settings.writers, events, store.seat())
-            .map_err(|error| Failure::fatal(error.to_string()))?;
+        let mirror = options.mirror_offsets.then(kafka::Mirror::default);
+        let (consumer, queues) =
+            kafka::start_mirrored(&consumer, settings.writers, events, store.seat(), mirror.clone())
+                .map_err(|error| Failure::fatal(error.to_string()))?;
         let writer_settings = WriterSettings {
             batch: settings.batch,
             ahead: settings.payload_share(),
@@ -96,6 +99,10 @@ impl<S: Store> Supervisor<S> {
             let expiry = Expiry::new(dedupe, store, checked).watch(looked.clone());
             watchers.push(tokio::spawn(expiry).abort_handle());
         }
+        if options.start_group.is_some() || options.mirror_offsets {
+            let rivals = handover::watch(Arc::clone(checked), Arc::clone(store), seen_tx.clone());
+            watchers.push(tokio::spawn(rivals).abort_handle());
+        }
         if !claimer.topics.patterns().is_empty() {
             let arrivals = NewTopics::<S, K> {
                 settings: settings.clone(),
@@ -123,6 +130,7 @@ impl<S: Store> Supervisor<S> {
             inboxes: Some(Inboxes { kafka, writers: said, claims: brought, observations: seen }),
             observations: seen_tx,
             consumer,
+            mirror,
             partitions: Partitions::new(writers.len()),
             writers,
             claimer,

@@ -42,6 +42,7 @@ impl<S: Store> Supervisor<S> {
             // Only a member can note why a partition stopped.
             self.finish_halts().await;
         }
+        self.mirror_last().await;
         self.consumer.send(Command::Stop { deadline: CLOSE_MAX });
         let stopped = async {
             while let Some(event) = events.recv().await {

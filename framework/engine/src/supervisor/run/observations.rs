@@ -52,6 +52,8 @@ impl<S: Store> Supervisor<S> {
             Observation::Reached(Some(rows)) => self.reached(&rows),
             Observation::Reached(None) => self.reading_ends = false,
             Observation::Estranged(estranged) => self.estranged(estranged),
+            Observation::Rival(why) if self.stopping.is_none() => self.stop_as(Ended::Fatal(why)),
+            Observation::Rival(why) => tracing::error!("{why}"),
             Observation::Noted(place, claim, reason) => self.noted(&place, claim, reason),
         }
     }

@@ -1,0 +1,162 @@
+//! Stored offsets are told to the group, for those who watch it and for whoever reads on after us.
+//!
+//! Invariants: only what the store has confirmed is told, and only of partitions that the group has given to this member: brokers take an offset for any
+//! partition from any member. Must not: block, or end anything over a commit that failed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use rdkafka::error::KafkaResult;
+use rdkafka::{Offset, TopicPartitionList};
+
+use super::monitor::locked;
+use crate::record::TopicPartition;
+
+/// The metadata of a mirrored offset, which tells it from one that another program committed.
+pub(crate) const MIRRORED: &str = "oncesink: mirrored";
+/// Between two commits.
+const REST: Duration = Duration::from_secs(1);
+/// The same once the sink ends.
+const LAST_REST: Duration = Duration::from_millis(100);
+/// What has not moved is told again: a former owner's commit may have come late.
+const AGAIN_AFTER: Duration = Duration::from_secs(30);
+/// Commits fail in every rebalance. So many in a row are worth a warning.
+const FAILURES_MAX: u32 = 10;
+
+type Offsets = BTreeMap<TopicPartition, i64>;
+
+/// What the supervisor wants told.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Mirror(Arc<Mutex<Offsets>>);
+
+impl Mirror {
+    pub(crate) fn places(&self) -> Vec<TopicPartition> {
+        locked(&self.0).keys().cloned().collect()
+    }
+
+    pub(crate) fn warn_behind(group: &str) {
+        tracing::warn!(
+            "group {group}: the last offsets were not mirrored. Before another program goes on from them: {}",
+            crate::command_hints::command("run --until-end")
+        );
+    }
+
+    /// None where the offset is not known, or not valid in this log.
+    pub(crate) fn set(&self, place: &TopicPartition, stored: Option<i64>) {
+        match stored {
+            Some(offset) => locked(&self.0).insert(place.clone(), offset),
+            None => locked(&self.0).remove(place),
+        };
+    }
+}
+
+/// The consumer thread's side: what to commit, and when.
+#[derive(Debug)]
+pub(super) struct Teller {
+    wanted: Mirror,
+    group: String,
+    /// What the group has confirmed.
+    told: Offsets,
+    /// The one commit that is under way.
+    sent: Option<Offsets>,
+    last: Option<Instant>,
+    rest: Duration,
+    failures: u32,
+}
+
+impl Teller {
+    pub(super) fn new(wanted: Mirror, group: String) -> Self {
+        Self { wanted, group, told: Offsets::new(), sent: None, last: None, rest: REST, failures: 0 }
+    }
+
+    /// What is to be committed now by the member that has these partitions.
+    pub(super) fn due(&mut self, ours: &BTreeSet<&TopicPartition>, now: Instant) -> Option<&Offsets> {
+        let mut wanted = locked(&self.wanted.0);
+        wanted.retain(|place, _| ours.contains(place));
+        self.told.retain(|place, _| wanted.contains_key(place));
+        let rest = if *wanted == self.told { AGAIN_AFTER } else { self.rest };
+        if wanted.is_empty() || self.sent.is_some() || self.last.is_some_and(|last| now < last + rest) {
+            return None;
+        }
+        self.last = Some(now);
+        Some(self.sent.insert(wanted.clone()))
+    }
+
+    pub(super) fn answered(&mut self, answer: KafkaResult<()>) {
+        let (sent, group) = (self.sent.take(), &self.group);
+        self.told = sent.filter(|_| answer.is_ok()).unwrap_or_default();
+        let Err(error) = answer else {
+            if std::mem::take(&mut self.failures) >= FAILURES_MAX {
+                tracing::info!("group {group}: offsets are mirrored again");
+            }
+            return;
+        };
+        self.failures = self.failures.saturating_add(1);
+        if self.failures == FAILURES_MAX {
+            tracing::warn!(
+                "group {group}: offsets are not mirrored, so Kafka's tools show a wrong lag: {error}; trying again"
+            );
+        }
+    }
+
+    pub(super) fn hurry(&mut self) {
+        self.rest = LAST_REST;
+    }
+
+    pub(super) fn is_behind(&self) -> bool {
+        *locked(&self.wanted.0) != self.told
+    }
+
+    pub(super) fn end(self) {
+        if self.is_behind() {
+            Mirror::warn_behind(&self.group);
+        }
+    }
+}
+
+pub(super) fn list(offsets: &Offsets) -> KafkaResult<TopicPartitionList> {
+    let mut list = TopicPartitionList::new();
+    for (place, offset) in offsets {
+        let mut element = list.add_partition(&place.topic, place.partition);
+        element.set_offset(Offset::Offset(*offset))?;
+        element.set_metadata(MIRRORED);
+    }
+    Ok(list)
+}
+
+#[cfg(test)]
+mod tests {
+    use rdkafka::error::KafkaError;
+
+    use super::*;
+
+    #[test]
+    fn a_partition_that_was_taken_away_is_not_told_nor_when_it_comes_back() {
+        let (kept, lost) = (TopicPartition::new("t", 0), TopicPartition::new("t", 1));
+        let (mirror, now) = (Mirror::default(), Instant::now());
+        let mut teller = Teller::new(mirror.clone(), "g".into());
+        mirror.set(&kept, Some(5));
+        mirror.set(&lost, Some(7));
+        let only = Offsets::from([(kept.clone(), 5)]);
+        assert_eq!(teller.due(&[&kept].into(), now), Some(&only));
+        teller.answered(Ok(()));
+        assert_eq!(teller.due(&[&kept, &lost].into(), now + AGAIN_AFTER), Some(&only));
+    }
+
+    #[test]
+    fn commits_go_one_at_a_time_and_are_repeated_until_they_are_confirmed() {
+        let (place, mirror, now) = (TopicPartition::new("t", 0), Mirror::default(), Instant::now());
+        let (mut teller, ours) = (Teller::new(mirror.clone(), "g".into()), [&place].into());
+        mirror.set(&place, Some(5));
+        assert!(teller.due(&ours, now).is_some());
+        assert!(teller.due(&ours, now + REST).is_none(), "one is under way");
+        teller.answered(Err(KafkaError::Canceled));
+        assert!(teller.is_behind() && teller.due(&ours, now + REST).is_some());
+        teller.answered(Ok(()));
+        assert!(!teller.is_behind() && teller.due(&ours, now + REST * 2).is_none());
+        mirror.set(&place, Some(3));
+        assert!(teller.due(&ours, now + REST).is_none(), "it rests");
+        assert!(teller.due(&ours, now + REST * 2).is_some(), "a reset is told too");
+    }
+}

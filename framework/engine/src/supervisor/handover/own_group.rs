@@ -1,0 +1,52 @@
+//! The group that offsets are mirrored to. After a way back it is ahead of the store, and a start would write all that again.
+
+use super::{Group, at_odds, listed};
+use crate::command_hints::command;
+use crate::error::Failure;
+use crate::kafka::MIRRORED;
+use crate::store::Store;
+
+/// How Kafka Connect names the clients of its sinks.
+const CONNECT: &str = "connector-consumer-";
+
+pub(super) struct OwnGroup(pub(super) Group);
+
+impl OwnGroup {
+    /// Refuses where another program has gone on. Otherwise says for people whether the mirror is exact.
+    pub(super) async fn look<S: Store>(&self, store: &S) -> Result<Result<String, String>, Failure> {
+        self.refuse_connect().await?;
+        let (stored, committed) = self.0.offsets(store).await?;
+        if let Some(ahead) =
+            at_odds(&stored, &committed, |theirs, ours| theirs.metadata != MIRRORED && theirs.offset > ours)
+        {
+            return Err(self.0.refusal(&format!(
+                "was moved on by another program: {ahead}. What it wrote would be written again. To go on where it stopped, give group a new name and write \
+                 start = \"group:{}\". If it wrote nothing here, delete the group in Kafka",
+                self.0.name
+            )));
+        }
+        if stored.is_empty() {
+            return Ok(Ok("no offset is stored yet".to_owned()));
+        }
+        let mirrored: super::Stored = committed.into_iter().map(|one| (one.place, one.offset)).collect();
+        let differing = stored.iter().filter(|(place, ours)| mirrored.get(place) != Some(ours));
+        Ok(match listed(differing.map(|(place, _)| place.to_string())) {
+            None => Ok(format!("Kafka has the stored offsets of all {} partitions", stored.len())),
+            Some(places) => Err(format!(
+                "Kafka lacks the stored offsets of {places}, as while rows flow or after a kill. Before another program goes on from there: {}",
+                command("run --until-end")
+            )),
+        })
+    }
+
+    /// Partitions would pass between it and us, and each would go by its own offsets.
+    pub(super) async fn refuse_connect(&self) -> Result<(), Failure> {
+        match self.0.holders().await.iter().find(|holder| holder.client.starts_with(CONNECT)) {
+            Some(holder) => Err(self.0.refusal(&format!(
+                "has Kafka Connect as a member ({} at {}): both would write the same records. Run only one of them",
+                holder.client, holder.host
+            ))),
+            None => Ok(()),
+        }
+    }
+}
