@@ -42,6 +42,8 @@ pub(crate) enum Verb {
     Check,
     /// See what it is worth: kills in the midst of transactions, beside the usual order of commits. Needs no Kafka, no database server and no file
     Demo(Demo),
+    /// Write the configuration file from that of a JDBC sink of Kafka Connect; contacts nobody
+    Import(Import),
     /// Create or upgrade the tables that hold the offsets, and the tables and topics of ours that the file needs
     Migrate(Migrate),
     /// Show the first records of the topics and the row that each becomes, and write nothing
@@ -167,6 +169,21 @@ pub(crate) struct Naive {
     /// Records of a transaction
     #[arg(long)]
     pub(crate) batch: usize,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Import {
+    /// The connector's settings: a properties file, or the JSON of Connect's REST API
+    #[arg(value_name = "FILE")]
+    pub(crate) connector: PathBuf,
+
+    /// The worker's properties, for brokers, converters and the consumers' login
+    #[arg(long, value_name = "FILE")]
+    pub(crate) worker: Option<PathBuf>,
+
+    /// Kafka's brokers, in place of those that the files name
+    #[arg(long, value_name = "HOST:PORT")]
+    pub(crate) brokers: Option<String>,
 }
 
 #[derive(Debug, Args)]

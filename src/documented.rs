@@ -16,7 +16,18 @@ fn every_command_of_the_documents_is_one() {
             verbs.extend(words.into_iter().nth(1));
         }
     }
-    let shown =
-        ["check", "config", "dead-letters", "migrate", "preview", "reset", "resume", "run", "skip", "status"];
+    let shown = [
+        "check",
+        "config",
+        "dead-letters",
+        "import",
+        "migrate",
+        "preview",
+        "reset",
+        "resume",
+        "run",
+        "skip",
+        "status",
+    ];
     assert_eq!(verbs.into_iter().collect::<Vec<_>>(), shown);
 }

@@ -98,6 +98,9 @@ impl Command {
             oncesink::command_hints::name_program(program.as_ref());
         }
         oncesink::command_hints::name_config(&path);
+        if let Verb::Import(import) = &verb {
+            return verbs::import::run(import, &path, &self.registry, Output { json });
+        }
         let environment = Environment::process();
         // Read once: it may be a pipe.
         let (text, name) = (Config::text(&path)?, path.display().to_string());
@@ -132,7 +135,7 @@ async fn verb_of(context: Context, verb: Verb, any_port: bool) -> Result<Exit, F
         Verb::Run { until_end } => verbs::run::run(context, until_end, any_port).await,
         Verb::Check => verbs::check::run(&context).await,
         // Shown before anything is made that could contact somebody.
-        Verb::Config { .. } => Ok(Exit::Done),
+        Verb::Config { .. } | Verb::Import(_) => Ok(Exit::Done),
         Verb::Migrate(migrate) => verbs::migrate::run(&context, &migrate).await,
         Verb::Preview(preview) => verbs::preview::run(&context, &preview).await,
         Verb::Status => verbs::status::run(&context).await,

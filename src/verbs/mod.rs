@@ -7,6 +7,7 @@ pub(crate) mod check;
 pub(crate) mod cluster;
 pub(crate) mod config;
 pub(crate) mod dead_letters;
+pub(crate) mod import;
 pub(crate) mod migrate;
 pub(crate) mod obstacles;
 pub(crate) mod preview;

@@ -1,0 +1,142 @@
+//! The target from a JDBC URL. A parameter that is not known is refused: it may be the one that asks for TLS.
+
+use std::collections::BTreeMap;
+
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+
+use super::draft::Draft;
+use super::settings::{Settings, is_reference};
+
+const URL: &str = "connection.url";
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'_').remove(b'-').remove(b'.');
+/// Parameters that only tune Java's drivers.
+const TUNING: [&str; 17] = [
+    "allowPublicKeyRetrieval",
+    "ApplicationName",
+    "autoReconnect",
+    "cachePrepStmts",
+    "characterEncoding",
+    "connectTimeout",
+    "loginTimeout",
+    "nullCatalogMeansCurrent",
+    "prepareThreshold",
+    "reWriteBatchedInserts",
+    "rewriteBatchedStatements",
+    "socketTimeout",
+    "stringtype",
+    "targetServerType",
+    "tcpKeepAlive",
+    "useServerPrepStmts",
+    "useUnicode",
+];
+
+type Parameters = BTreeMap<String, String>;
+
+pub(super) fn translate(settings: &mut Settings, draft: &mut Draft) {
+    let user = settings.either("connection.username", "connection.user");
+    if let Err(why) = target(settings, draft, user) {
+        settings.refuse(URL, why);
+    }
+    settings.take(URL, format!("url of the target, kind = {:?}", draft.kind));
+    settings.take(user, "in the url of the target");
+    settings.take("connection.password", "password of the target");
+}
+
+fn target(settings: &mut Settings, draft: &mut Draft, user_key: &str) -> Result<(), String> {
+    let url = settings.get(URL).ok_or("is missing")?;
+    let (address, query) = url.split_once('?').unwrap_or((&url, ""));
+    let (kind, address) = match address.strip_prefix("jdbc:").and_then(|rest| rest.split_once(':')) {
+        _ if address.contains("${") => return Err("refers to a config provider; write it out".to_owned()),
+        Some(("postgresql", address)) if address.starts_with("//") => ("postgres", address),
+        Some(("mysql" | "mariadb", address)) if address.starts_with("//") => ("mysql", address),
+        Some(("sqlite", path)) => ("sqlite", path),
+        _ => return Err(
+            "there are targets for jdbc:postgresql://, jdbc:mysql://, jdbc:mariadb:// and jdbc:sqlite: only"
+                .to_owned(),
+        ),
+    };
+    let mut given = parameters(query)?;
+    // The drivers differ in which of the two wins.
+    let mut login = |name: &str, key| match (given.remove(name), settings.get(key)) {
+        (Some(one), Some(other)) if one != other => Err(format!("has another {name} than {key}; remove one")),
+        (in_url, beside) => Ok(beside.map(|value| (key, value)).or(in_url.map(|value| (URL, value)))),
+    };
+    let (user, password) = (login("user", user_key)?, login("password", "connection.password")?);
+    let mut url = match (user, address.strip_prefix("//")) {
+        (Some((key, user)), Some(server)) if is_reference(&user) => {
+            format!("{kind}://{}@{server}", settings.secret(key, &user, "DATABASE_USER"))
+        }
+        (Some((_, user)), Some(server)) => {
+            format!("{kind}://{}@{server}", utf8_percent_encode(&user, ESCAPED))
+        }
+        _ => format!("{kind}:{address}"),
+    };
+    for (nth, (name, value)) in translated(kind, given)?.iter().enumerate() {
+        url += &format!("{}{name}={}", if nth == 0 { '?' } else { '&' }, utf8_percent_encode(value, ESCAPED));
+    }
+    draft.kind = kind;
+    draft.target.set("kind", kind);
+    draft.target.set("url", url);
+    if let Some((key, password)) = password {
+        draft.target.set("password", settings.secret(key, &password, "DATABASE_PASSWORD"));
+    }
+    Ok(())
+}
+
+fn parameters(query: &str) -> Result<Parameters, String> {
+    let parameter = |pair: &str| {
+        let (name, value) =
+            pair.split_once('=').ok_or("has a parameter without =; & in a value is written %26")?;
+        Ok((name.to_owned(), percent_decode_str(&value.replace('+', " ")).decode_utf8_lossy().into_owned()))
+    };
+    query.split('&').filter(|pair| !pair.is_empty()).map(parameter).collect()
+}
+
+fn translated(kind: &str, mut given: Parameters) -> Result<Vec<(&'static str, String)>, String> {
+    let ours = match kind {
+        "postgres" => postgres(&mut given),
+        "mysql" => mysql(&mut given),
+        _ => Vec::new(),
+    };
+    let left: Vec<&str> = given.keys().map(String::as_str).filter(|name| !TUNING.contains(name)).collect();
+    if left.is_empty() {
+        Ok(ours)
+    } else {
+        Err(format!("these parameters have no like here: {}", left.join(", ")))
+    }
+}
+
+fn flag(given: &mut Parameters, name: &str) -> Option<bool> {
+    given.remove(name).map(|value| !["false", "no"].contains(&value.to_lowercase().as_str()))
+}
+
+fn postgres(given: &mut Parameters) -> Vec<(&'static str, String)> {
+    if flag(given, "ssl") == Some(true) {
+        given.entry("sslmode".to_owned()).or_insert_with(|| "verify-full".to_owned());
+    }
+    let same = ["sslmode", "sslrootcert", "sslcert", "sslkey", "options"].map(|name| (name, name));
+    let names = same.into_iter().chain([("currentSchema", "options[search_path]")]);
+    names.filter_map(|(theirs, ours)| Some((ours, given.remove(theirs)?))).collect()
+}
+
+fn mysql(given: &mut Parameters) -> Vec<(&'static str, String)> {
+    given.retain(|name, value| {
+        !matches!((name.as_str(), value.as_str()), ("serverTimezone" | "connectionTimeZone", "UTC"))
+    });
+    let older = match ["useSSL", "verifyServerCertificate", "requireSSL"].map(|name| flag(given, name)) {
+        [Some(false), _, _] => Some("DISABLED"),
+        [_, Some(true), _] => Some("VERIFY_CA"),
+        [Some(true), _, _] | [_, _, Some(true)] => Some("REQUIRED"),
+        _ => None,
+    };
+    let mode = given.remove("sslMode");
+    let mode = mode.as_deref().or(older).map(|mode| match mode {
+        // The words of MariaDB's driver.
+        "disable" => "DISABLED",
+        "trust" => "REQUIRED",
+        "verify-ca" => "VERIFY_CA",
+        "verify-full" => "VERIFY_IDENTITY",
+        mode => mode,
+    });
+    mode.map(|mode| ("ssl-mode", mode.to_uppercase())).into_iter().collect()
+}

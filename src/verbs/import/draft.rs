@@ -1,0 +1,62 @@
+//! The file that is being made.
+
+use toml::Value;
+
+/// The lines of a section, in the order in which they were set.
+#[derive(Default)]
+pub(super) struct Lines(String);
+
+impl Lines {
+    /// Gives the line, for a verdict.
+    pub(super) fn set(&mut self, key: &str, value: impl Into<Value>) -> String {
+        let line = format!("{key} = {}", value.into());
+        self.0 += &format!("{line}\n");
+        line
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Draft {
+    pub(super) name: String,
+    pub(super) kind: &'static str,
+    pub(super) kafka: Lines,
+    pub(super) sink: Lines,
+    pub(super) target: Lines,
+    /// The table of each topic, or of all.
+    pub(super) tables: Vec<(Option<String>, String)>,
+    /// What holds for every table.
+    pub(super) rows: Lines,
+    /// Change events are inserted, but for their deletes.
+    pub(super) skips_deletes: bool,
+}
+
+impl Draft {
+    pub(super) fn text(&self) -> String {
+        let Self {
+            name,
+            kafka: Lines(kafka),
+            sink: Lines(sink),
+            target: Lines(target),
+            rows: Lines(rows),
+            ..
+        } = self;
+        let mut text = format!("[kafka]\n{kafka}\n[sinks.{name}]\n{sink}\n[sinks.{name}.target]\n{target}");
+        for (topic, table) in &self.tables {
+            let mut head = match topic {
+                Some(topic) => format!("[sinks.{name}.tables.{}]", key(topic)),
+                None => format!("[sinks.{name}.table]"),
+            };
+            if self.skips_deletes {
+                head = format!("[{head}]\nwhen = {{ \"value.op\" = \"d\" }}\nmode = \"skip\"\n\n[{head}]");
+            }
+            text += &format!("\n{head}\ntable = {}\n{rows}", Value::from(table.as_str()));
+        }
+        text
+    }
+}
+
+/// A name as one key of TOML.
+pub(super) fn key(name: &str) -> String {
+    let is_bare = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "_-".contains(c));
+    if is_bare { name.to_owned() } else { serde_json::Value::from(name).to_string() }
+}

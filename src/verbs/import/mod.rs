@@ -1,0 +1,113 @@
+//! `import`: our file from that of a JDBC sink of Kafka Connect.
+//!
+//! Invariant: every setting gets a verdict, and one that nobody knows is refused. With a refusal nothing is written: a file that lacks a transform would run, and
+//! write other rows. Must not: contact anybody, or print a secret.
+
+mod database;
+mod draft;
+mod kafka;
+mod needless;
+mod read;
+mod rows;
+mod settings;
+mod tables;
+#[cfg(test)]
+mod tests;
+mod transforms;
+
+use std::io::{ErrorKind, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::Path;
+
+use oncesink::command_hints::command;
+use oncesink::config::{Config, Known, Librdkafka};
+use serde_json::json;
+
+use self::draft::Draft;
+use self::settings::Settings;
+use crate::arguments::Import;
+use crate::exit::{Exit, Failed};
+use crate::output::{Output, table};
+use crate::registry::Registry;
+
+/// Whose JDBC sink it is.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Maker {
+    Debezium,
+    Confluent,
+    Aiven,
+}
+
+pub(crate) fn run(import: &Import, path: &Path, registry: &Registry, output: Output) -> Result<Exit, Failed> {
+    let mut settings = read::file(&import.connector)?;
+    if let Some(worker) = &import.worker {
+        settings.inherit(read::file(worker)?);
+    }
+    let text = translate(&mut settings, import.brokers.as_deref(), registry)?;
+    create(path, &text)?;
+    let verdicts = settings.verdicts();
+    let rows: Vec<_> = verdicts
+        .iter()
+        .map(|one| vec![one.setting.clone(), one.verdict.to_owned(), one.says.clone()])
+        .collect();
+    let (file, migrate, check) = (path.display().to_string(), command("migrate"), command("check"));
+    let lines = format!("{}wrote {file}. Next: {migrate}, stop the connector, {check}", table(&rows));
+    output.print(&json!({ "file": file, "settings": verdicts }), &lines)?;
+    Ok(Exit::Done)
+}
+
+/// The text of a file that this program reads.
+fn translate(settings: &mut Settings, brokers: Option<&str>, registry: &Registry) -> Result<String, Failed> {
+    let maker = maker(settings).ok_or_else(|| settings.refusals())?;
+    let mut draft = Draft::default();
+    kafka::translate(settings, &mut draft, brokers);
+    database::translate(settings, &mut draft);
+    let chain = transforms::read(settings);
+    tables::translate(settings, &mut draft, maker, &chain);
+    rows::translate(settings, &mut draft, maker, chain);
+    needless::judge(settings);
+    if settings.is_refused() {
+        return Err(settings.refusals());
+    }
+    let text = draft.text();
+    let known = Known { kafka: &Librdkafka, kinds: &registry.kinds() };
+    // Secrets need not be at hand where the file is made.
+    let environment = settings.variables().map(|name| (name.to_owned(), "secret".to_owned())).collect();
+    let config = Config::parse(&text, "the new file", &environment, &known).map_err(Failed::from);
+    config.and_then(|config| registry.check(&config)).map_err(|failed| {
+        Failed::configuration(format!("these settings do not work here, and nothing was written:\n{failed}"))
+    })?;
+    Ok(text)
+}
+
+fn maker(settings: &mut Settings) -> Option<Maker> {
+    const KEY: &str = "connector.class";
+    let (maker, whose) = match settings.get(KEY).as_deref() {
+        Some("io.debezium.connector.jdbc.JdbcSinkConnector") => (Maker::Debezium, "Debezium's"),
+        Some("io.confluent.connect.jdbc.JdbcSinkConnector") => (Maker::Confluent, "Confluent's"),
+        Some("io.aiven.connect.jdbc.JdbcSinkConnector") => (Maker::Aiven, "Aiven's"),
+        _ => {
+            settings.refuse(KEY, "must be the full name of a JdbcSinkConnector, in io.debezium.connector.jdbc, io.confluent.connect.jdbc or io.aiven.connect.jdbc");
+            return None;
+        }
+    };
+    settings.replace(KEY, format!("oncesink, in place of {whose} JDBC sink"));
+    Some(maker)
+}
+
+/// For its owner alone, since it may hold passwords.
+fn create(path: &Path, text: &str) -> Result<(), Failed> {
+    let failed = |error: std::io::Error| match error.kind() {
+        ErrorKind::AlreadyExists => {
+            Failed::refused(format!("{} exists already; name another file with --config", path.display()))
+        }
+        _ => Failed::preflight(format!("{} cannot be written: {error}", path.display())),
+    };
+    let mut file =
+        std::fs::File::options().write(true).create_new(true).mode(0o600).open(path).map_err(failed)?;
+    file.write_all(text.as_bytes()).map_err(|error| {
+        // Half a file may be a valid one.
+        let _ = std::fs::remove_file(path);
+        failed(error)
+    })
+}

@@ -1,0 +1,99 @@
+//! Settings from a Java properties file, or from the JSON of Connect's REST API.
+
+use std::path::Path;
+
+use oncesink::config::Config;
+use serde_json::Value;
+
+use super::settings::Settings;
+use crate::exit::Failed;
+
+pub(super) fn file(path: &Path) -> Result<Settings, Failed> {
+    let name = path.display().to_string();
+    if !path.exists() || path.is_dir() {
+        return Err(Failed::configuration(format!("{name}: no such file")));
+    }
+    text(&Config::text(path)?, &name).map_err(Failed::configuration)
+}
+
+pub(super) fn text(text: &str, name: &str) -> Result<Settings, String> {
+    let text = text.trim_start_matches('\u{feff}');
+    if text.trim_start().starts_with(['{', '[']) { json(text, name) } else { properties(text, name) }
+}
+
+/// `{"name": .., "config": {..}}`, or the settings alone.
+fn json(text: &str, name: &str) -> Result<Settings, String> {
+    let whole: Value =
+        serde_json::from_str(text).map_err(|error| format!("{name}: this is not JSON: {error}"))?;
+    let config = whole.get("config").unwrap_or(&whole).as_object();
+    let config = config.ok_or_else(|| {
+        format!("{name}: expected the object of one connector, as GET /connectors/NAME gives it")
+    })?;
+    let mut settings = Settings::new(name);
+    let outer = whole.get("name").map(|value| ("name", value));
+    for (key, value) in outer.into_iter().chain(config.iter().map(|(key, value)| (key.as_str(), value))) {
+        match value {
+            Value::Null => {}
+            Value::String(text) => settings.add(key, text, name),
+            Value::Bool(_) | Value::Number(_) => settings.add(key, &value.to_string(), name),
+            _ => return Err(format!("{name}: {key}: expected a string; lists are written with commas")),
+        }
+    }
+    Ok(settings)
+}
+
+fn properties(text: &str, name: &str) -> Result<Settings, String> {
+    let mut settings = Settings::new(name);
+    let text = text.replace("\r\n", "\n");
+    let mut lines = text.split(['\n', '\r']).map(str::trim_start).zip(1..);
+    while let Some((line, number)) = lines.next() {
+        if line.is_empty() || line.starts_with(['#', '!']) {
+            continue;
+        }
+        let (mut line, at) = (line.to_owned(), format!("{name}:{number}"));
+        while ends_in_escape(&line) {
+            line.pop();
+            line.push_str(lines.next().map_or("", |(next, _)| next));
+        }
+        let ends = line
+            .match_indices(['=', ':', ' ', '\t'])
+            .map(|(end, _)| end)
+            .find(|end| !ends_in_escape(&line[..*end]));
+        let (key, rest) = line.split_at(ends.unwrap_or(line.len()));
+        let value = rest.trim_start().strip_prefix(['=', ':']).unwrap_or(rest);
+        let (key, value) = unescaped(key).zip(unescaped(value)).ok_or_else(|| {
+            format!("{at}: \\u needs the four hexadecimal digits of a character; a backslash itself is written twice")
+        })?;
+        settings.add(&key, &value, &at);
+    }
+    Ok(settings)
+}
+
+fn ends_in_escape(text: &str) -> bool {
+    text.bytes().rev().take_while(|byte| *byte == b'\\').count() % 2 == 1
+}
+
+/// By way of UTF-16: two escapes may make one character.
+fn unescaped(text: &str) -> Option<String> {
+    let (mut units, mut rest) = (Vec::new(), text.chars());
+    while let Some(character) = rest.next() {
+        let character = match character {
+            '\\' => match rest.next()? {
+                'u' => {
+                    let (digits, behind) = rest.as_str().split_at_checked(4)?;
+                    units.push(u16::from_str_radix(digits, 16).ok()?);
+                    rest = behind.chars();
+                    continue;
+                }
+                't' => '\t',
+                'n' => '\n',
+                'r' => '\r',
+                'f' => '\u{c}',
+                other => other,
+            },
+            plain => plain,
+        };
+        units.extend_from_slice(character.encode_utf16(&mut [0; 2]));
+    }
+    String::from_utf16(&units).ok()
+}

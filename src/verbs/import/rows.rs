@@ -1,0 +1,236 @@
+//! How a record becomes a row: converters, mode, key, deletes and columns.
+
+use super::Maker;
+use super::draft::{self, Draft};
+use super::settings::Settings;
+use super::transforms::{Chain, EXCLUDED, ROUTED, path};
+
+const JSON: &str = "org.apache.kafka.connect.json.JsonConverter";
+const COORDINATES: [&str; 3] = ["topic", "partition", "offset"];
+
+struct Rows<'i> {
+    settings: &'i mut Settings,
+    draft: &'i mut Draft,
+    chain: Chain,
+    maker: Maker,
+    by_key: bool,
+    /// Whether a record without a value has a key to delete by.
+    reads_key: bool,
+}
+
+pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, maker: Maker, chain: Chain) {
+    let mode = settings.word("insert.mode", &["insert", "multi", "upsert", "update"]);
+    let mode = mode.filter(|mode| *mode != "multi").unwrap_or("insert");
+    let (line, by_key) = (draft.rows.set("mode", mode), mode != "insert");
+    // Debezium's sink opens change events by itself. Inserted by that format, their deletes would become rows.
+    let may_be_whole = maker == Maker::Debezium && !chain.is_flat;
+    if may_be_whole && !by_key {
+        settings.remark("insert.mode", format!("{line}, of flat records. For whole change events add the transform ExtractNewRecordState and import again"));
+    }
+    settings.take("insert.mode", line);
+    let has_events = chain.unwraps || (may_be_whole && by_key);
+    let mut rows = Rows { settings, draft, chain, maker, by_key, reads_key: false };
+    rows.format(has_events);
+    rows.fields();
+    rows.key();
+    rows.deletes();
+    rows.converters();
+    rows.zone();
+    rows.columns();
+}
+
+impl Rows<'_> {
+    fn format(&mut self, has_events: bool) {
+        let truncates = self.settings.flag("truncate.enabled") == Some(true);
+        if has_events {
+            self.draft.rows.set("format", "debezium");
+            self.draft.skips_deletes = !self.by_key;
+            // The transform drops these events before the sink sees them.
+            let word = if truncates && !self.chain.unwraps { "apply" } else { "skip" };
+            self.settings.take("truncate.enabled", self.draft.rows.set("truncate", word));
+        }
+        self.settings.replace("truncate.enabled", "nothing: flat records have no truncates");
+        if let Some(rows) = &self.chain.rows {
+            self.draft.rows.set("rows", rows.as_str());
+        }
+    }
+
+    /// The name that this maker has for a setting. Another maker's has no effect in Connect, and must have none here.
+    fn named(&self, debezium: &'static str, others: &'static str) -> &'static str {
+        if self.maker == Maker::Debezium { debezium } else { others }
+    }
+
+    fn fields(&mut self) {
+        let (include, exclude) = (self.named("field.include.list", "fields.whitelist"), "field.exclude.list");
+        for key in [include, exclude] {
+            if self.settings.get(key).is_some_and(|list| list.contains(':')) {
+                self.settings.refuse(
+                    key,
+                    "fields by topic are not carried over; name them in the section of each topic afterwards",
+                );
+            }
+        }
+        if self.maker == Maker::Debezium {
+            self.chain.exclude(&self.settings.list(exclude));
+            self.settings.replace(exclude, EXCLUDED);
+        }
+        if self.settings.has(include) {
+            let key = self.settings.list(self.named("primary.key.fields", "pk.fields"));
+            self.chain.include(&[self.settings.list(include), key].concat());
+            self.settings.take(include, "columns, with by_name = false");
+        }
+    }
+
+    fn key(&mut self) {
+        let (mode_key, fields_key) =
+            (self.named("primary.key.mode", "pk.mode"), self.named("primary.key.fields", "pk.fields"));
+        let mut fields = self.settings.list(fields_key);
+        let from = match self
+            .settings
+            .word(mode_key, &["none", "kafka", "record_key", "record_value", "record_header"])
+        {
+            Some("kafka") => self.coordinates(&mut fields),
+            Some("record_key") => self.record_key(&mut fields),
+            Some("record_value") => Ok(self.value_key()),
+            Some("record_header") if fields.is_empty() => Err(format!("name the headers in {fields_key}")),
+            Some("record_header") => {
+                fields.iter().for_each(|field| self.chain.add(field, "from", format!("header.{field}")));
+                Ok("columns from headers")
+            }
+            _ if self.by_key => Err("upsert and update need a key".to_owned()),
+            _ => Ok("no key is needed"),
+        };
+        if self.by_key && !fields.is_empty() {
+            self.settings.take(fields_key, self.draft.rows.set("key", fields));
+        }
+        self.settings.take(fields_key, format!("see {mode_key}"));
+        match from {
+            Ok(says) => self.settings.take(mode_key, says),
+            Err(why) => self.settings.refuse(mode_key, why),
+        }
+    }
+
+    fn value_key(&mut self) -> &'static str {
+        if self.by_key {
+            self.draft.rows.set("key_from", "value");
+        }
+        "the key columns come from the value"
+    }
+
+    fn coordinates(&mut self, fields: &mut Vec<String>) -> Result<&'static str, String> {
+        if fields.is_empty() || self.maker == Maker::Debezium {
+            *fields = COORDINATES.map(|place| format!("__connect_{place}")).into();
+        }
+        if fields.len() != COORDINATES.len() {
+            return Err("kafka needs three key fields, or none".to_owned());
+        }
+        fields.iter().zip(COORDINATES).for_each(|(field, place)| self.chain.add(field, "from", place));
+        if self.chain.routers.is_empty() {
+            Ok("columns from topic, partition and offset")
+        } else {
+            Err(ROUTED.to_owned())
+        }
+    }
+
+    fn record_key(&mut self, fields: &mut Vec<String>) -> Result<&'static str, String> {
+        if self.chain.key_field.as_ref().is_some_and(|field| *fields != [field.as_str()]) {
+            return Err("behind ExtractField$Key the key column must bear the name of that field".to_owned());
+        }
+        if !self.chain.value_key.is_empty() {
+            if fields.is_empty() {
+                fields.clone_from(&self.chain.value_key);
+            }
+            return Ok(self.value_key());
+        }
+        self.reads_key = true;
+        let converter = self.settings.get("key.converter").unwrap_or_default();
+        if fields.is_empty() && (is_number(&converter) || !self.by_key) {
+            return Err("name the key's columns in the setting for the key fields".to_owned());
+        }
+        for field in fields.iter().filter(|_| is_number(&converter) || !self.by_key) {
+            if is_number(&converter) {
+                self.chain.add(field, "from", "key");
+                self.chain
+                    .columns
+                    .entry(field.clone())
+                    .or_default()
+                    .insert("as".to_owned(), "big-endian".into());
+            } else {
+                // The value's field is named so that it counts as known.
+                let bare = (fields.len() == 1).then(|| "key".to_owned());
+                let places = [path("key", field)].into_iter().chain(bare).chain([self.chain.place(field)]);
+                self.chain.add(field, "from", places.collect::<Vec<_>>());
+            }
+        }
+        Ok("the key columns come from the record's key")
+    }
+
+    fn deletes(&mut self) {
+        const KEY: &str = "delete.enabled";
+        let deletes = self.settings.flag(KEY) == Some(true) && !self.chain.drops_deletes;
+        if deletes && !(self.by_key && self.reads_key) {
+            self.settings.refuse(KEY, "deletes need insert.mode upsert or update, and the record's own key");
+        }
+        self.settings.take(KEY, self.draft.rows.set("delete", if deletes { "tombstone" } else { "none" }));
+    }
+
+    fn converters(&mut self) {
+        for key in ["key.converter", "value.converter"] {
+            let is_key = key == "key.converter";
+            match self.settings.get(key).as_deref() {
+                _ if is_key && !self.reads_key => self.settings.replace(key, "nothing: the key is not read"),
+                None => self.settings.remark(
+                    key,
+                    "the worker's, which was not seen (--worker); Avro and Protobuf are not read yet",
+                ),
+                Some(JSON) => self.settings.replace(
+                    key,
+                    "JSON is recognised, with or without a schema; null stays null, whatever its default",
+                ),
+                Some(class) if is_key && (is_number(class) || class.ends_with(".StringConverter")) => {
+                    self.settings.take(key, "a bare key")
+                }
+                Some(class) => {
+                    let format =
+                        ["Avro", "Protobuf", "JsonSchema"].into_iter().find(|format| class.contains(format));
+                    let why = format.map_or_else(
+                        || "it has no like here".to_owned(),
+                        |format| format!("{format} and schema registries are not read yet"),
+                    );
+                    self.settings.refuse(key, format!("{class}: {why}; records must be those of {JSON}"));
+                }
+            }
+            self.settings.replace_all(key, &format!("see {key}"));
+        }
+    }
+
+    fn zone(&mut self) {
+        let key = self.named(self.settings.either("use.time.zone", "database.time_zone"), "db.timezone");
+        if self.settings.get(key).is_some_and(|zone| !["UTC", "Etc/UTC", "GMT"].contains(&zone.as_str())) {
+            self.settings.refuse(key, "the connector moves times into this zone, and zone here only says where times without one are from, so new rows could be hours off. Import without it, and compare oncesink preview with old rows");
+        }
+        self.settings.take(key, self.draft.rows.set("zone", "UTC"));
+    }
+
+    fn columns(self) {
+        let lines = &mut self.draft.rows;
+        if self.chain.is_closed {
+            lines.set("by_name", false);
+        }
+        if self.chain.is_closed || self.chain.excludes {
+            lines.set("unknown_fields", "ignore");
+        }
+        for (name, mut column) in self.chain.columns {
+            // Names the column without a place, which would keep a key column from the record's key.
+            if column.is_empty() {
+                column.insert("optional".to_owned(), false.into());
+            }
+            let only_place = column.get("from").filter(|_| column.len() == 1).cloned();
+            lines.set(&format!("columns.{}", draft::key(&name)), only_place.unwrap_or_else(|| column.into()));
+        }
+    }
+}
+
+fn is_number(converter: &str) -> bool {
+    [".LongConverter", ".IntegerConverter", ".ShortConverter"].iter().any(|end| converter.ends_with(end))
+}

@@ -1,0 +1,117 @@
+//! Single settings. Whole connectors, with their records and rows, are in `tests/connectors`.
+
+use super::*;
+
+const BASE: &str = "name=Orders Sink\nconnector.class=io.debezium.connector.jdbc.JdbcSinkConnector\ntopics=orders\nconnection.url=jdbc:postgresql://db/shop\n";
+
+/// The file and all verdicts. `@` in a transform stands for Apache's package.
+fn imported(more: &str) -> Result<(String, String), String> {
+    let more = more.replace("type=@", "type=org.apache.kafka.connect.transforms.");
+    let mut settings = read::text(&format!("{BASE}{more}"), "c.properties")?;
+    let text = translate(&mut settings, Some("k:9092"), &crate::Command::bundled().registry);
+    Ok((text.map_err(|failed| failed.message)?, json!(settings.verdicts()).to_string()))
+}
+
+#[test]
+fn what_has_no_like_is_refused_by_name() {
+    for (more, says) in [
+        ("frobnicate=1", "c.properties:5: frobnicate: has no like"),
+        ("pk.mode=record_key", "pk.mode: has no like"),
+        (
+            "transforms=m\ntransforms.m.type=@MaskField$Value\ntransforms.m.fields=pin",
+            ":6: transforms.m.type: org.apache.kafka.connect.transforms.MaskField$Value",
+        ),
+        ("transforms=m\ntransforms.m.type=com.acme.Enrich", "com.acme.Enrich: it has no like"),
+        ("transforms=m", "without a type"),
+        ("transforms=m\ntransforms.m.type=@RegexRouter\ntransforms.m.predicate=p", "predicates are not"),
+        ("transforms=m\ntransforms.m.type=@InsertField$Value\ntransforms.m.odd=1", "transforms.m.odd"),
+        (
+            "transforms=m\ntransforms.m.type=io.debezium.transforms.ExtractNewRecordState\ntransforms.m.delete.handling.mode=rewrite",
+            "soft:",
+        ),
+        (
+            "value.converter=io.confluent.connect.avro.AvroConverter\nvalue.converter.schema.registry.url=r",
+            "Avro and schema registries",
+        ),
+        ("value.converter=io.confluent.connect.protobuf.ProtobufConverter", "Protobuf and"),
+        ("connector.class=io.confluent.connect.jdbc.JdbcSourceConnector", "connector.class: must be"),
+        ("connection.url=jdbc:oracle:thin:app/hunter2@db", "there are targets for"),
+        ("connection.url=jdbc:postgresql://db/shop?sslpassword=hunter2", "no like here: sslpassword"),
+        ("consumer.override.ssl.keystore.password=hunter2", "PEM"),
+        ("insert.mode=merge", "\"merge\" has no like"),
+        ("insert.mode=upsert", "need a key"),
+        ("delete.enabled=true", "deletes need"),
+        ("use.time.zone=Asia/Tokyo", "hours off"),
+        ("topics.regex=a.*", "exactly one"),
+        ("topics=\ntopics.regex=shop\\\\..*", "[^.]+"),
+        ("collection.name.format=${source.db}", "write that part out"),
+        ("name=", "name: is missing"),
+        ("batch.size=2000000", "batch.rows"),
+    ] {
+        let said = imported(more).expect_err(more);
+        assert!(said.contains(says) && !said.contains("hunter2"), "{more}: {said}");
+        assert_eq!(said.lines().count(), 2, "one cause, one line: {said}");
+    }
+}
+
+#[test]
+fn settings_become_their_lines_and_secrets_are_not_printed() {
+    let jaas = "consumer.override.sasl.jaas.config=a.ScramLoginModule required \\\r\n  username='app' password=\"hunter2\";";
+    for (more, line) in [
+        ("", "[sinks.orders_sink]\nstart = \"group:connect-Orders Sink\"\nmirror_offsets = true"),
+        ("consumer.override.group.id : old", "start = \"group:old\""),
+        ("consumer.override.group.id=oncesink-orders_sink", "group = \"oncesink-orders_sink-2\""),
+        ("consumer.override.group.id=oncesink-orders_sink-2", "group = \"oncesink-orders_sink-3\""),
+        ("topics=shop.public.Orders", "table = \"shop_public_orders\""),
+        ("topics=Orders\nquote.identifiers=TRUE", "table = \"Orders\""),
+        ("topics=\ntopics.regex=ev_.*", "[\"^(?:ev_.*)$\"]"),
+        ("topics=\ntopics.regex=ev_.*", "table = \"${topic}\""),
+        ("topics=\ntopics.regex=s\\\\.(a|b)\\\\.t_[^.]+", "table = \"s_${topic[1]}_${topic[2]}\""),
+        (
+            "connection.username=app@eu\nconnection.password hunter2\\u00e9${",
+            "url = \"postgres://app%40eu@db/shop\"\npassword = \"hunter2é$${\"",
+        ),
+        ("connection.password=${file:/s.properties:db}", "password = \"${env:DATABASE_PASSWORD}\""),
+        ("connection.username=${env:WHO}", "postgres://${env:WHO}@db"),
+        (
+            "connection.url=jdbc\\:postgresql://db/shop?ssl=true&user=u&password=hunter2",
+            "postgres://u@db/shop?sslmode=verify-full\"",
+        ),
+        (
+            "connection.url=jdbc:mysql://db/shop?user=u&useSSL=true&verifyServerCertificate=true&useUnicode=true",
+            "mysql://u@db/shop?ssl-mode=VERIFY_CA\"",
+        ),
+        ("connection.url=jdbc:mariadb://db/shop?user=u&sslMode=verify-full", "ssl-mode=VERIFY_IDENTITY"),
+        ("connection.url=jdbc:sqlite:shop.db", "url = \"sqlite:shop.db\""),
+        (jaas, "sasl.username = \"app\"\nsasl.password = \"hunter2\""),
+    ] {
+        let (text, verdicts) = imported(more).expect(more);
+        assert!(text.contains(line) && !verdicts.contains("hunter2"), "{more}: {text}{verdicts}");
+    }
+    assert!(imported("schema.evolution=basic").unwrap().1.contains("cannot create tables or columns yet"));
+}
+
+#[test]
+fn the_worker_says_what_the_connector_does_not() {
+    let with_worker = |more: &str| {
+        let worker = "bootstrap.servers=w:1\ngroup.id=cluster\nconsumer.security.protocol=SSL\nvalue.converter=x.AvroConverter";
+        let mut settings = read::text(&format!("{BASE}{more}"), "c").unwrap();
+        settings.inherit(read::text(worker, "w").unwrap());
+        translate(&mut settings, None, &crate::Command::bundled().registry)
+    };
+    assert!(with_worker("").unwrap_err().message.contains("w:4: value.converter"));
+    let text = with_worker("value.converter=org.apache.kafka.connect.json.JsonConverter").unwrap();
+    assert!(text.starts_with("[kafka]\nbrokers = \"w:1\"\nsecurity.protocol = \"SSL\"\n\n"), "{text}");
+}
+
+#[test]
+fn a_file_that_cannot_be_read_is_named() {
+    for (text, says) in [
+        ("{\"a\": 1,}", "line 1"),
+        ("[{}]", "one connector"),
+        ("{\"topics\": []}", "commas"),
+        ("\na=C:\\users", "f:2: \\u"),
+    ] {
+        assert!(read::text(text, "f").is_err_and(|said| said.contains(says)), "{text}");
+    }
+}
