@@ -16,6 +16,7 @@ mod deploy;
 mod documents;
 mod example;
 mod faults;
+mod handover;
 mod harness;
 mod inbox;
 mod kafka;

@@ -1,0 +1,126 @@
+//! `start = "group:NAME"`.
+
+use oncesink_test_support::postgres::Schema;
+
+use super::{RUN, ends, member, with_file, written_by};
+use crate::harness::{Home, PATIENCE, Rig, on_all};
+
+on_all!(it_goes_on_where_the_group_stopped_and_only_once);
+
+/// Ten records in each partition, of which the old group has written six of the first.
+async fn moving<P: Home>(partitions: i32) -> (Rig<P>, String) {
+    let mut rig = Rig::<P>::of("moving", partitions).await;
+    let old = format!("connect-{}", rig.topic);
+    rig.sink_lines = format!("start = \"group:{old}\"");
+    rig.produce(10).await;
+    written_by(&rig, &old, 0, 0..6).await;
+    (rig, old)
+}
+
+async fn it_goes_on_where_the_group_stopped_and_only_once<P: Home>() {
+    let (rig, old) = moving::<P>(2).await;
+    written_by(&rig, &old, 1, 0..3).await;
+    rig.run_until_end().await;
+    rig.each_once().await;
+    let renamed = rig.config().replace("group = \"", "group = \"new_");
+    ends(with_file(&renamed, RUN), 3, &["was taken over before"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn refusals_name_it_and_check_takes_nothing() {
+    let (mut rig, _) = moving::<Schema>(1).await;
+    ends(rig.command(&["check"]), 0, &["begin where group", "4 offsets before"]).await;
+    ends(rig.command(&["reset", &rig.topic, "--reason", "r"]), 2, &["--to"]).await;
+    rig.sink_lines.clear();
+    ends(rig.command(RUN), 3, &["start = \"group:connect-NAME\""]).await;
+    let place = format!("{}/0", rig.topic);
+    ends(rig.command(&["reset", &place, "--to", "6", "--reason", "r"]), 1, &["start = \"group:NAME\""]).await;
+    assert_eq!(rig.schema.count("kafka_offsets").await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_offset_is_guessed() {
+    let (rig, old) = moving::<Schema>(3).await;
+    rig.kafka.delete_records(&rig.topic, 0, 8).await;
+    rig.kafka.commit_offsets(&old, &rig.topic, &[(1, 11)]).await;
+    let says = [
+        "/0 is at 6 but its records before 8",
+        "/1 is at 11 but its log ends at 10",
+        "/2 has records and was never",
+    ];
+    let misspelled = with_file(&rig.config().replace("connect-", "conect-"), RUN);
+    tokio::join!(ends(rig.command(RUN), 3, &says), ends(misspelled, 3, &["has no offset for any topic"]));
+    assert_eq!(rig.schema.count("kafka_offsets").await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_group_with_members_is_refused() {
+    for protocol in ["consumer", "classic"] {
+        let (mut rig, old) = moving::<Schema>(1).await;
+        rig.kafka_lines = format!("group.protocol = \"{protocol}\"\ngroup.instance.id = \"one\"");
+        let member = member(&rig, &old, protocol).await;
+        for verb in [&["check"], RUN] {
+            ends(rig.command(verb), 3, &["still has members (1)"]).await;
+        }
+        assert_eq!(rig.schema.count("kafka_offsets").await, 0);
+        drop(member);
+        rig.run_until_end().await;
+        rig.each_once().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_group_that_comes_back_ends_the_sink() {
+    let (mut rig, old) = moving::<Schema>(1).await;
+    let process = rig.run();
+    rig.all_once().await;
+    let member = member(&rig, &old, "classic").await;
+    assert_eq!(process.wait_exit(PATIENCE).await, 4);
+    assert!(process.text().contains("has a member again"), "{}", process.text());
+    drop(member);
+    rig.kafka.commit_offsets(&old, &rig.topic, &[(0, 8)]).await;
+    ends(rig.command(RUN), 3, &["/0 at 8 (stored: 10)"]).await;
+    rig.sink_lines.clear();
+    rig.run_until_end().await;
+    rig.each_once().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn partitions_and_matches_that_come_later_begin_at_their_beginning() {
+    let (rig, _) = moving::<Schema>(1).await;
+    let (topic, later) = (&rig.topic, format!("{}_later", rig.topic));
+    let file = rig.config().replace("topics = [\"", &format!("table.table = \"{topic}\"\ntopics = [\"^"));
+    // Empty at the move, and so never committed.
+    rig.kafka.grow(topic, 2).await;
+    tokio::join!(ends(with_file(&file, RUN), 0, &[]), ends(with_file(&file, RUN), 0, &[]));
+    rig.each_once().await;
+    rig.kafka.grow(topic, 3).await;
+    rig.kafka.create_topic(&later, 1, &[]).await;
+    let record = |partition| oncesink_test_support::kafka::Record::to(partition).value("{\"seq\":0}");
+    rig.kafka.produce(topic, [record(1), record(2)]).await;
+    rig.kafka.produce(&later, [record(0)]).await;
+    ends(with_file(&file, RUN), 0, &[]).await;
+    assert_eq!(rig.schema.count(topic).await, 13);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn keys_that_cannot_be_followed_are_refused_with_their_line() {
+    let (table, topic) = (
+        "topics = ['t']\ntarget = { kind = 'sqlite', url = 'sqlite:s.db' }",
+        "topics = ['t']\ntarget = { kind = 'kafka', topic = 'u' }",
+    );
+    let relay = "topic = 't'\nsource = { kind = 'postgres', url = 'postgres://db/shop' }";
+    for (top, key, rest, says) in [
+        ("sinks", "start = 'group:'", table, "follows the colon"),
+        ("sinks", "start = 'connect-s'", table, "or a group like"),
+        ("sinks", "start = 'group:oncesink-s'", table, "own group"),
+        ("sinks", "on_expired = 'group:g'", table, "unknown value"),
+        ("sinks", "start = 'group:g'", topic, "group as group"),
+        ("sinks", "mirror_offsets = true", topic, "anyway"),
+        ("relays", "start = 'group:g'", relay, "unknown key"),
+        ("relays", "mirror_offsets = true", relay, "unknown key"),
+    ] {
+        let file = format!("kafka.brokers = 'k:1'\n[{top}.s]\n{key}\n{rest}");
+        ends(with_file(&file, &["config", "--resolved"]), 2, &["oncesink.toml:3", says]).await;
+    }
+}
