@@ -7,6 +7,7 @@ mod census;
 mod changes;
 mod column;
 mod compare;
+mod handover;
 mod place;
 mod sink;
 mod source;
@@ -43,6 +44,9 @@ struct Arguments {
     /// Copy nothing: for a look at what Debezium sends.
     #[arg(long)]
     source_only: bool,
+    /// Instead: move from Debezium's JDBC sink to the command and back, and count the rows.
+    #[arg(long = "move", exclusive = true)]
+    moves: bool,
 }
 
 #[tokio::main]
@@ -58,6 +62,10 @@ async fn main() -> ExitCode {
 async fn run(arguments: &Arguments) -> Result<Vec<String>, String> {
     let (kafka, servers) =
         tokio::join!(KafkaCluster::start(KafkaOptions::one().heap_mb(256)), Servers::start());
+    if arguments.moves {
+        handover::run(&kafka, &servers).await;
+        return Ok(Vec::new());
+    }
     let mut pipelines = Vec::new();
     for stream in STREAMS {
         if !arguments.only.is_empty() && !arguments.only.iter().any(|name| name == stream.name) {

@@ -1,5 +1,6 @@
 //! The command that copies one stream into one database, with a file as short as a user would write it. A bad record stops it, and the run.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use oncesink_test_support::database::Database;
@@ -15,6 +16,11 @@ use crate::tables::{self, TRUNCATED, Table};
 const COMMAND: &str = "ONCESINK_TEST_COMMAND";
 /// The changes of a round are at least so many batches; a kill comes before the last of them.
 const BATCHES: u32 = 10;
+
+pub(crate) fn program() -> PathBuf {
+    let named = std::env::var_os(COMMAND).map(|path| std::fs::canonicalize(path).expect(COMMAND));
+    named.unwrap_or_else(|| sibling("oncesink"))
+}
 
 pub(crate) struct Sink {
     pub(crate) name: String,
@@ -52,10 +58,9 @@ impl Sink {
     }
 
     fn command(&self, verb: &str, url: &str) -> Launch {
-        let named = std::env::var_os(COMMAND).map(|path| std::fs::canonicalize(path).expect(COMMAND));
         let file =
             format!("{}target = {{ kind = {:?}, url = {url:?} }}\n", self.file, self.place.kind.name());
-        Launch::new(named.unwrap_or_else(|| sibling("oncesink"))).file("oncesink.toml", &file).arg(verb)
+        Launch::new(program()).file("oncesink.toml", &file).arg(verb)
     }
 
     pub(crate) fn start(&self) -> Watched {

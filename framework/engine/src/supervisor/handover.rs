@@ -153,7 +153,7 @@ impl Group {
         let places = partitions.iter().flat_map(|(topic, count)| {
             (0..*count).map(|partition| TopicPartition::new(Arc::clone(topic), partition))
         });
-        let client = GroupClient::new(&source, &name, "read_committed");
+        let client = GroupClient::alone(&source, &name);
         client.prepare();
         Self {
             key: format!("sinks.{}.{key}", settings.name),

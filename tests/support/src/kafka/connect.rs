@@ -1,7 +1,10 @@
-//! Kafka Connect in standalone mode, with Debezium's sources for Postgres and MySQL on its class path.
+//! Kafka Connect in standalone mode, with Debezium's sources for Postgres and MySQL, or its JDBC sink, on its class path.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
+
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 
 use super::{Kafka, install};
 use crate::process::{Launch, Process};
@@ -9,19 +12,34 @@ use crate::{cache, ports};
 
 /// A worker. Dropping it kills it.
 #[derive(Debug)]
-pub struct Connect(Process);
+pub struct Connect {
+    process: Process,
+    /// Of its REST API.
+    port: u16,
+}
 
 impl Connect {
     /// Starts it with the properties of each connector, and waits for nothing. Keys and values are JSON. Files that connectors name go with the worker.
     pub fn start(kafka: &Kafka, connectors: &[String]) -> Self {
+        Self::of(kafka, "connect", include_str!("../../connect/pom.xml"), "", connectors)
+    }
+
+    /// The same with sinks, which commit their offsets only when they are stopped.
+    pub fn with_jdbc_sinks(kafka: &Kafka, connectors: &[String]) -> Self {
+        let more = "offset.flush.interval.ms=3600000\nconsumer.session.timeout.ms=15000";
+        Self::of(kafka, "connect-jdbc", include_str!("../../connect-jdbc/pom.xml"), more, connectors)
+    }
+
+    fn of(kafka: &Kafka, folder: &str, jars: &str, more: &str, connectors: &[String]) -> Self {
+        let port = ports::free();
         let mut pom = DefaultHasher::new();
-        include_str!("../../connect/pom.xml").hash(&mut pom);
+        jars.hash(&mut pom);
         let jars = cache::entry(&format!("connect-{:016x}", pom.finish()), |place| {
-            install::fetch_jars("connect", place)
+            install::fetch_jars(folder, place)
         });
         let worker = format!(
             "bootstrap.servers={}
-             listeners=http://127.0.0.1:{}
+             listeners=http://127.0.0.1:{port}
              key.converter=org.apache.kafka.connect.json.JsonConverter
              value.converter=org.apache.kafka.connect.json.JsonConverter
              offset.storage.file.filename=offsets
@@ -29,9 +47,9 @@ impl Connect {
              task.shutdown.graceful.timeout.ms=60000
              plugin.discovery=service_load
              producer.compression.type=lz4
-             producer.batch.size=262144",
+             producer.batch.size=262144
+             {more}",
             kafka.bootstrap(),
-            ports::free()
         );
         let mut launch = Launch::new("java")
             .args(["-Xmx768m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:+ExitOnOutOfMemoryError"])
@@ -40,22 +58,32 @@ impl Connect {
             let name = format!("{number}.properties");
             launch = launch.file(&name, properties).arg(&name);
         }
-        Self(launch.start())
+        Self { process: launch.start(), port }
+    }
+
+    /// Tells a connector to `stop` or to `resume`.
+    pub async fn order(&self, connector: &str, verb: &str) {
+        let mut stream = TcpStream::connect(("127.0.0.1", self.port)).await.expect("the REST API");
+        let request = format!("PUT /connectors/{connector}/{verb} HTTP/1.0\r\nContent-Length: 0\r\n\r\n");
+        stream.write_all(request.as_bytes()).await.expect("a request");
+        let mut answer = String::new();
+        stream.read_to_string(&mut answer).await.expect("an answer");
+        assert!(answer.split(' ').nth(1).is_some_and(|status| status.starts_with('2')), "{answer}");
     }
 
     /// The errors that it has logged.
     pub fn log(&self) -> String {
-        self.0.text()
+        self.process.text()
     }
 
     /// Whether it runs and none of its tasks has given up.
     pub fn works(&self) -> bool {
-        self.0.is_running() && !self.log().contains("unrecoverable exception")
+        self.process.is_running() && !self.log().contains("unrecoverable exception")
     }
 
     /// Ends it in good order: what its producers held is in Kafka then.
     pub async fn stop(self) {
-        self.0.terminate();
-        self.0.wait_exit(Duration::from_secs(300)).await;
+        self.process.terminate();
+        self.process.wait_exit(Duration::from_secs(300)).await;
     }
 }

@@ -34,7 +34,12 @@ pub(crate) struct GroupClient {
 }
 
 impl GroupClient {
-    pub(crate) fn new(
+    /// One that belongs to no store.
+    pub(crate) fn alone(source: &PropertySource, group: &Arc<str>) -> Arc<Self> {
+        Self::new(source, group, "read_committed", &Silence::default())
+    }
+
+    pub(in crate::kafka) fn new(
         source: &PropertySource,
         group: &Arc<str>,
         isolation: &'static str,
