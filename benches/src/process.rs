@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use oncesink_test_support::process::{Launch, Process};
+use oncesink_test_support::process::{Launch, Process, sibling};
 use oncesink_test_support::scrape::Http;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -22,12 +22,9 @@ pub(crate) struct Watched {
     pub(crate) metrics: BTreeMap<String, f64>,
 }
 
-/// The command that was built beside this program.
+/// The command that was built with this program.
 pub(crate) fn built() -> PathBuf {
-    let ours = std::env::current_exe().expect("the path of this program");
-    let binary = ours.with_file_name("oncesink");
-    assert!(binary.exists(), "{}: not built; run scripts/bench", binary.display());
-    binary
+    sibling("oncesink")
 }
 
 fn command(binary: &Path, config: &str, args: &[&str]) -> Launch {

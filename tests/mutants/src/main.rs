@@ -1,4 +1,4 @@
-//! `oncesink-mutants TREE WOVEN PATCH...`: weaves patches into the sources of a tree, for `scripts/mutants`.
+//! `weave TREE WOVEN PATCH...`: weaves patches into the sources of a tree, for `scripts/mutants`.
 //!
 //! A file that patches change goes into the folder WOVEN, under its path in TREE, as one that does what each of them makes of it: which one, the variable
 //! `ONCESINK_MUTANT` says when the program runs. Patches of which this cannot be, since they change more than what functions do, are left out. Prints the names of
@@ -22,7 +22,7 @@ type Changes = BTreeMap<PathBuf, Vec<Change>>;
 fn main() -> ExitCode {
     let arguments: Vec<PathBuf> = std::env::args_os().skip(1).map(PathBuf::from).collect();
     let [tree, woven, patches @ ..] = arguments.as_slice() else {
-        eprintln!("usage: oncesink-mutants TREE WOVEN PATCH...");
+        eprintln!("usage: weave TREE WOVEN PATCH...");
         return ExitCode::from(2);
     };
     match all(tree, woven, patches) {

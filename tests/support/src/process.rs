@@ -273,11 +273,11 @@ impl Process {
     }
 }
 
-/// A program that was built beside this one.
+/// A program that was built with this one: beside it, or one folder up, as the command is for examples and tests.
 pub fn sibling(name: &str) -> PathBuf {
-    let path = std::env::current_exe().expect("our own path").with_file_name(name);
-    assert!(path.exists(), "{} is missing: build it first", path.display());
-    path
+    let own = std::env::current_exe().expect("our own path");
+    let found = own.ancestors().skip(1).take(2).map(|folder| folder.join(name)).find(|path| path.exists());
+    found.unwrap_or_else(|| panic!("{name} is missing near {}: build it first", own.display()))
 }
 
 fn joined(lines: &[Line]) -> String {

@@ -77,7 +77,8 @@ enum Role {
     Usual(usual::Arguments),
 }
 
-fn main() -> ExitCode {
+/// Does what the command line says.
+pub fn main() -> ExitCode {
     let arguments = Arguments::parse();
     match &arguments.role {
         Some(Role::Control(control)) => return control::run(control),

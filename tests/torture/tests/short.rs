@@ -2,9 +2,11 @@
 
 use std::process::Command;
 
+use oncesink_test_support::process::sibling;
+
 /// Needs the command to be built beside it, as a build of the workspace does.
 #[test]
 fn three_minutes_of_faults_lose_and_double_nothing_and_the_controls_fail() {
-    let status = Command::new(env!("CARGO_BIN_EXE_torture")).args(["--minutes", "3", "--seed", "8"]).status();
+    let status = Command::new(sibling("examples/torture")).args(["--minutes", "3", "--seed", "8"]).status();
     assert!(status.expect("running the harness").success(), "see the lines above");
 }

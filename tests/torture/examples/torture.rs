@@ -1,0 +1,5 @@
+//! The program behind `scripts/torture`.
+
+fn main() -> std::process::ExitCode {
+    oncesink_torture::main()
+}
