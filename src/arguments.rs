@@ -8,9 +8,11 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use oncesink::letters::{DISCARDED, NEW, REPLAYED};
 
+const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("BUILT_FROM"), ")");
+
 /// Rows from Kafka reach a database exactly once.
 #[derive(Debug, Parser)]
-#[command(name = "oncesink", version, max_term_width = 110)]
+#[command(name = "oncesink", version = VERSION, max_term_width = 110)]
 pub(crate) struct Arguments {
     /// The configuration file
     #[arg(long, global = true, value_name = "FILE", default_value = oncesink::command_hints::DEFAULT_CONFIG)]
@@ -59,6 +61,8 @@ pub(crate) enum Verb {
     /// Look at the bad records that were kept, write them after all, or give them up
     #[command(subcommand)]
     DeadLetters(DeadLetters),
+    /// Print the script by which a shell completes verbs and options
+    Completions { shell: clap_complete::Shell },
 }
 
 #[derive(Debug, Subcommand)]

@@ -87,6 +87,9 @@ impl Command {
 
     fn execute(self, arguments: Arguments) -> Result<Exit, Failed> {
         let Arguments { config: path, json, verb } = arguments;
+        if let Verb::Completions { shell } = verb {
+            return verbs::completions::run(shell, Output { json });
+        }
         if let Verb::Demo(demo) = &verb {
             return demo::run(demo, Output { json });
         }
@@ -131,6 +134,7 @@ impl Command {
 async fn verb_of(context: Context, verb: Verb, any_port: bool) -> Result<Exit, Failed> {
     match verb {
         // Answered before a configuration was looked for.
+        Verb::Completions { shell } => verbs::completions::run(shell, context.output),
         Verb::Demo(demo) => demo::run(&demo, context.output),
         Verb::Run { until_end } => verbs::run::run(context, until_end, any_port).await,
         Verb::Check => verbs::check::run(&context).await,

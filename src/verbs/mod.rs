@@ -5,6 +5,7 @@
 pub(crate) mod again;
 pub(crate) mod check;
 pub(crate) mod cluster;
+pub(crate) mod completions;
 pub(crate) mod config;
 pub(crate) mod dead_letters;
 pub(crate) mod import;

@@ -4,6 +4,7 @@ mod adopt;
 mod bench;
 pub(crate) use bench::{Ended, ended};
 mod configuration;
+mod installing;
 mod preview;
 mod sections;
 mod start;
