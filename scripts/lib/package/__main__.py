@@ -1,0 +1,38 @@
+"""package BINARY FOLDER: lays a built program out as archive, wheel and root file system. Run in the root of the tree."""
+
+import hashlib
+import os
+import shutil
+import sys
+from pathlib import Path
+
+import archive
+import image
+import licences
+import wheel
+from program import Program
+
+
+def main(binary, folder):
+    if folder.resolve() in binary.parents:
+        sys.exit(f"{binary} lies in {folder}, which is made anew: copy it elsewhere first")
+    os.umask(0o022)
+    program = Program(binary)
+    papers = {name: Path(name).read_bytes() for name in ("LICENSE", "README.md")}
+    papers.update(licences.of_what_is_linked())
+
+    if folder.exists():
+        shutil.rmtree(folder)
+    folder.mkdir(parents=True)
+    packages = [archive.write(folder, program, papers), wheel.write(folder, program, papers)]
+    image.write(folder / "root", program, papers)
+    sums = (f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.name}\n" for path in packages)
+    (folder / "SHA256SUMS").write_text("".join(sums))
+
+    print(f"{program.title}: needs glibc {program.glibc} or later")
+    for path in [binary, *packages, folder / "root"]:
+        size = sum(file.stat().st_size for file in [path, *path.rglob("*")] if file.is_file())
+        print(f"{size / 1e6:6.1f} MB  {path}")
+
+
+main(*map(Path, sys.argv[1:]))
