@@ -18,8 +18,10 @@ fn every_command_of_the_documents_is_one() {
     }
     let shown = [
         "check",
+        "completions",
         "config",
         "dead-letters",
+        "demo",
         "import",
         "migrate",
         "preview",
