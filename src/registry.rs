@@ -156,6 +156,8 @@ pub(crate) struct Previewed {
     pub(crate) account: Account,
     /// In the order of the records: a row, a delete, nothing, or why it is bad.
     pub(crate) becomes: Vec<Result<Vec<(String, Preview)>, BadRecord>>,
+    /// In the same order: of each row the columns that are added to.
+    pub(crate) sums: Vec<Vec<Vec<String>>>,
 }
 
 struct Typed<S, K>(PhantomData<fn() -> (S, K)>);
@@ -290,6 +292,7 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
             target: opened.target(topic),
             outlook: opened.outlook(topic, &fields),
             account: opened.account(topic, &sampled.records).unwrap_or_default(),
+            sums: sampled.records.iter().map(|record| opened.sums(record)).collect(),
             becomes: becomes.collect::<Result<_, SinkError>>()?,
         })
     }

@@ -25,6 +25,9 @@ struct Shown {
     headers: Vec<(String, Option<String>)>,
     target: String,
     becomes: Becomes,
+    /// The columns of its row that are added to.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    adds: Vec<String>,
 }
 
 /// Columns with their values as JSON, in the table's order.
@@ -52,6 +55,9 @@ enum Becomes {
 struct Change {
     target: String,
     becomes: Becomes,
+    /// The columns of its row that are added to.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    adds: Vec<String>,
 }
 
 #[derive(Debug, Default, Serialize)]
@@ -89,8 +95,8 @@ pub(crate) async fn run(context: &Context, arguments: &arguments::Preview) -> Re
                 sample::previewed(context, sink, topic, records.clone()).await.map_err(|error| {
                     Failed::preflight(format!("{}: {}: {error}", sink.name, sink.target.shown()))
                 })?;
-            for (record, becomes) in records.iter().zip(previewed.becomes) {
-                shown.records.push(show(&sink.name, record, &previewed.target, becomes));
+            for ((record, becomes), sums) in records.iter().zip(previewed.becomes).zip(previewed.sums) {
+                shown.records.push(show(&sink.name, record, &previewed.target, becomes, sums));
             }
         }
     }
@@ -105,7 +111,9 @@ fn show(
     record: &Record<'_>,
     target: &str,
     becomes: Result<Vec<(String, Preview)>, BadRecord>,
+    sums: Vec<Vec<String>>,
 ) -> Shown {
+    let mut sums = sums.into_iter();
     let one = |preview| match preview {
         Preview::Row(cells) => Becomes::Row(json(cells)),
         Preview::Delete(cells) => Becomes::Delete(json(cells)),
@@ -114,8 +122,11 @@ fn show(
         Ok(Ok([(target, preview)])) => (target, one(preview)),
         Ok(Err(none)) if none.is_empty() => (target.to_owned(), Becomes::Skipped),
         Ok(Err(several)) => {
-            let changes =
-                several.into_iter().map(|(target, preview)| Change { target, becomes: one(preview) });
+            let changes = several.into_iter().map(|(target, preview)| Change {
+                target,
+                becomes: one(preview),
+                adds: sums.next().unwrap_or_default(),
+            });
             (target.to_owned(), Becomes::Several(changes.collect()))
         }
         Err(bad) => {
@@ -133,6 +144,7 @@ fn show(
         headers: record.headers().iter().map(|(name, value)| (name.into_owned(), value.map(bytes))).collect(),
         target,
         becomes,
+        adds: sums.next().unwrap_or_default(),
     }
 }
 
@@ -162,7 +174,7 @@ fn text(shown: &Previews) -> String {
             text.push_str(&format!("  header {name} {}", said(value.as_ref())));
         }
         text.push_str(&format!("\n  {}\n", record.value.as_deref().unwrap_or("no value")));
-        text.push_str(&lines(target, &record.becomes));
+        text.push_str(&lines(target, &record.becomes, &record.adds));
     }
     for topic in &shown.empty {
         text.push_str(&format!("{topic}: no record to show\n"));
@@ -170,9 +182,11 @@ fn text(shown: &Previews) -> String {
     text
 }
 
-fn lines(target: &str, becomes: &Becomes) -> String {
+fn lines(target: &str, becomes: &Becomes, adds: &[String]) -> String {
     let cells = |cells: &Cells| {
-        let one = |(name, value): &(String, Box<RawValue>)| format!("{name} = {value}");
+        let one = |(name, value): &(String, Box<RawValue>)| {
+            format!("{name} {} {value}", if adds.contains(name) { "+=" } else { "=" })
+        };
         cells.0.iter().map(one).collect::<Vec<_>>().join(", ")
     };
     match becomes {
@@ -180,7 +194,7 @@ fn lines(target: &str, becomes: &Becomes) -> String {
         Becomes::Delete(key) if key.0.is_empty() => format!("  -> {target}: deletes all rows\n"),
         Becomes::Delete(key) => format!("  -> {target}: deletes {}\n", cells(key)),
         Becomes::Several(changes) => {
-            changes.iter().map(|change| lines(&change.target, &change.becomes)).collect()
+            changes.iter().map(|change| lines(&change.target, &change.becomes, &change.adds)).collect()
         }
         Becomes::Skipped => "  -> skipped\n".to_owned(),
         Becomes::Bad { reason, message, .. } => format!("  -> bad record ({reason}): {message}\n"),

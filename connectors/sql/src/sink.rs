@@ -285,6 +285,10 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableKeys> Sink<S> for TableSink<D, C
         self.mappings.previews(record)
     }
 
+    fn sums(&self, record: &Record<'_>) -> Vec<Vec<String>> {
+        self.mappings.sums(record)
+    }
+
     fn touches(&self, record: &Record<'_>) -> Touches {
         self.mappings.touches(record)
     }

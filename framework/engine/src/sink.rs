@@ -95,6 +95,12 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
         Ok(self.preview(record)?.map(|preview| (self.target(record.topic()), preview)).into_iter().collect())
     }
 
+    /// For each of a record's [`Sink::previews`] the columns whose values are added to what the row has.
+    fn sums(&self, record: &Record<'_>) -> Vec<Vec<String>> {
+        let _ = record;
+        Vec::new()
+    }
+
     /// Which of these top-level fields of values the mapping of a topic knows, and how its records are written, for people who look before they run; none where
     /// a sink cannot say.
     fn outlook(&self, topic: &str, fields: &[&str]) -> Option<Outlook> {

@@ -47,6 +47,18 @@ impl<T: Table> Mappings<T> {
         outcome.map(|()| previews).map_err(|bad| (*bad).into())
     }
 
+    /// For each of a record's previews the columns that are added to.
+    pub(crate) fn sums(&self, record: &Record<'_>) -> Vec<Vec<String>> {
+        let Ok(topic) = self.topic(record.topic()) else { return Vec::new() };
+        let mut sums = Vec::new();
+        let outcome = Records::new(topic).read(record, |step, row| {
+            let added = step.mapping.merge.sums.iter().filter(|index| row.carries(**index));
+            sums.push(added.map(|index| step.mapping.table.columns()[*index].name.clone()).collect());
+            Ok(())
+        });
+        outcome.map(|()| sums).unwrap_or_default()
+    }
+
     /// The rows for which it matters when a record is written.
     pub fn touches(&self, record: &Record<'_>) -> Touches {
         let Ok(topic) = self.topic(record.topic()) else { return Touches::Unknown };
