@@ -13,6 +13,8 @@ mod quote;
 
 mod catalog;
 #[doc(hidden)]
+pub use catalog::declared::DRY;
+#[doc(hidden)]
 pub use catalog::{column_types, folded_collations};
 
 mod value;

@@ -14,6 +14,8 @@ mod quote;
 mod catalog;
 #[doc(hidden)]
 pub use catalog::column_types;
+#[doc(hidden)]
+pub use catalog::declared::DRY;
 
 mod value;
 

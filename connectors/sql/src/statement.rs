@@ -152,7 +152,7 @@ impl Statement {
     }
 }
 
-enum Token {
+pub(crate) enum Token {
     /// A blank or a comment.
     Blank,
     Parameter,
@@ -167,7 +167,7 @@ fn is_of_name(c: char) -> bool {
 }
 
 /// The first token and its length; none where it has no end.
-fn token(text: &str, target: Target) -> Option<(Token, usize)> {
+pub(crate) fn token(text: &str, target: Target) -> Option<(Token, usize)> {
     use Target::{Mysql, Postgres, Sqlite};
     let mut characters = text.chars();
     let (first, second) = (characters.next()?, characters.next().unwrap_or(' '));

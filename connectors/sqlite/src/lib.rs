@@ -10,6 +10,8 @@
 pub mod store;
 
 mod catalog;
+#[doc(hidden)]
+pub use catalog::declared::DRY;
 
 mod value;
 

@@ -5,6 +5,7 @@
 //! a table that was given to an engine without transactions would keep rows that are rolled back.
 
 mod charset;
+pub(crate) mod declared;
 mod kind;
 mod read;
 mod triggers;

@@ -3,6 +3,7 @@
 //! Invariant: what was read is identified by a fingerprint that is compared again inside every transaction, after the rows were sent and while our lock on
 //! the table shuts every ALTER out. A binary COPY declares no types: without that comparison a changed column could take our bytes for something else.
 
+pub(crate) mod declared;
 mod identity;
 mod kind;
 mod read;

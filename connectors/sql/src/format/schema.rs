@@ -17,6 +17,8 @@ const DEPTH_MAX: usize = 32;
 pub(crate) struct Schema {
     pub(crate) name: Option<String>,
     pub(crate) kind: Kind,
+    /// Connect's own type, such as `int32`.
+    pub(crate) base: &'static str,
 }
 
 /// How a value is written.
@@ -83,26 +85,23 @@ impl Schema {
         }
         let name = tree["name"].as_str();
         let below = |tree: &Value| Self::of(tree, depth + 1);
-        let kind =
-            match (logical(name.unwrap_or_default(), tree)?, type_of(tree).ok_or("has an unknown type")?) {
-                (Some(kind), _) => kind,
-                (_, "struct") => {
-                    let field = |tree: &Value| {
-                        Ok((
-                            tree["field"].as_str().ok_or("has a field without a name")?.to_owned(),
-                            below(tree)?,
-                        ))
-                    };
-                    let fields = tree["fields"].as_array().ok_or("has a struct without fields")?;
-                    Kind::Struct(fields.iter().map(field).collect::<Result<_, &str>>()?)
-                }
-                (_, "array") => Kind::Array(below(&tree["items"])?),
-                (_, "map") => Kind::Map(below(&tree["keys"])?, below(&tree["values"])?),
-                (_, "bytes") => Kind::Bytes,
-                (_, "float" | "float32") => Kind::Float32,
-                _ => Kind::Plain,
-            };
-        Ok(Rc::new(Self { name: name.map(ToOwned::to_owned), kind }))
+        let base = type_of(tree).ok_or("has an unknown type")?;
+        let kind = match (logical(name.unwrap_or_default(), tree)?, base) {
+            (Some(kind), _) => kind,
+            (_, "struct") => {
+                let field = |tree: &Value| {
+                    Ok((tree["field"].as_str().ok_or("has a field without a name")?.to_owned(), below(tree)?))
+                };
+                let fields = tree["fields"].as_array().ok_or("has a struct without fields")?;
+                Kind::Struct(fields.iter().map(field).collect::<Result<_, &str>>()?)
+            }
+            (_, "array") => Kind::Array(below(&tree["items"])?),
+            (_, "map") => Kind::Map(below(&tree["keys"])?, below(&tree["values"])?),
+            (_, "bytes") => Kind::Bytes,
+            (_, "float" | "float32") => Kind::Float32,
+            _ => Kind::Plain,
+        };
+        Ok(Rc::new(Self { name: name.map(ToOwned::to_owned), kind, base }))
     }
 
     /// The type of an element.
@@ -114,12 +113,12 @@ impl Schema {
     }
 }
 
-fn type_of(tree: &Value) -> Option<&str> {
+fn type_of(tree: &Value) -> Option<&'static str> {
     const TYPES: [&str; 14] = [
         "struct", "array", "map", "string", "bytes", "boolean", "int8", "int16", "int32", "int64", "float",
         "double", "float32", "float64",
     ];
-    tree["type"].as_str().filter(|name| TYPES.contains(name))
+    TYPES.into_iter().find(|name| tree["type"] == *name)
 }
 
 /// The kind that a type's name stands for; none for a name that changes nothing in how the value is written.

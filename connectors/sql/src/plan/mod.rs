@@ -43,6 +43,8 @@ pub mod quote;
 pub use encode::{Mappings, Planned, Target, missing_rows, none_unmatched};
 pub use oncesink_engine::{Account, Met, Origin, Outlook, Preview};
 mod account;
+#[doc(hidden)]
+pub mod dry;
 mod origin;
 mod outlook;
 #[cfg(test)]

@@ -4,6 +4,7 @@
 //! out. SQLite keeps whatever it is given: without that comparison a column could take values that its new declaration does not allow.
 
 mod clauses;
+pub(crate) mod declared;
 mod kind;
 mod read;
 

@@ -1,0 +1,71 @@
+//! What the catalog would say of a table that is only declared. Text is taken for utf8mb4, and the server for MySQL.
+
+use oncesink_sql::plan::Takes;
+use oncesink_sql::plan::capability::Target;
+use oncesink_sql::plan::dry::{Declared, DeclaredType, Declarer, Dry};
+
+use super::{Kind, Table, Unique};
+use crate::value::Wire;
+
+/// This connector without a server.
+pub const DRY: &dyn Dry = &Declarer { target: Target::Mysql, table };
+
+fn table(declared: &Declared) -> Table {
+    let unique = declared.keys().map(|(name, columns)| Unique {
+        name,
+        columns: columns.into_iter().map(Some).collect(),
+        partly: false,
+    });
+    let mut table = Table {
+        schema: declared.schema.clone().unwrap_or_else(|| "<database>".to_owned()),
+        name: declared.name.clone(),
+        readable: true,
+        unique: unique.collect(),
+        ..Table::default()
+    };
+    for column in &declared.columns {
+        let kind = kind(&column.of);
+        table.columns.push(declared.column(column, kind.as_ref().map_or(Takes::Unsupported, Kind::takes)));
+        table.wires.push(kind.as_ref().map_or(Wire::Text, Wire::of));
+        table.kinds.push(kind);
+    }
+    table
+}
+
+fn kind(of: &DeclaredType) -> Option<Kind> {
+    let (size, scale) = (of.number(0).map(i64::from), of.number(1).map(i64::from));
+    let name = match of.name.split(' ').next()? {
+        "any" => return Some(Kind::Any),
+        "bool" | "boolean" => return Some(Kind::Boolean { unsigned: false }),
+        "serial" => return Some(Kind::Unsigned(64)),
+        "integer" => "int",
+        "numeric" | "dec" | "fixed" => "decimal",
+        "real" => "double",
+        "float" if scale.is_none() && size > Some(24) => "double",
+        "char" | "character" if of.name.contains(" varying") => "varchar",
+        "character" => "char",
+        name => name,
+    };
+    let length = size.unwrap_or(match name {
+        "decimal" => 10,
+        "tinytext" | "tinyblob" => (1 << 8) - 1,
+        "text" | "blob" => (1 << 16) - 1,
+        "mediumtext" | "mediumblob" => (1 << 24) - 1,
+        "longtext" | "longblob" => (1 << 32) - 1,
+        _ => 1,
+    });
+    let sign = if of.name.contains(" unsigned") || of.name.contains(" zerofill") { " unsigned" } else { "" };
+    Kind::of(&super::kind::Declared {
+        name,
+        full: &format!("{name}{}{sign}", of.list()),
+        characters: Some(length),
+        bytes: Some(length),
+        precision: Some(length),
+        scale: scale.or((name == "decimal").then_some(0)),
+        digits: size,
+        charset: Some("utf8mb4"),
+        collation: Some("utf8mb4_bin"),
+        json: false,
+        late: false,
+    })
+}

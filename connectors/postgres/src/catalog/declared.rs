@@ -1,0 +1,61 @@
+//! What the catalog would say of a table that is only declared.
+
+use oncesink_sql::plan::capability::Target;
+use oncesink_sql::plan::dry::{Declared, DeclaredType, Declarer, Dry};
+
+use super::kind::BUILT_IN;
+use super::{Kind, NumericBounds, Table, Type};
+use crate::value;
+
+/// This connector without a server.
+pub const DRY: &dyn Dry = &Declarer { target: Target::Postgres, table };
+
+fn table(declared: &Declared) -> Table {
+    let mut table = Table {
+        schema: declared.schema.clone().unwrap_or_else(|| "public".to_owned()),
+        name: declared.name.clone(),
+        primary: declared.primary.clone(),
+        unique: declared.keys().map(|(_, columns)| columns).collect(),
+        ..Table::default()
+    };
+    for column in &declared.columns {
+        let kind = kind(&column.of).unwrap_or(Kind::Unwritten);
+        // Nothing is sent, so any object id will do.
+        let sort =
+            Type { kind, element: column.of.is_array.then_some(1), oid: 1, array_oid: 1, sql: String::new() };
+        table.columns.push(declared.column(column, value::takes(&sort)));
+        table.types.push(Some(sort));
+    }
+    table
+}
+
+fn kind(of: &DeclaredType) -> Option<Kind> {
+    let size = of.number(0);
+    let length = size.map(i32::unsigned_abs);
+    let name = match of.name.trim_end_matches(" without time zone") {
+        "citext" => return Some(Kind::Citext),
+        "enum" => return Some(Kind::Label),
+        "varchar" | "character varying" => return Some(Kind::Varchar(length)),
+        "char" | "character" => return Some(Kind::Char(length.or(Some(1)))),
+        "bpchar" => return Some(Kind::Char(length)),
+        "bit" => return Some(Kind::Bit(length.or(Some(1)))),
+        "numeric" | "decimal" => {
+            let scale = of.number(1).unwrap_or(0).into();
+            return Some(Kind::Numeric(
+                size.map(|precision| NumericBounds { precision: precision.into(), scale }),
+            ));
+        }
+        "int2" | "smallserial" | "serial2" => "smallint",
+        "int" | "int4" | "serial" | "serial4" => "integer",
+        "int8" | "bigserial" | "serial8" => "bigint",
+        "float4" => "real",
+        "float" if size.is_some_and(|bits| bits <= 24) => "real",
+        "float" | "float8" => "double precision",
+        "bool" => "boolean",
+        "bit varying" => "varbit",
+        "timestamp with time zone" => "timestamptz",
+        "time with time zone" => "timetz",
+        name => name,
+    };
+    Kind::of(BUILT_IN.iter().find(|(known, _)| *known == name)?.1, size.unwrap_or(-1))
+}

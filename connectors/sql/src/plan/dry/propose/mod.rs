@@ -1,0 +1,303 @@
+//! The table and the keys that some records ask for.
+//!
+//! Invariant: every field that was seen has a place, and what else of a record is not written is said in a note. Must not: quote a value.
+
+mod names;
+mod sample;
+mod types;
+
+use oncesink_engine::Record;
+
+use self::names::Names;
+pub use self::names::toml_string;
+use self::sample::{Field, Sample, fields};
+use self::types::Type;
+use super::Declarer;
+use crate::format::document::Envelopes;
+use crate::format::key::Key;
+use crate::format::schema::Kind;
+use crate::plan::Table;
+use crate::plan::capability::Target;
+use crate::plan::convert::Writer;
+
+/// An object with more fields, or deeper down, stays one document: its names are likely to be data.
+const FIELDS_MAX: usize = 20;
+const DEPTH_MAX: usize = 3;
+/// So many columns of text fit into a row of every database.
+const COLUMNS_MAX: usize = 180;
+
+/// What is asked for.
+#[derive(Debug)]
+pub struct Wish<'w> {
+    /// Gives the table its name.
+    pub topic: &'w str,
+    /// Names of other tables.
+    pub taken: &'w [String],
+    /// A column of this name takes the record's key, and the table has no key of its own.
+    pub ledger: Option<&'w str>,
+}
+
+/// A table with its section.
+#[derive(Debug)]
+pub struct Proposal {
+    /// The table's name.
+    pub table: String,
+    /// `CREATE TABLE`, with its semicolon.
+    pub sql: String,
+    /// The lines below the section's heading.
+    pub keys: String,
+    /// What the records are, in a few words.
+    pub format: &'static str,
+    /// What a person has to decide, or should know; a line each.
+    pub notes: Vec<String>,
+}
+
+struct Column {
+    name: String,
+    of: Type,
+    remark: Option<String>,
+    /// Where it is not the field of its name.
+    from: Option<String>,
+    optional: bool,
+}
+
+/// A proposal in the making.
+struct Draft<'d, 'b, T> {
+    declarer: &'d Declarer<T>,
+    sample: &'d Sample<'b>,
+    names: Names,
+    columns: Vec<Column>,
+    primary: Vec<String>,
+    keys: Vec<String>,
+    notes: Vec<String>,
+}
+
+pub(super) fn propose<T: Table>(
+    declarer: &Declarer<T>,
+    wish: &Wish<'_>,
+    records: &[Record<'_>],
+) -> Result<Proposal, String> {
+    let sample = Sample::of(records)?;
+    let mut draft = Draft::new(declarer, &sample);
+    if let Some(name) = wish.ledger {
+        draft.beside(name, Type::Text, Some("key"), false);
+    }
+    let format = match (sample.is_debezium, wish.ledger) {
+        (false, _) => draft.plain(),
+        (true, Some(_)) => draft.history(),
+        (true, None) => draft.copy().unwrap_or_else(|why| {
+            draft = Draft::new(declarer, &sample);
+            draft.notes.push(format!("each change event becomes a row of its own, since {why}"));
+            draft.history()
+        }),
+    };
+    if wish.ledger.is_none() {
+        draft.beside_the_value(records);
+    }
+    let stem = wish.topic.rsplit('.').next().filter(|_| sample.is_debezium).unwrap_or(wish.topic);
+    let table = names::table(stem, wish.taken);
+    Ok(Proposal { sql: draft.sql(&table), keys: draft.section(&table), table, format, notes: draft.notes })
+}
+
+impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
+    fn new(declarer: &'d Declarer<T>, sample: &'d Sample<'b>) -> Self {
+        let names = Names::of_columns(declarer.target);
+        Self {
+            declarer,
+            sample,
+            names,
+            columns: Vec::new(),
+            primary: Vec::new(),
+            keys: Vec::new(),
+            notes: Vec::new(),
+        }
+    }
+
+    fn plain(&mut self) -> &'static str {
+        let top = fields(&self.sample.rows);
+        let flat: Vec<Field<'b>> = top.iter().cloned().flat_map(flattened).collect();
+        self.key("mode = \"insert\"", "a row for each record; \"upsert\" keeps one for each key");
+        if self.sample.has_tombstones {
+            self.key("delete = \"none\"", "records without a value are skipped");
+            self.notes.push("some records have no value, and delete nothing here. If they should, give the table a primary key, and write mode = \"upsert\" and delete = \"tombstone\"".to_owned());
+        }
+        self.place(if flat.len() > COLUMNS_MAX { top } else { flat });
+        if self.sample.has_envelopes { "JSON in Connect's envelope" } else { "JSON" }
+    }
+
+    /// Objects stay whole in change events: an update must replace all of one.
+    fn copy(&mut self) -> Result<&'static str, &'static str> {
+        let (key, mut fields) = (self.sample.key()?, fields(&self.sample.rows));
+        let is_whole = self.sample.is_whole();
+        fields.retain(|field| is_whole || !matches!(field.path[0].as_str(), "__deleted" | "__op"));
+        for part in key {
+            let field = fields
+                .iter_mut()
+                .find(|field| field.path == part.path)
+                .ok_or("their key has a field that their rows do not")?;
+            field.values.extend(part.values);
+            self.primary.extend(part.path);
+        }
+        self.key("format = \"debezium\"", "upserts and deletes, by the table's primary key");
+        self.place(fields);
+        let can_be_key = |name: &String| {
+            self.columns
+                .iter()
+                .any(|column| column.name == *name && column.from.is_none() && column.of < Type::Json)
+        };
+        if self.primary.iter().all(can_be_key) {
+            Ok("change events")
+        } else {
+            Err("their key cannot be a primary key as it stands")
+        }
+    }
+
+    fn history(&mut self) -> &'static str {
+        self.key("format = \"debezium\"", "the row is that of the event");
+        self.key("mode = \"insert\"", "a history of the changes");
+        self.place(fields(&[&self.sample.rows[..], &self.sample.gone].concat()));
+        if self.sample.is_whole() {
+            self.beside("op", Type::Text, Some("value.op"), false);
+            self.beside("source", Type::JsonText, Some("value.source"), true);
+        } else if self.sample.has_tombstones {
+            self.notes.push("records without a value are skipped".to_owned());
+        }
+        "change events, as a history"
+    }
+
+    /// Gives each field its column. Those that keep their names choose first, so that no other takes one of them.
+    fn place(&mut self, mut fields: Vec<Field<'b>>) {
+        let Sample { is_debezium, has_envelopes, ref rows, .. } = *self.sample;
+        let writer = if is_debezium { Writer::Debezium(None) } else { Writer::Anybody };
+        let root = if is_debezium { "row" } else { "value" };
+        let mut left = fields.len();
+        fields.truncate(COLUMNS_MAX);
+        let kept: Vec<bool> =
+            fields.iter().map(|field| field.path.len() == 1 && self.names.keep(&field.path[0])).collect();
+        for (field, is_kept) in fields.iter().zip(kept) {
+            let (name, from) = match names::place(root, &field.path) {
+                _ if is_kept => (field.path[0].clone(), None),
+                None => continue,
+                from => (self.names.like(&field.path.join("_")), from),
+            };
+            let (of, remark) = types::choose(self.declarer, field, writer);
+            // Or `check` would take a rare place for a misspelt one.
+            let optional = from.is_some() && field.present().count() < rows.len();
+            self.columns.push(Column { name, of, remark, from, optional });
+            left -= 1;
+        }
+        if is_debezium && rows.iter().any(|row| row.schema.is_none()) {
+            self.notes.push("the events have no schema, so decimals may arrive as base64 and times as numbers, and are kept so. To decode them, use the source's types with as = \"decimal:<scale>\" and times = \"adaptive\"".to_owned());
+        }
+        if left == 0 {
+            return self.key(
+                "unknown_fields = \"error\"",
+                "a new field makes its record bad; or \"ignore\", \"column:<json column>\"",
+            );
+        }
+        let rest = self.beside("other_fields", Type::Json, None, false);
+        self.key(&format!("unknown_fields = \"column:{rest}\""), "fields without a column");
+        self.notes.push(format!("fields go into the document {rest} where there are too many, or no path can name them: {left} so far"));
+        if has_envelopes && !is_debezium {
+            self.key("rows = \"value\"", "opens the envelope");
+        }
+    }
+
+    fn beside_the_value(&mut self, records: &[Record<'_>]) {
+        let keys: Vec<&[u8]> = records.iter().filter_map(Record::key).collect();
+        if self.primary.is_empty() && !keys.is_empty() {
+            let mut envelopes = Envelopes::new(true);
+            let read: Option<Vec<Key<'_>>> = keys
+                .iter()
+                .map(|key| Key::read(key, &mut envelopes).ok().filter(|_| !key.contains(&0)))
+                .collect();
+            let is_struct = |key: &Key<'_>| {
+                key.members().is_some() && key.at(&[]).is_some_and(|node| node.schema.is_some())
+            };
+            match read.map(|keys| if keys.iter().any(is_struct) { Type::JsonText } else { Type::Text }) {
+                Some(of) => drop(self.beside("kafka_key", of, Some("key"), false)),
+                None => self.notes.push("the keys are no text, and are not written; columns.<column> = { from = \"key\", as = \"big-endian\" } reads a number".to_owned()),
+            }
+        }
+        if records.iter().any(|record| record.headers().iter().next().is_some()) {
+            self.notes
+                .push("headers are not written; columns.<column> = \"header.<name>\" keeps one".to_owned());
+        }
+    }
+
+    /// Adds a column that is no field of the row, and gives its name.
+    fn beside(&mut self, name: &str, of: Type, from: Option<&str>, optional: bool) -> String {
+        let name = self.names.like(name);
+        self.columns.push(Column {
+            name: name.clone(),
+            of,
+            remark: None,
+            from: from.map(ToOwned::to_owned),
+            optional,
+        });
+        name
+    }
+
+    fn key(&mut self, line: &str, comment: &str) {
+        self.keys.push(format!("{line:<27} # {comment}\n"));
+    }
+
+    fn section(&self, table: &str) -> String {
+        let columns: String = self.columns.iter().filter_map(Column::line).collect();
+        format!("table = {}\n{}{columns}", toml_string(table), self.keys.concat())
+    }
+
+    fn sql(&self, table: &str) -> String {
+        let target = self.declarer.target;
+        let mut sql = format!("CREATE TABLE {} (\n", names::sql(table, target));
+        for (nth, Column { name, of, remark, .. }) in (1..).zip(&self.columns) {
+            let of = if self.primary.contains(name) {
+                of.name_in_key(target, self.primary.len())
+            } else {
+                of.name(target).to_owned()
+            };
+            let comma = if nth < self.columns.len() || !self.primary.is_empty() { "," } else { "" };
+            let remark = remark.as_ref().map(|remark| format!("  -- {remark}")).unwrap_or_default();
+            sql += &format!("    {} {of}{comma}{remark}\n", names::sql(name, target));
+        }
+        if !self.primary.is_empty() {
+            let key: Vec<String> = self.primary.iter().map(|name| names::sql(name, target)).collect();
+            sql += &format!("    PRIMARY KEY ({})\n", key.join(", "));
+        }
+        sql + if target == Target::Mysql { ") ENGINE = InnoDB CHARACTER SET utf8mb4;\n" } else { ");\n" }
+    }
+}
+
+impl Column {
+    /// None where its name says it all.
+    fn line(&self) -> Option<String> {
+        let more = [(self.of == Type::JsonText, "as = \"json-text\""), (self.optional, "optional = true")];
+        let more =
+            more.iter().filter(|(holds, _)| *holds).map(|(_, key)| *key).collect::<Vec<_>>().join(", ");
+        let value = match self.from.as_deref().map(toml_string) {
+            from if more.is_empty() => from?,
+            Some(from) => format!("{{ from = {from}, {more} }}"),
+            None => format!("{{ {more} }}"),
+        };
+        Some(format!("columns.{} = {value}\n", names::toml_key(&self.name)))
+    }
+}
+
+/// The fields within one that is always a small object; else itself.
+fn flattened(field: Field<'_>) -> Vec<Field<'_>> {
+    let is_struct = field.present().all(|node| {
+        node.raw.starts_with('{')
+            && node.schema.as_ref().is_none_or(|schema| matches!(schema.kind, Kind::Struct(_)))
+    });
+    if !is_struct || field.path.len() == DEPTH_MAX {
+        return vec![field];
+    }
+    let mut inner = fields(&field.values);
+    inner.iter_mut().for_each(|inner| inner.path = [&field.path[..], &inner.path].concat());
+    if !(1..=FIELDS_MAX).contains(&inner.len())
+        || inner.iter().any(|inner| names::place("value", &inner.path).is_none())
+    {
+        return vec![field];
+    }
+    inner.into_iter().flat_map(flattened).collect()
+}

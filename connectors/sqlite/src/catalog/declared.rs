@@ -1,0 +1,29 @@
+//! What the catalog would say of a table that is only declared.
+
+use oncesink_sql::plan::Takes;
+use oncesink_sql::plan::capability::Target;
+use oncesink_sql::plan::dry::{Declared, Declarer, Dry};
+
+use super::{Kind, Table, Unique};
+
+/// This connector without a file.
+pub const DRY: &dyn Dry = &Declarer { target: Target::Sqlite, table };
+
+fn table(declared: &Declared) -> Table {
+    let mut table = Table {
+        name: declared.name.clone(),
+        primary: declared.primary.clone(),
+        unique: declared.keys().map(|(_, columns)| Unique { columns, loose: None }).collect(),
+        ..Table::default()
+    };
+    for column in &declared.columns {
+        let kind = Kind::of(&format!("{}{}", column.of.name, column.of.list()), true);
+        let is_rowid = column.of.name == "integer" && declared.primary == [column.name.as_str()];
+        let mut planned = declared.column(column, kind.map_or(Takes::Unsupported, Kind::takes));
+        planned.required &= !is_rowid;
+        table.columns.push(planned);
+        table.kinds.push(kind);
+        table.defaults.push(None);
+    }
+    table
+}
