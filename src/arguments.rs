@@ -28,6 +28,8 @@ pub(crate) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
+    /// Look at the topics, and write a first configuration and the CREATE TABLE that their records ask for
+    Init(crate::verbs::init::Init),
     /// Run the sinks and relays until SIGTERM or SIGINT
     Run {
         /// Stop when what is in the topics now has been stored; in a topic that does not exist there is nothing
@@ -50,6 +52,8 @@ pub(crate) enum Verb {
     Migrate(Migrate),
     /// Show the first records of the topics and the row that each becomes, and write nothing
     Preview(Preview),
+    /// Compare what records in a file become with the rows that are expected. Needs no Kafka and no database
+    Test(crate::verbs::test::Test),
     /// Show where every partition stands
     Status,
     /// Leave out the one record before which a partition stopped, or such an event of a relay
@@ -131,7 +135,11 @@ pub(crate) struct Demo {
     #[command(subcommand)]
     pub(crate) verb: Option<DemoVerb>,
 
-    /// Orders in the topic
+    /// Your own records instead of made-up orders: JSON objects, a line each
+    #[arg(long, value_name = "FILE")]
+    pub(crate) records: Option<PathBuf>,
+
+    /// Orders in the topic, or records: those of a short file are repeated
     #[arg(long, value_name = "N", default_value_t = 60_000, value_parser = clap::value_parser!(i64).range(600..=200_000))]
     pub(crate) orders: i64,
 
@@ -173,6 +181,10 @@ pub(crate) struct Naive {
     /// Records of a transaction
     #[arg(long)]
     pub(crate) batch: usize,
+
+    /// The records are no orders, and are kept as they come
+    #[arg(long)]
+    pub(crate) whole: bool,
 }
 
 #[derive(Debug, Args)]

@@ -11,7 +11,7 @@ fn every_command_of_the_documents_is_one() {
     for page in documents::pages() {
         let commands = page.commands().into_iter().filter(|words| words[0] == "oncesink" && words.len() > 1);
         for words in commands {
-            let parsed = Arguments::try_parse_from(&words);
+            let parsed = Arguments::try_parse_from(words.iter().take_while(|word| *word != ">"));
             assert!(parsed.is_ok(), "{}: {words:?}: {:?}", page.name, parsed.err());
             verbs.extend(words.into_iter().nth(1));
         }
@@ -23,6 +23,7 @@ fn every_command_of_the_documents_is_one() {
         "dead-letters",
         "demo",
         "import",
+        "init",
         "migrate",
         "preview",
         "reset",
@@ -30,6 +31,7 @@ fn every_command_of_the_documents_is_one() {
         "run",
         "skip",
         "status",
+        "test",
     ];
     assert_eq!(verbs.into_iter().collect::<Vec<_>>(), shown);
 }

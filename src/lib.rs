@@ -16,6 +16,8 @@ mod arguments;
 mod demo;
 #[cfg(test)]
 mod documented;
+mod dry;
+mod json_file;
 mod logging;
 mod operated;
 mod operated_kafka;
@@ -101,8 +103,13 @@ impl Command {
             oncesink::command_hints::name_program(program.as_ref());
         }
         oncesink::command_hints::name_config(&path);
-        if let Verb::Import(import) = &verb {
-            return verbs::import::run(import, &path, &self.registry, Output { json });
+        match &verb {
+            Verb::Import(import) => {
+                return verbs::import::run(import, &path, &self.registry, Output { json });
+            }
+            Verb::Init(init) => return verbs::init::run(init, &path, &known, Output { json }),
+            Verb::Test(test) => return verbs::test::run(test, &path, &known, Output { json }),
+            _ => {}
         }
         let environment = Environment::process();
         // Read once: it may be a pipe.
@@ -139,9 +146,11 @@ async fn verb_of(context: Context, verb: Verb, any_port: bool) -> Result<Exit, F
         Verb::Run { until_end } => verbs::run::run(context, until_end, any_port).await,
         Verb::Check => verbs::check::run(&context).await,
         // Shown before anything is made that could contact somebody.
-        Verb::Config { .. } | Verb::Import(_) => Ok(Exit::Done),
+        Verb::Config { .. } => Ok(Exit::Done),
         Verb::Migrate(migrate) => verbs::migrate::run(&context, &migrate).await,
         Verb::Preview(preview) => verbs::preview::run(&context, &preview).await,
+        // These read the configuration in their own ways.
+        Verb::Import(_) | Verb::Init(_) | Verb::Test(_) => Ok(Exit::Done),
         Verb::Status => verbs::status::run(&context).await,
         Verb::DeadLetters(verb) => verbs::dead_letters::run(&context, &verb).await,
         Verb::Skip(skip) => verbs::skip::run(&context, &skip).await,

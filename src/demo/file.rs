@@ -6,6 +6,7 @@ use std::fs::{File, OpenOptions};
 use std::io::Write;
 use std::path::Path;
 
+use super::load::{Ledger, Load};
 use super::tables;
 use crate::exit::Failed;
 
@@ -40,7 +41,7 @@ fn foreign(name: &str) -> Failed {
 
 impl Files {
     /// Makes new ones in the place of an earlier demo's.
-    pub(super) fn prepare() -> Result<Self, Failed> {
+    pub(super) fn prepare(load: &Load) -> Result<Self, Failed> {
         let text = match std::fs::read_to_string(CONFIGURATION) {
             Ok(text) => text,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
@@ -57,36 +58,18 @@ impl Files {
         let lock = OpenOptions::new().create(true).append(true).open(CONFIGURATION);
         let lock = lock.map_err(|error| failed(CONFIGURATION, &error))?;
         lock.try_lock().map_err(|_| Failed::preflight("another demo runs in this folder"))?;
-        for name in [DATABASE, NAIVE_DATABASE] {
+        for (name, table) in [DATABASE, NAIVE_DATABASE].into_iter().zip(&load.tables) {
             for beside in BESIDE {
                 remove(&format!("{name}{beside}"))?;
             }
-            tables::create(Path::new(name))?;
+            tables::create(Path::new(name), table)?;
         }
         remove(LOG)?;
         Ok(Self { _lock: lock })
     }
 
     /// Writes the sink's configuration.
-    pub(super) fn configure(&self, brokers: &str, batch: i64) -> Result<(), Failed> {
-        let text = format!(
-            "{HEAD}
-[kafka]
-brokers = \"{brokers}\"
-# The demo kills every second or two; by default a group waits 10 s for a member that died.
-session.timeout.ms = \"{SESSION_MS}\"
-# The mock holds back an answer without records for as long as it is allowed to.
-fetch.wait.max.ms = \"20\"
-
-[http]
-listen = \"127.0.0.1:0\"
-
-[sinks.orders]
-topics = [\"orders\"]
-batch = {{ rows = {batch} }}
-target = {{ kind = \"sqlite\", url = \"sqlite:{DATABASE}\" }}
-"
-        );
+    pub(super) fn configure(&self, text: &str) -> Result<(), Failed> {
         // In place: the lock is on this very file.
         let written = OpenOptions::new().write(true).truncate(true).open(CONFIGURATION);
         written
@@ -98,6 +81,28 @@ target = {{ kind = \"sqlite\", url = \"sqlite:{DATABASE}\" }}
     pub(super) fn log(&self) -> Result<File, Failed> {
         OpenOptions::new().create(true).append(true).open(LOG).map_err(|error| failed(LOG, &error))
     }
+}
+
+/// The sink's configuration.
+pub(super) fn configuration(brokers: &str, batch: i64, Ledger { name, .. }: Ledger, section: &str) -> String {
+    format!(
+        "{HEAD}
+[kafka]
+brokers = \"{brokers}\"
+# The demo kills every second or two; by default a group waits 10 s for a member that died.
+session.timeout.ms = \"{SESSION_MS}\"
+# The mock holds back an answer without records for as long as it is allowed to.
+fetch.wait.max.ms = \"20\"
+
+[http]
+listen = \"127.0.0.1:0\"
+
+[sinks.{name}]
+topics = [\"{name}\"]
+batch = {{ rows = {batch} }}
+target = {{ kind = \"sqlite\", url = \"sqlite:{DATABASE}\" }}
+{section}"
+    )
 }
 
 fn remove(name: &str) -> Result<(), Failed> {

@@ -8,6 +8,7 @@
 mod child;
 mod count;
 mod file;
+mod load;
 mod naive;
 mod orders;
 mod plan;
@@ -23,7 +24,8 @@ use serde_json::json;
 
 use self::count::{Count, Outcome};
 use self::file::{DATABASE, Files, NAIVE_DATABASE};
-use self::orders::{PARTITIONS, TOPIC};
+use self::load::{Ledger, Load};
+use self::orders::PARTITIONS;
 use self::plan::Plan;
 use self::progress::Board;
 use self::side::Side;
@@ -47,21 +49,26 @@ pub(crate) fn run(demo: &Demo, output: Output) -> Result<Exit, Failed> {
 }
 
 fn show(demo: &Demo, output: Output) -> Result<Exit, Failed> {
-    let plan = Plan::new(demo.orders, demo.kills);
+    let load = match &demo.records {
+        Some(path) => Load::of_file(path, demo.orders)?,
+        None => Load::orders(demo.orders),
+    };
+    let (ledger, name) = (load.ledger, load.ledger.name);
+    let plan = Plan::new(load.values.len() as i64, demo.kills);
     let batch = (plan.orders / BATCHES_MIN).clamp(1, BATCH_MAX);
-    let files = Files::prepare()?;
-    let cluster = orders::produce(plan.orders)?;
-    files.configure(cluster.brokers(), batch)?;
+    let files = Files::prepare(&load)?;
+    let cluster = orders::produce(&load)?;
+    files.configure(&file::configuration(cluster.brokers(), batch, ledger, &load.section))?;
     if !output.json {
         let words = format!(
-            "mock Kafka in this process: topic {TOPIC}, {PARTITIONS} partitions, {} orders.  SQLite {DATABASE}: no key that could hide a duplicate",
+            "mock Kafka in this process: topic {name}, {PARTITIONS} partitions, {} {name}.  SQLite {DATABASE}: no key that could hide a duplicate",
             progress::grouped(plan.orders)
         );
-        output.print(&(), &words)?;
+        output.print(&(), &[&load.notes[..], &[words]].concat().join("\n"))?;
     }
     migrate(&files)?;
-    let once = Side::once(&files);
-    let naive = Side::naive(&files, cluster.brokers(), batch);
+    let once = Side::once(&files, ledger);
+    let naive = Side::naive(&files, ledger, cluster.brokers(), batch);
     let board = Board::default();
     let (once, naive) = std::thread::scope(|scope| {
         let first = scope.spawn(|| once.run(&plan, &board.once));
@@ -69,10 +76,11 @@ fn show(demo: &Demo, output: Output) -> Result<Exit, Failed> {
         board.draw(&plan, !output.json, || first.is_finished() && second.is_finished());
         (joined(first.join()), joined(second.join()))
     });
-    let outcome = Outcome { orders: plan.orders, once: once?, naive: naive?, ..counted(&plan)? };
+    let outcome = Outcome { orders: plan.orders, once: once?, naive: naive?, ..counted(&plan, ledger)? };
     // By whatever the demo was started with: scripts/demo builds a command that is in nobody's path.
     let command = std::env::var("DEMO_COMMAND").unwrap_or_else(|_| "oncesink demo".to_owned());
-    let lines = outcome.table() + &format!("look: {command} query \"SELECT * FROM kafka_offsets\"\n");
+    let look = if demo.records.is_some() { "records LIMIT 5" } else { "kafka_offsets" };
+    let lines = outcome.table() + &format!("look: {command} query \"SELECT * FROM {look}\"\n");
     output.print(&json!(outcome), &lines)?;
     outcome.verdict(&plan).map_err(Failed::refused)?;
     Ok(Exit::Done)
@@ -93,8 +101,9 @@ fn migrate(files: &Files) -> Result<(), Failed> {
     Err(Failed::preflight(format!("oncesink migrate ended with {status}; {} says why", file::LOG)))
 }
 
-fn counted(plan: &Plan) -> Result<Outcome, Failed> {
-    let count =
-        |name: &str| -> Result<Count, Failed> { Ok(Count::of(&tables::ids(Path::new(name))?, plan.orders)) };
+fn counted(plan: &Plan, ledger: Ledger) -> Result<Outcome, Failed> {
+    let count = |name: &str| -> Result<Count, Failed> {
+        Ok(Count::of(&tables::ids(Path::new(name), ledger)?, plan.orders))
+    };
     Ok(Outcome { once_rows: count(DATABASE)?, naive_rows: count(NAIVE_DATABASE)?, ..Outcome::default() })
 }

@@ -2,10 +2,9 @@
 
 use oncesink::kafka::MockCluster;
 
+use super::load::{Load, ORDERS};
 use crate::exit::Failed;
 
-/// The topic, and the table that gets its name.
-pub(super) const TOPIC: &str = "orders";
 pub(super) const PARTITIONS: i32 = 6;
 
 /// 2026-11-01T00:00:00Z, when the first order was placed.
@@ -17,9 +16,9 @@ pub(super) fn id(number: i64) -> String {
     format!("order-{number:06}")
 }
 
-/// The number of an id; none when no order has it.
+/// The number of an order's id, or that of a file's record; none when no order has it.
 pub(super) fn number(id: &str) -> Option<i64> {
-    id.strip_prefix("order-")?.parse().ok()
+    id.strip_prefix("order-").unwrap_or(id).parse().ok()
 }
 
 /// An order as JSON.
@@ -39,15 +38,15 @@ pub(super) fn order(number: i64) -> String {
     )
 }
 
-/// A cluster in this process with all orders, spread over the partitions in turn.
-pub(super) fn produce(orders: i64) -> Result<MockCluster, Failed> {
+/// A cluster in this process with all records, spread over the partitions in turn.
+pub(super) fn produce(load: &Load) -> Result<MockCluster, Failed> {
     let failed = |error| Failed::preflight(format!("the mock Kafka: {error}"));
     let cluster = MockCluster::start().map_err(failed)?;
-    cluster.create_topic(TOPIC, PARTITIONS).map_err(failed)?;
-    for (number, partition) in (0..orders).zip((0..PARTITIONS).cycle()) {
-        let key = id(number);
+    cluster.create_topic(load.ledger.name, PARTITIONS).map_err(failed)?;
+    for ((number, value), partition) in (0..).zip(&load.values).zip((0..PARTITIONS).cycle()) {
+        let key = if load.ledger == ORDERS { id(number) } else { number.to_string() };
         cluster
-            .produce(TOPIC, partition, Some(key.as_bytes()), Some(order(number).as_bytes()))
+            .produce(load.ledger.name, partition, Some(key.as_bytes()), Some(value.as_bytes()))
             .map_err(failed)?;
     }
     cluster.flush().map_err(failed)?;

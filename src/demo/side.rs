@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use super::child::{Child, Ended};
 use super::file::{CONFIGURATION, DATABASE, Files, LOG, NAIVE_DATABASE, SESSION_MS};
+use super::load::{Ledger, RECORDS};
 use super::plan::{INSIDE_MIN, Killed, Plan};
 use super::progress::Bar;
 use super::tables::Look;
@@ -28,6 +29,7 @@ const FORGOTTEN: Duration = Duration::from_millis(SESSION_MS as u64 + 1_000 + 30
 /// One side.
 pub(super) struct Side<'a> {
     files: &'a Files,
+    ledger: Ledger,
     database: &'static Path,
     /// Of `oncesink`.
     arguments: Vec<String>,
@@ -45,16 +47,18 @@ enum Came {
 
 impl<'a> Side<'a> {
     /// The sink.
-    pub(super) fn once(files: &'a Files) -> Self {
+    pub(super) fn once(files: &'a Files, ledger: Ledger) -> Self {
         let arguments = ["--config", CONFIGURATION, "run", "--until-end"].map(str::to_owned).into();
-        Self { files, database: Path::new(DATABASE), arguments, shows_duplicates: false }
+        Self { files, ledger, database: Path::new(DATABASE), arguments, shows_duplicates: false }
     }
 
     /// The loop in the usual order of commits.
-    pub(super) fn naive(files: &'a Files, brokers: &str, batch: i64) -> Self {
+    pub(super) fn naive(files: &'a Files, ledger: Ledger, brokers: &str, batch: i64) -> Self {
         let batch = batch.to_string();
-        let arguments = ["demo", "naive", "--brokers", brokers, "--batch", &batch].map(str::to_owned).into();
-        Self { files, database: Path::new(NAIVE_DATABASE), arguments, shows_duplicates: true }
+        let arguments = ["demo", "naive", "--brokers", brokers, "--batch", &batch].into_iter();
+        let arguments =
+            arguments.chain((ledger == RECORDS).then_some("--whole")).map(str::to_owned).collect();
+        Self { files, ledger, database: Path::new(NAIVE_DATABASE), arguments, shows_duplicates: true }
     }
 
     /// Starts it, kills it by the plan, starts it again, until all orders are read.
@@ -62,7 +66,7 @@ impl<'a> Side<'a> {
         let mut killed = Killed::default();
         loop {
             let mut child = Child::start(&self.arguments, (self.files.log()?, self.files.log()?))?;
-            let mut look = Look::open(self.database)?;
+            let mut look = Look::open(self.database, self.ledger)?;
             let began = look.rows()?;
             let shown = if self.shows_duplicates { look.doubled()? > 0 } else { killed.inside >= INSIDE_MIN };
             let target = plan.next(killed, shown).map(|step| began + step);

@@ -7,14 +7,11 @@ use oncesink::sqlx::sqlite::{SqliteConnectOptions, SqliteConnection, SqliteJourn
 use oncesink::sqlx::{self, ConnectOptions, Connection};
 use tokio::runtime::Runtime;
 
+use super::load::Ledger;
 use crate::exit::Failed;
 
 /// Stands in the head of a file that a demo made; `once` in letters.
 pub(super) const MARK: i64 = 0x6f6e_6365;
-
-/// No key, on purpose: one would hide a duplicate.
-const TABLE: &str =
-    "CREATE TABLE orders (order_id TEXT, customer TEXT, amount DECIMAL(12, 2), placed_at TIMESTAMPTZ)";
 
 /// Waits for others' checkpoints; far longer than one takes.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -36,11 +33,11 @@ pub(super) fn options(path: &Path) -> SqliteConnectOptions {
 }
 
 /// Makes a file with its table.
-pub(super) fn create(path: &Path) -> Result<(), Failed> {
+pub(super) fn create(path: &Path, table: &str) -> Result<(), Failed> {
     let made = runtime()?.block_on(async {
         let mut connection =
             options(path).create_if_missing(true).journal_mode(SqliteJournalMode::Wal).connect().await?;
-        sqlx::raw_sql(&format!("PRAGMA application_id = {MARK}; {TABLE}")).execute(&mut connection).await?;
+        sqlx::raw_sql(&format!("PRAGMA application_id = {MARK}; {table}")).execute(&mut connection).await?;
         connection.close().await
     });
     made.map_err(|error| failed(path, &error))
@@ -59,10 +56,10 @@ pub(super) fn is_marked(path: &Path) -> Result<bool, Failed> {
 }
 
 /// The ids of all rows.
-pub(super) fn ids(path: &Path) -> Result<Vec<String>, Failed> {
+pub(super) fn ids(path: &Path, Ledger { name, id }: Ledger) -> Result<Vec<String>, Failed> {
     let ids = runtime()?.block_on(async {
         let mut connection = options(path).read_only(true).connect().await?;
-        let ids = sqlx::query_scalar("SELECT order_id FROM orders").fetch_all(&mut connection).await?;
+        let ids = sqlx::query_scalar(&format!("SELECT {id} FROM {name}")).fetch_all(&mut connection).await?;
         connection.close().await?;
         Ok::<_, sqlx::Error>(ids)
     });
@@ -72,28 +69,32 @@ pub(super) fn ids(path: &Path) -> Result<Vec<String>, Failed> {
 /// A look at a file while its owner writes.
 pub(super) struct Look {
     runtime: Runtime,
+    ledger: Ledger,
     reading: SqliteConnection,
     /// Without patience: a lock that is held is what is looked for.
     trying: SqliteConnection,
 }
 
 impl Look {
-    pub(super) fn open(path: &Path) -> Result<Self, Failed> {
+    pub(super) fn open(path: &Path, ledger: Ledger) -> Result<Self, Failed> {
         let runtime = runtime()?;
         let (reading, trying) = (options(path), options(path).busy_timeout(Duration::ZERO));
         let connected = runtime.block_on(async { Ok((reading.connect().await?, trying.connect().await?)) });
         let (reading, trying) = connected.map_err(|error| failed(path, &error))?;
-        Ok(Self { runtime, reading, trying })
+        Ok(Self { runtime, ledger, reading, trying })
     }
 
     /// Rows that are committed. Nothing is ever deleted, so the last row's number is their count.
     pub(super) fn rows(&mut self) -> Result<i64, Failed> {
-        self.number("SELECT COALESCE(MAX(rowid), 0) FROM orders")
+        self.number(&format!("SELECT COALESCE(MAX(rowid), 0) FROM {}", self.ledger.name))
     }
 
     /// Rows beyond the first of each order.
     pub(super) fn doubled(&mut self) -> Result<i64, Failed> {
-        self.number("SELECT COUNT(*) - COUNT(DISTINCT order_id) FROM orders")
+        self.number(&format!(
+            "SELECT COUNT(*) - COUNT(DISTINCT {}) FROM {}",
+            self.ledger.id, self.ledger.name
+        ))
     }
 
     fn number(&mut self, sql: &str) -> Result<i64, Failed> {

@@ -15,7 +15,7 @@ use crate::exit::{Exit, Failed};
 use crate::output::table;
 
 /// Records of each topic that are looked at.
-const SAMPLED: usize = 20;
+pub(super) const SAMPLED: usize = 20;
 
 #[derive(Debug, Serialize)]
 pub(crate) struct Finding {
@@ -35,6 +35,10 @@ impl Finding {
         let ok = verdict.is_ok();
         let says = verdict.unwrap_or_else(|problem| problem);
         Self { what, place: place.into(), ok, warning: false, says }
+    }
+
+    fn warning_if(self, is_doubtful: bool) -> Self {
+        Self { warning: self.ok && is_doubtful, ..self }
     }
 
     pub(super) fn warning(what: &'static str, place: impl Into<String>, says: String) -> Self {
@@ -309,7 +313,8 @@ async fn event_ids(context: &Context, sink: &SinkSection, topic: &str) -> Option
     let (all, good) = (records.len(), records.len() - bad.len());
     let first = bad.first().map(|first| format!("; first without {first}")).unwrap_or_default();
     let said = format!("{dedupe}; {good} of {all} sampled records have an id{first}");
-    Some(Finding::new("dedupe", topic, if good == 0 && all > 0 { Err(said) } else { Ok(said) }))
+    let finding = Finding::new("dedupe", topic, if good == 0 && all > 0 { Err(said) } else { Ok(said) });
+    Some(finding.warning_if(good < all))
 }
 
 /// What the first records of a topic would become; none without records, or where the sink cannot say.
@@ -342,8 +347,7 @@ async fn mapping(context: &Context, sink: &SinkSection, topic: &str) -> Option<F
                 Ok(format!("no record to look at yet; {}", outlook.way)),
             ));
         }
-        1 => "1 record".to_owned(),
-        more => format!("{more} records"),
+        some => sample::counted(some),
     };
     let (known, fields) = previewed.account.fields.unwrap_or((outlook.known, fields));
     let remarks: Vec<String> = previewed.account.remarks().into_iter().map(|(_, text)| text).collect();
@@ -372,7 +376,10 @@ async fn mapping(context: &Context, sink: &SinkSection, topic: &str) -> Option<F
         !previewed.account.unmet.is_empty() && previewed.becomes.iter().flatten().all(Vec::is_empty);
     let is_wrong = takes_none || bad.len() == sampled || previewed.account.places.iter().any(Met::is_missing);
     let said = [remarks, vec![said]].concat().join("; ");
-    Some(Finding::new("mapping", place, if is_wrong { Err(said) } else { Ok(said) }))
+    Some(
+        Finding::new("mapping", place, if is_wrong { Err(said) } else { Ok(said) })
+            .warning_if(!bad.is_empty()),
+    )
 }
 
 #[cfg(test)]

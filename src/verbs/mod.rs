@@ -9,6 +9,7 @@ pub(crate) mod completions;
 pub(crate) mod config;
 pub(crate) mod dead_letters;
 pub(crate) mod import;
+pub(crate) mod init;
 pub(crate) mod migrate;
 pub(crate) mod obstacles;
 pub(crate) mod preview;
@@ -19,6 +20,7 @@ pub(crate) mod run;
 pub(crate) mod sample;
 pub(crate) mod skip;
 pub(crate) mod status;
+pub(crate) mod test;
 pub(crate) mod transactions;
 
 use oncesink::TopicPartition;

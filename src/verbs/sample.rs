@@ -21,15 +21,50 @@ pub(crate) async fn first_records(
     topic: &str,
     limit: usize,
 ) -> Result<Option<Vec<Part>>, Failed> {
+    let Some(partitions) = partitions(monitor, kafka, topic).await? else { return Ok(None) };
+    let parts = monitor.first_records(&sink.group, &partitions, limit).await;
+    parts.map(Some).map_err(|error| cluster::at(kafka, &error))
+}
+
+/// About so many of the oldest records, and as many of the newest: producers change what they write. Those that `check` reads are among them.
+pub(crate) async fn both_ends(
+    monitor: &Monitor,
+    kafka: &KafkaSection,
+    sink: &SinkSection,
+    topic: &str,
+    limit: usize,
+) -> Result<Option<Vec<Part>>, Failed> {
+    let Some(mut partitions) = partitions(monitor, kafka, topic).await? else { return Ok(None) };
+    partitions.retain(|(_, ends)| ends.log_start < ends.last_stable);
+    let each = limit.div_ceil(partitions.len().max(1)).max(super::check::SAMPLED);
+    let failed = |error| cluster::at(kafka, &error);
+    let mut parts = monitor.first_records(&sink.group, &partitions, each).await.map_err(failed)?;
+    for (place, ends) in &mut partitions {
+        let read = parts.iter().find(|part| part.topic_partition() == place);
+        ends.log_start =
+            read.map_or(ends.log_start, |part| part.interval().to).max(ends.last_stable - each as i64);
+    }
+    parts.extend(monitor.first_records(&sink.group, &partitions, each).await.map_err(failed)?);
+    Ok(Some(parts))
+}
+
+async fn partitions(
+    monitor: &Monitor,
+    kafka: &KafkaSection,
+    topic: &str,
+) -> Result<Option<Vec<(TopicPartition, Ends)>>, Failed> {
     let facts = monitor.topics(&[topic.into()]).await.map_err(|error| cluster::at(kafka, &error))?;
     let Some((_, count)) = facts.into_iter().next().and_then(|facts| cluster::present(facts).ok()) else {
         return Ok(None);
     };
     let places = cluster::partitions(topic, count);
     let ends = cluster::ends(monitor, kafka, &places).await?;
-    let partitions: Vec<(TopicPartition, Ends)> = places.into_iter().zip(ends).collect();
-    let parts = monitor.first_records(&sink.group, &partitions, limit).await;
-    parts.map(Some).map_err(|error| cluster::at(kafka, &error))
+    Ok(Some(places.into_iter().zip(ends).collect()))
+}
+
+/// So many records, in words.
+pub(crate) fn counted(records: usize) -> String {
+    if records == 1 { "1 record".to_owned() } else { format!("{records} records") }
 }
 
 /// A record of each partition in turn, up to so many, then in the order of partitions and offsets.

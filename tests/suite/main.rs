@@ -16,6 +16,7 @@ mod deploy;
 mod documents;
 mod example;
 mod faults;
+mod first;
 mod handover;
 mod harness;
 mod inbox;

@@ -67,6 +67,26 @@ async fn each_record_shows_its_row_its_delete_or_why_it_is_bad() {
 }
 
 #[tokio::test]
+async fn a_sum_is_shown_as_one_in_the_section_that_adds() {
+    let bench = Bench::new("sums").await;
+    bench
+        .schema
+        .execute(&format!("ALTER TABLE {} ADD PRIMARY KEY (n), ADD total integer", bench.topic))
+        .await;
+    let section = |add| {
+        format!(
+            "{{ mode = 'upsert', delete = 'none', key_from = 'value', columns.total = {{ constant = 2, add = {add} }} }}"
+        )
+    };
+    let file = |table: String| bench.file().replace("[sinks.o]\n", &format!("[sinks.o]\ntable = {table}\n"));
+    let shown =
+        run(&file(format!("[{}, {}]", section(false), section(true))), "preview --limit 1").await.done();
+    assert!(shown.contains("n = 0, total = 2\n") && shown.ends_with("n = 0, total += 2"), "{shown}");
+    let shown = run(&file(section(true)), "preview --limit 1 --json").await.done();
+    assert!(shown.contains(r#""becomes":{"row":{"n":0,"total":2}},"adds":["total"]"#), "{shown}");
+}
+
+#[tokio::test]
 async fn rows_are_shown_on_sqlite() {
     let bench = Bench::new("previewfile").await;
     let path = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("{}.db", bench.topic));
@@ -99,7 +119,7 @@ async fn check_tells_how_records_fit_their_table() {
     bench.kafka.produce(topic, [Record::to(0).value("{\"m\":1}")]).await;
     let well = bench.run("check").await.done();
     assert!(
-        well.contains("11 records sampled, 1 of them bad (oncesink preview shows them); first "),
+        well.contains("WARN  11 records sampled, 1 of them bad (oncesink preview shows them); first "),
         "{well}"
     );
     bench.schema.execute(&format!("ALTER TABLE {topic} RENAME n TO k")).await;

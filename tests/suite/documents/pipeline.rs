@@ -3,10 +3,8 @@
 use oncesink_test_support::Servers;
 use oncesink_test_support::documents::Page;
 use oncesink_test_support::kafka::Record;
-use oncesink_test_support::process::Launch;
 
-use super::first;
-use crate::harness::PATIENCE;
+use crate::first::Folder;
 
 /// The JSON object that the text shows as a record.
 fn record(readme: &Page) -> &str {
@@ -23,42 +21,18 @@ async fn the_pipeline_works_as_written() {
     let topic = servers.kafka().topic("readme", 2).await;
     let records = [0, 1].map(|partition| Record::to(partition).value(record(&readme)));
     servers.kafka().produce(&topic, records).await;
-    let create = first(&readme, "sql").replace("TABLE orders", &format!("TABLE \"{topic}\""));
-    schema.execute(&create).await;
-    let written = first(&readme, "toml");
-    for line in ["localhost:9092", "\"orders\"]", "postgres://app@localhost/shop"] {
-        assert!(written.contains(line), "{line}");
-    }
-    let config = written
+    let session = readme.blocks("console").into_iter().find(|block| block.contains("$ oncesink init"));
+    let session = session
+        .expect("the session")
         .replace("localhost:9092", servers.kafka().bootstrap())
-        .replace("\"orders\"]", &format!("\"{topic}\"]\ngroup = \"{topic}\""))
-        .replace("postgres://app@localhost/shop", schema.url());
-
-    // The verbs of the text, in its order. `check` finds what `migrate` creates; `run` gets an end.
-    let lines = readme.text.lines();
-    let verbs: Vec<&str> =
-        lines.filter_map(|line| line.strip_prefix("$ oncesink ")?.split(' ').next()).collect();
-    assert_eq!(verbs, ["check", "migrate", "run"]);
-    let oncesink = |args: &[&'static str]| {
-        let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink"))
-            .file("oncesink.toml", &config)
-            .args(args.iter().copied());
-        launch.env("ONCESINK_HTTP__LISTEN", "127.0.0.1:0").run(PATIENCE)
-    };
-    let (code, lines) = oncesink(&["check"]).await;
-    assert_eq!(code, 3, "{lines:?}");
-    assert!(lines.iter().any(|line| line.text.contains("Run: oncesink migrate")), "{lines:?}");
-    let (code, lines) = oncesink(&["migrate"]).await;
-    assert_eq!(code, 0, "{lines:?}");
-    let (code, lines) = oncesink(&["check"]).await;
-    assert_eq!(code, 0, "{lines:?}");
-    let (code, lines) = oncesink(&["run", "--until-end"]).await;
-    assert_eq!(code, 0, "{lines:?}");
-    let rows: Vec<String> = schema
-        .column(&format!(
-            "SELECT DISTINCT concat_ws('|', order_id, amount, placed_at AT TIME ZONE 'UTC') FROM \"{topic}\""
-        ))
-        .await;
-    assert_eq!(rows, ["A-1|19.90|2026-11-30 12:00:00"]);
+        .replace(" orders", &format!(" {topic}"))
+        .replace("postgres://app@localhost/shop", &format!("'{}'", schema.url()));
+    let folder = Folder::new();
+    for step in session.split("$ ").skip(1) {
+        let (command, shown) = step.split_once('\n').expect("a line");
+        let said = folder.says(command, 0, "").await;
+        assert!(shown.lines().all(|line| said.contains(line)), "{command}: {said}");
+    }
+    assert!(folder.read("oncesink.sql").contains("\"placed_at\" timestamptz"));
     assert_eq!(schema.count(&topic).await, 2);
 }

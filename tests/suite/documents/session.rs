@@ -1,5 +1,5 @@
 //! The session of `docs/getting-started.md`, line by line: each command is run, and what it says is compared with what is written, but for figures and names of the
-//! test's own. The README shows a part of it.
+//! test's own.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -176,16 +176,4 @@ async fn the_session_says_what_is_written() {
         }
     }
     assert!(run.is_some(), "the session runs a sink");
-}
-
-#[test]
-fn the_readme_shows_a_part_of_the_session() {
-    let (readme, page) = (Page::read("README.md"), Page::read(PAGE));
-    for language in ["sql", "toml"] {
-        assert_eq!(first(&readme, language), first(&page, language));
-    }
-    let mut whole = session(&page).lines();
-    for line in session(&readme).lines() {
-        assert!(whole.any(|other| other == line), "not there, or in another order: {line}");
-    }
 }

@@ -12,29 +12,29 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 /// Parts of names, with commas between them.
-pub(super) const ONLY: &str = "ONCESINK_TEST_PAYLOADS";
+pub(crate) const ONLY: &str = "ONCESINK_TEST_PAYLOADS";
 const DATABASES: [&str; 3] = ["postgres", "mysql", "sqlite"];
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Case {
-    pub(super) name: String,
-    pub(super) idea: String,
+pub(crate) struct Case {
+    pub(crate) name: String,
+    pub(crate) idea: String,
     #[serde(rename = "note")]
     _note: Option<String>,
-    pub(super) ddl: BTreeMap<String, Vec<String>>,
-    pub(super) keys: ByDatabase,
-    pub(super) records: Vec<Sent>,
-    pub(super) rows: BTreeMap<String, Table>,
-    pub(super) bad: Option<ByDatabase>,
-    pub(super) skipped: Option<usize>,
+    pub(crate) ddl: BTreeMap<String, Vec<String>>,
+    pub(crate) keys: ByDatabase,
+    pub(crate) records: Vec<Sent>,
+    pub(crate) rows: BTreeMap<String, Table>,
+    pub(crate) bad: Option<ByDatabase>,
+    pub(crate) skipped: Option<usize>,
     #[serde(default)]
     alone: bool,
 }
 
 impl Case {
     /// Keys of the whole sink would hold for the other cases too.
-    pub(super) fn can_share_a_sink(&self, database: &str) -> bool {
+    pub(crate) fn can_share_a_sink(&self, database: &str) -> bool {
         let keys: BTreeMap<String, Value> = self.keys.on(database);
         !self.alone && keys.keys().all(|key| key == "table" || key == "tables")
     }
@@ -42,10 +42,10 @@ impl Case {
 
 /// One value for all databases, or an object with one for each.
 #[derive(Deserialize)]
-pub(super) struct ByDatabase(Value);
+pub(crate) struct ByDatabase(Value);
 
 impl ByDatabase {
-    pub(super) fn on<'a, T: Deserialize<'a>>(&'a self, database: &str) -> T {
+    pub(crate) fn on<'a, T: Deserialize<'a>>(&'a self, database: &str) -> T {
         let differs = DATABASES.iter().any(|name| self.0.get(name).is_some());
         T::deserialize(if differs { &self.0[database] } else { &self.0 })
             .unwrap_or_else(|error| panic!("on {database}: {error}: {}", self.0))
@@ -54,26 +54,26 @@ impl ByDatabase {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Table {
-    pub(super) columns: Vec<String>,
-    pub(super) rows: ByDatabase,
+pub(crate) struct Table {
+    pub(crate) columns: Vec<String>,
+    pub(crate) rows: ByDatabase,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Sent {
-    pub(super) topic: String,
+pub(crate) struct Sent {
+    pub(crate) topic: String,
     #[serde(default)]
-    pub(super) partition: i32,
+    pub(crate) partition: i32,
     timestamp: Option<i64>,
-    key: Option<Bytes>,
-    value: Option<Bytes>,
+    pub(crate) key: Option<Bytes>,
+    pub(crate) value: Option<Bytes>,
     #[serde(default)]
-    headers: Vec<(String, Option<String>)>,
+    pub(crate) headers: Vec<(String, Option<String>)>,
 }
 
 impl Sent {
-    pub(super) fn record(&self) -> Record {
+    pub(crate) fn record(&self) -> Record {
         let mut record = Record::to(self.partition);
         if let Some(timestamp) = self.timestamp {
             record = record.timestamp(timestamp);
@@ -93,10 +93,10 @@ impl Sent {
 
 /// Not parsed, so that JSON keeps its blanks, its order and its digits.
 #[derive(Deserialize)]
-struct Bytes(BTreeMap<String, Box<RawValue>>);
+pub(crate) struct Bytes(BTreeMap<String, Box<RawValue>>);
 
 impl Bytes {
-    fn bytes(&self) -> Vec<u8> {
+    pub(crate) fn bytes(&self) -> Vec<u8> {
         let string = |raw| serde_json::from_str::<String>(raw).expect("a string");
         let forms = self.0.iter().map(|(form, raw)| (form.as_str(), raw.get()));
         match forms.filter(|(form, _)| *form != "means").collect::<Vec<_>>()[..] {
@@ -108,13 +108,13 @@ impl Bytes {
     }
 }
 
-pub(super) fn from_hex(digits: &str) -> Vec<u8> {
+pub(crate) fn from_hex(digits: &str) -> Vec<u8> {
     let byte = |at| u8::from_str_radix(&digits[at..at + 2], 16).expect("two hex digits");
     (0..digits.len()).step_by(2).map(byte).collect()
 }
 
 /// All cases, or those that the variable names.
-pub(super) fn chosen() -> Vec<Case> {
+pub(crate) fn chosen() -> Vec<Case> {
     let only = std::env::var(ONLY).unwrap_or_default();
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/payloads");
     let paths = fs::read_dir(folder).expect("the cases").map(|entry| entry.expect("an entry").path());

@@ -5,7 +5,7 @@
 //! The start of a sink costs far more than its few records. So for each commit cases share their sinks; in `scripts/test --all`, and where some are
 //! named, each has its own.
 
-mod case;
+pub(crate) mod case;
 mod names;
 mod trial;
 mod verdict;

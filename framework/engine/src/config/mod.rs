@@ -105,6 +105,12 @@ impl Config {
         text::read(path)
     }
 
+    /// The bytes of any file as text, or what helps.
+    #[doc(hidden)]
+    pub fn decoded(bytes: Vec<u8>, name: &str) -> Result<String, ConfigError> {
+        text::decoded(bytes, name)
+    }
+
     /// The same for text; `name` stands for the file in messages.
     ///
     /// # Errors

@@ -13,13 +13,13 @@ const MARK: char = '\u{feff}';
 pub(super) fn read(path: &Path) -> Result<String, ConfigError> {
     let name = path.display().to_string();
     let bytes = std::fs::read(path).map_err(|error| {
-        let remedy = "name another file with --config, or write one: two lines for Kafka, three for a sink";
+        let remedy = "name another file with --config, or let \"oncesink init\" write one";
         ConfigError::one(&Place::file(&name), format!("cannot be read: {error}; {remedy}"))
     })?;
     decoded(bytes, &name)
 }
 
-fn decoded(bytes: Vec<u8>, name: &str) -> Result<String, ConfigError> {
+pub(super) fn decoded(bytes: Vec<u8>, name: &str) -> Result<String, ConfigError> {
     let file = Place::file(name);
     // Half of what stands in such a file is zero, which never stands in a text.
     if bytes.starts_with(&[0xff, 0xfe])

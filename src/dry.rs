@@ -1,0 +1,31 @@
+//! The bundled connectors without their databases.
+
+use oncesink::Record;
+use oncesink::config::SinkSection;
+use oncesink::plan::Keys;
+use oncesink::plan::dry::{Declared, Dry, Trial};
+
+use crate::exit::Failed;
+
+/// The connector of a sink.
+pub(crate) fn of(sink: &SinkSection) -> Result<&'static dyn Dry, Failed> {
+    let all = [oncesink_postgres::DRY, oncesink_mysql::DRY, oncesink_sqlite::DRY];
+    let found = all.into_iter().find(|dry| sink.relay().is_none() && dry.target().kind() == sink.target.kind);
+    found.ok_or_else(|| {
+        Failed::configuration(format!(
+            "{}: this is for sinks into tables of postgres, mysql and sqlite",
+            sink.name
+        ))
+    })
+}
+
+/// What records of one topic would do to these tables.
+pub(crate) fn trial(
+    sink: &SinkSection,
+    tables: &[Declared],
+    topic: &str,
+    records: &[Record<'_>],
+) -> Result<Trial, Failed> {
+    let trial = of(sink)?.trial(&sink.sink_config::<Keys>()?, tables, topic, records);
+    trial.map_err(|why| Failed::configuration(oncesink::Failure::fatal(why).of_sink(&sink.name).to_string()))
+}

@@ -1,0 +1,151 @@
+//! `init`: a first configuration and its tables, from what the topics hold.
+//!
+//! Invariant: no file and no table that is there is changed, and one that fails leaves no file. Must not: join a group, or write a password or a value.
+
+mod create;
+mod files;
+mod target;
+mod topics;
+
+use std::path::{Path, PathBuf};
+
+use oncesink::command_hints::command;
+use oncesink::config::{Config, Environment, Known, SinkSection};
+use oncesink::plan::dry::{self, toml_string};
+use serde_json::json;
+
+use self::files::NewFiles;
+use self::target::{PASSWORD, Target};
+use self::topics::Topic;
+use crate::exit::{Exit, Failed};
+use crate::output::Output;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Init {
+    /// Names, or regexes that begin with ^; without any, all topics whose names do not begin with _
+    #[arg(value_name = "TOPIC")]
+    topics: Vec<String>,
+
+    /// Other keys of Kafka come from the environment, such as ONCESINK_KAFKA__SECURITY__PROTOCOL
+    #[arg(long, value_name = "HOST:PORT", default_value = "localhost:9092")]
+    brokers: String,
+
+    /// The database: postgres://app@localhost/shop, mysql://app@localhost/shop or sqlite:shop.db
+    #[arg(long, value_name = "URL", default_value = "sqlite:oncesink.db")]
+    target: String,
+
+    /// Also create the tables, those of the offsets too. Without it the database is not contacted
+    #[arg(long)]
+    create: bool,
+}
+
+/// The file of the tables that belongs to a configuration.
+pub(crate) fn tables_beside(config: &Path) -> PathBuf {
+    config.with_extension("sql")
+}
+
+pub(crate) fn run(init: &Init, path: &Path, known: &Known<'_>, output: Output) -> Result<Exit, Failed> {
+    let sql_path = tables_beside(path);
+    files::must_be_new(&[path, &sql_path])?;
+    let target = Target::of(&init.target, known)?;
+    let runtime = tokio::runtime::Runtime::new()
+        .map_err(|error| Failed::preflight(format!("cannot start threads: {error}")))?;
+    // Sinks of the environment are those of another file.
+    let variables =
+        std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    let environment: Environment = variables
+        .filter(|(name, _)| !name.starts_with("ONCESINK_SINKS__") && !name.starts_with("ONCESINK_RELAYS__"))
+        .collect();
+    let read = |topics: &[Topic]| {
+        Config::parse(&configuration(init, &target.given, topics), "the new file", &environment, known)
+    };
+
+    let (mut topics, mut lines) = runtime.block_on(topics::look(&read(&[])?, &init.topics))?;
+    let config = read(&topics)?;
+    topics.iter_mut().try_for_each(|topic| rehearse(&config.sinks[0], topic))?;
+    let sql: Vec<&str> = topics.iter().map(|topic| topic.proposal.sql.as_str()).collect();
+    let mut files = NewFiles::default();
+    files.write(path, &configuration(init, &target.written, &topics))?;
+    files.write(&sql_path, &format!("{SQL_HEAD}\n{}", sql.join("\n")))?;
+    let created =
+        if init.create { runtime.block_on(create::tables(&config.sinks[0], &topics))? } else { Vec::new() };
+    files.keep();
+
+    let next = next_steps(init, &target, &sql_path);
+    let (path, sql_path) = (path.display().to_string(), sql_path.display().to_string());
+    let told: Vec<_> = topics.iter().map(Topic::json).collect();
+    let result = json!({ "config": path, "tables": sql_path, "topics": told, "left_out": lines, "created": created, "next": next });
+    lines.extend(topics.iter().map(Topic::text));
+    lines.push(format!("wrote {path} and {sql_path}"));
+    lines.extend(created);
+    lines.push(format!("next: {}", next.join("\nthen: ")));
+    output.print(&result, &lines.join("\n"))?;
+    Ok(Exit::Done)
+}
+
+fn next_steps(init: &Init, target: &Target, sql: &Path) -> Vec<String> {
+    let mut next = Vec::new();
+    if target.given != target.written {
+        next.push(format!("export {PASSWORD}=...    # the password is not in the file"));
+    }
+    if !init.create {
+        next.extend([
+            format!("read {}, and run it in the database", sql.display()),
+            command("migrate"),
+            command("check"),
+        ]);
+    }
+    next.push(command("run"));
+    next
+}
+
+/// Tries the records by the very texts that are written.
+fn rehearse(sink: &SinkSection, topic: &mut Topic) -> Result<(), Failed> {
+    let tables = dry::tables(&topic.proposal.sql, "the new tables", crate::dry::of(sink)?.target())
+        .map_err(Failed::preflight)?;
+    let trial = crate::dry::trial(sink, &tables, &topic.name, &topic.records())?;
+    let bad: Vec<_> = trial.effects.iter().filter_map(|effects| effects.as_ref().err()).collect();
+    topic.proposal.notes.extend(bad.first().map(|first| {
+        format!(
+            "bad records would stop their partitions (see on_bad_record): {} of {}; the first: {first}",
+            bad.len(),
+            trial.effects.len()
+        )
+    }));
+    Ok(())
+}
+
+const SQL_HEAD: &str = "\
+-- Written by `oncesink init` from a sample of the records. The types are wide on purpose:
+-- narrow them, and add NOT NULL and indexes, where you know more than the sample shows.
+";
+
+/// Without topics it only says how Kafka and the database are reached.
+fn configuration(init: &Init, target: &str, topics: &[Topic]) -> String {
+    let name = topics.first().map_or("init", |topic| &topic.proposal.table);
+    let listed: Vec<String> = topics.iter().map(|topic| toml_string(&topic.name)).collect();
+    let listed = if listed.is_empty() { "\"^.*\"".to_owned() } else { listed.join(", ") };
+    let brokers = toml_string(&init.brokers);
+    let mut text = format!(
+        "# Written by `oncesink init`. `oncesink config --resolved` shows all keys that are in force.
+[kafka]
+brokers = {brokers}
+
+[sinks.{name}]
+topics = [{listed}]
+target = {target}
+# Every database that reads these topics needs a group of its own.
+group = \"oncesink-{name}\"
+start = \"earliest\"          # where nothing is stored yet; or \"latest\", or a time
+on_bad_record = \"stop\"      # its partition waits for you; \"dead-letter\" keeps it aside and goes on
+"
+    );
+    for Topic { name: topic, proposal, .. } in topics {
+        text += &format!("\n# Records are {}. A field goes to the column of its name.\n", proposal.format);
+        text.extend(
+            proposal.notes.iter().map(|note| format!("# Note: {}\n", note.replace(char::is_control, " "))),
+        );
+        text += &format!("[sinks.{name}.tables.{}]\n{}", toml_string(topic), proposal.keys);
+    }
+    text
+}

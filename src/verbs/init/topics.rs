@@ -1,0 +1,105 @@
+//! The topics that `init` is to look at, and the table that each asks for.
+
+use std::sync::Arc;
+
+use oncesink::config::{Config, KafkaSection};
+use oncesink::kafka::Monitor;
+use oncesink::plan::dry::{Proposal, Wish};
+use oncesink::{Part, Record, Topics};
+use serde_json::{Value, json};
+
+use crate::exit::Failed;
+use crate::verbs::{cluster, sample};
+
+/// Records from each end of a topic.
+const SAMPLED: usize = 500;
+/// Of more topics nobody means all.
+const UNNAMED_MAX: usize = 20;
+
+pub(super) struct Topic {
+    pub(super) name: Arc<str>,
+    parts: Vec<Part>,
+    pub(super) proposal: Proposal,
+}
+
+impl Topic {
+    pub(super) fn records(&self) -> Vec<Record<'_>> {
+        self.parts.iter().flat_map(Part::records).collect()
+    }
+
+    pub(super) fn text(&self) -> String {
+        let Proposal { table, format, notes, .. } = &self.proposal;
+        let notes: String = notes.iter().map(|note| format!("\n  note: {note}")).collect();
+        format!(
+            "{} -> table {table}: {format}; {} sampled{notes}",
+            self.name,
+            sample::counted(self.records().len())
+        )
+    }
+
+    pub(super) fn json(&self) -> Value {
+        let Proposal { table, format, notes, .. } = &self.proposal;
+        json!({ "topic": &*self.name, "table": table, "format": format, "sampled": self.records().len(), "notes": notes })
+    }
+}
+
+/// At least one topic, and a line for each that is left out. One that is named is never left out.
+pub(super) async fn look(config: &Config, asked: &[String]) -> Result<(Vec<Topic>, Vec<String>), Failed> {
+    let (kafka, sink) = (&config.kafka, &config.sinks[0]);
+    let (monitor, dry) = (cluster::monitor(kafka)?, crate::dry::of(sink)?);
+    let (mut topics, mut left_out, mut taken) = (Vec::new(), Vec::new(), Vec::new());
+    for name in names(&monitor, kafka, asked).await? {
+        let Some(parts) = sample::both_ends(&monitor, kafka, sink, &name, SAMPLED).await? else {
+            let meant =
+                monitor.meant(&name).await.ok().flatten().map(|near| format!(". Did you mean {near}?"));
+            return Err(Failed::preflight(format!(
+                "topic {name} does not exist, or may not be read{}",
+                meant.unwrap_or_default()
+            )));
+        };
+        let records: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
+        let proposal = match records.len() {
+            0 => Err("it has no record to learn from; send one first".to_owned()),
+            _ => dry.propose(&Wish { topic: &name, taken: &taken, ledger: None }, &records),
+        };
+        match proposal {
+            Ok(proposal) => {
+                taken.push(proposal.table.clone());
+                topics.push(Topic { name, parts, proposal });
+            }
+            Err(why) if asked.iter().any(|named| *named == *name) => {
+                return Err(Failed::preflight(format!("topic {name}: {why}")));
+            }
+            Err(why) => left_out.push(format!("{name} is left out: {why}")),
+        }
+    }
+    if topics.is_empty() {
+        left_out.insert(0, format!("kafka {}: found no topic with JSON objects", kafka.brokers()));
+        return Err(Failed::preflight(left_out.join("\n")));
+    }
+    Ok((topics, left_out))
+}
+
+async fn names(monitor: &Monitor, kafka: &KafkaSection, asked: &[String]) -> Result<Vec<Arc<str>>, Failed> {
+    let topics = if asked.is_empty() { Topics::parse(["^[^_].*"]) } else { Topics::parse(asked) }
+        .map_err(Failed::configuration)?;
+    monitor.cluster().await.map_err(|error| {
+        Failed::preflight(format!("--brokers {}: {}", kafka.brokers(), error.with_remedy(kafka.brokers())))
+    })?;
+    let matching = monitor.matching(&topics).await.map_err(|error| cluster::at(kafka, &error))?;
+    let mut names: Vec<Arc<str>> = matching.into_iter().map(|(name, _)| name).collect();
+    names.sort();
+    if asked.is_empty() && names.len() > UNNAMED_MAX {
+        let some = names[..UNNAMED_MAX].join(", ");
+        return Err(Failed::configuration(format!(
+            "there are {} topics; name yours behind init, or a regex such as '^shop': {some}, ...",
+            names.len()
+        )));
+    }
+    names.splice(0..0, topics.names().iter().cloned());
+    let unmet = topics.patterns().iter().find(|pattern| !names.iter().any(|name| pattern.matches(name)));
+    match unmet.filter(|_| !asked.is_empty()) {
+        Some(pattern) => Err(Failed::preflight(format!("no topic matches {}", pattern.text()))),
+        None => Ok(names),
+    }
+}

@@ -1,0 +1,144 @@
+//! `test`: records in a file against the rows that another file expects of them.
+//!
+//! Invariant: every record has its expectation, and what only a database can say is named. Must not: contact anything, or need a secret.
+
+mod records;
+mod rows;
+mod secrets;
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use oncesink::config::{Config, Environment, Known, SinkSection};
+use oncesink::plan::dry::{self, Declared};
+use oncesink::{Part, Record};
+use serde_json::json;
+
+use self::rows::Outcome;
+use super::sample::counted;
+use crate::exit::{Exit, Failed};
+use crate::json_file::{self, Entry};
+use crate::output::Output;
+use crate::{logging, place};
+
+const UNKNOWN: &str = "defaults, constraints, triggers, grants, and the rows that are there";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Test {
+    /// The sink; may be left out when there is only one
+    #[arg(value_name = "SINK")]
+    sink: Option<String>,
+
+    /// The values of some records, as JSON, a line each
+    #[arg(long, value_name = "FILE")]
+    records: PathBuf,
+
+    /// The lines are whole records: objects with value, and key, headers, topic, partition, offset or timestamp
+    #[arg(long)]
+    whole: bool,
+
+    /// What each record must become, a line each
+    #[arg(long, value_name = "FILE", required_unless_present = "print")]
+    rows: Option<PathBuf>,
+
+    /// Print what they become instead, as a file for --rows
+    #[arg(long, conflicts_with = "rows")]
+    print: bool,
+
+    /// SQL with the CREATE TABLE of each table; by default the configuration's name with .sql
+    #[arg(long, value_name = "FILE")]
+    tables: Option<PathBuf>,
+
+    /// The topic of the records; may be left out when the sink names only one
+    #[arg(long)]
+    topic: Option<String>,
+}
+
+/// What the records come to.
+#[derive(Default)]
+struct Tried {
+    /// In their order.
+    outcomes: Vec<Outcome>,
+    warnings: Vec<String>,
+    unknown: BTreeSet<String>,
+}
+
+pub(crate) fn run(test: &Test, path: &Path, known: &Known<'_>, output: Output) -> Result<Exit, Failed> {
+    let text = secrets::with_stand_ins(&Config::text(path)?, known);
+    let config = Config::parse(&text, &path.display().to_string(), &Environment::process(), known)?;
+    // Exit code 1 is for rows that differ.
+    let sink =
+        place::sink(test.sink.as_deref(), &config).map_err(|failed| Failed::configuration(failed.message))?;
+    let target = crate::dry::of(sink)?.target();
+    let sql = test.tables.clone().unwrap_or_else(|| super::init::tables_beside(path));
+    let tables = dry::tables(&json_file::text(&sql, "--tables")?, &sql.display().to_string(), target)
+        .map_err(Failed::configuration)?;
+    let entries = json_file::read(&test.records, "--records")?;
+    let tried = try_all(sink, &tables, &records::of(&entries, test, sink)?)?;
+    match &test.rows {
+        Some(rows) => compare(&entries, &tried, rows, output),
+        None => print(&entries, &tried, output),
+    }
+}
+
+fn try_all(sink: &SinkSection, tables: &[Declared], parts: &[Part]) -> Result<Tried, Failed> {
+    let all: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
+    let (mut tried, mut outcomes) = (Tried::default(), Vec::new());
+    for topic in all.iter().map(Record::topic).collect::<BTreeSet<_>>() {
+        let (places, records): (Vec<usize>, Vec<Record<'_>>) =
+            all.iter().cloned().enumerate().filter(|(_, record)| record.topic() == topic).unzip();
+        let trial = crate::dry::trial(sink, tables, topic, &records)?;
+        tried
+            .warnings
+            .extend(trial.account.remarks().into_iter().map(|(_, remark)| format!("{topic}: {remark}")));
+        tried.unknown.extend(trial.unknown);
+        for (nth, effects) in places.into_iter().zip(trial.effects) {
+            let without_id = sink.dedupe.as_ref().and_then(|dedupe| dedupe.refuses(&all[nth]));
+            outcomes.push((nth, Outcome::of(without_id.map_or(effects, |bad| Err(bad.into())))?));
+        }
+    }
+    tried.unknown.extend(sink.dedupe.iter().map(|_| "which records dedupe drops".to_owned()));
+    outcomes.sort_by_key(|(nth, _)| *nth);
+    tried.outcomes = outcomes.into_iter().map(|(_, outcome)| outcome).collect();
+    Ok(tried)
+}
+
+fn print(records: &[Entry], tried: &Tried, output: Output) -> Result<Exit, Failed> {
+    let bad = records
+        .iter()
+        .zip(&tried.outcomes)
+        .filter_map(|(record, outcome)| Some(format!("{} is bad: {}", record.place, outcome.why.as_ref()?)));
+    bad.chain(tried.warnings.iter().cloned())
+        .for_each(|warning| logging::say(&format!("warning: {warning}")));
+    let rows: Vec<_> = tried.outcomes.iter().map(|outcome| &outcome.json).collect();
+    let lines: Vec<&str> = rows.iter().map(|json| json.get()).collect();
+    output.print(&std::collections::BTreeMap::from([("rows", &rows)]), &lines.join("\n"))?;
+    Ok(Exit::Done)
+}
+
+fn compare(records: &[Entry], tried: &Tried, rows: &Path, output: Output) -> Result<Exit, Failed> {
+    let expected = json_file::read(rows, "--rows")?;
+    let all = counted(records.len());
+    if expected.len() != records.len() {
+        return Err(Failed::refused(format!(
+            "{} is for {}, not for {all}; it needs a line for each, [] for one that is skipped",
+            rows.display(),
+            counted(expected.len())
+        )));
+    }
+    let each = records.iter().zip(&expected).zip(&tried.outcomes);
+    let mut lines: Vec<String> =
+        each.filter_map(|((record, expected), outcome)| outcome.difference(record, expected)).collect();
+    let unknown: Vec<&str> = [UNKNOWN].into_iter().chain(tried.unknown.iter().map(String::as_str)).collect();
+    let result = json!({ "ok": lines.is_empty(), "records": records.len(), "differences": lines, "warnings": tried.warnings, "not_checked": unknown });
+    let (exit, verdict) =
+        match (lines.len(), tried.outcomes.iter().filter(|outcome| outcome.why.is_some()).count()) {
+            (0, 0) => (Exit::Done, format!("ok: {all} as expected")),
+            (0, bad) => (Exit::Done, format!("ok: {all} as expected, {bad} of them bad")),
+            (wrong, _) => (Exit::Refused, format!("FAILED: {wrong} of {all} not as expected")),
+        };
+    lines.extend(tried.warnings.iter().map(|warning| format!("warning: {warning}")));
+    lines.extend([verdict, format!("not checked without the database: {}", unknown.join("; "))]);
+    output.print(&result, &lines.join("\n"))?;
+    Ok(exit)
+}

@@ -1,0 +1,50 @@
+//! A configuration on a machine that has none of its secrets.
+
+use std::ops::Range;
+
+use oncesink::config::{Known, Secret};
+use toml::de::{DeTable, DeValue};
+
+/// Passes for a password, a name and a broker.
+const STAND_IN: &str = "not-set:1";
+
+/// The text with something else for each `${env:..}` and `${file:..}` of a connection that cannot be had. Its lines stay where they are, for messages.
+pub(super) fn with_stand_ins(text: &str, known: &Known<'_>) -> String {
+    let text = text.trim_start_matches('\u{feff}');
+    let mut found = Vec::new();
+    // What is no TOML is told by whoever reads the configuration.
+    if let Ok(root) = DeTable::parse(text) {
+        collect(root.get_ref(), &[], known, &mut found);
+    }
+    found.sort_by_key(|(span, _)| span.start);
+    let mut text = text.to_owned();
+    for (span, stand_in) in found.into_iter().rev() {
+        text.replace_range(span, &format!("{stand_in:?}"));
+    }
+    text
+}
+
+fn collect(
+    table: &DeTable<'_>,
+    path: &[&str],
+    known: &Known<'_>,
+    found: &mut Vec<(Range<usize>, &'static str)>,
+) {
+    let kind = table.get("kind").and_then(|kind| kind.get_ref().as_str());
+    let url = known.kinds.iter().find(|known| Some(known.name) == kind).map(|kind| kind.example);
+    for (key, value) in table {
+        let path = [path, &[key.get_ref()]].concat();
+        match value.get_ref() {
+            DeValue::Table(below) => collect(below, &path, known, found),
+            DeValue::String(text) if Secret::parse(text).is_err() => {
+                let stand_in = match path[..] {
+                    [_, _, "target" | "source", "url"] => url,
+                    ["kafka", ..] | [_, _, "target" | "source", "password"] => Some(STAND_IN),
+                    _ => None,
+                };
+                found.extend(stand_in.map(|stand_in| (value.span(), stand_in)));
+            }
+            _ => {}
+        }
+    }
+}
