@@ -22,7 +22,7 @@ const WITHOUT: &str = "
                                  JOIN pg_catalog.pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum
                                 WHERE k.place <= i.indnkeyatts AND (NOT a.attnotnull OR a.attname::text <> ALL ($2)))) AS index
       FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
-     WHERE c.relkind = 'r' AND (c.oid = $1 OR c.oid IN (SELECT p.relid FROM pg_catalog.pg_partition_tree($1) p WHERE p.isleaf))
+     WHERE c.relkind = 'r' AND c.oid = ANY ($1::oid || ARRAY(SELECT p.relid::oid FROM pg_catalog.pg_partition_tree($1) p WHERE p.isleaf))
        AND c.relreplident <> 'f'
        AND NOT EXISTS (SELECT FROM pg_catalog.pg_index i
                         WHERE i.indrelid = c.oid AND i.indisvalid AND i.indimmediate
@@ -35,7 +35,7 @@ const PUBLISHED: &str = "
       FROM pg_catalog.pg_publication p JOIN pg_catalog.pg_publication_tables t ON t.pubname = p.pubname
      WHERE (t.schemaname, t.tablename) IN
            (SELECT n.nspname, c.relname FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
-             WHERE c.oid = $1 OR c.oid IN (SELECT a.relid FROM pg_catalog.pg_partition_ancestors($1) a))";
+             WHERE c.oid = ANY ($1::oid || ARRAY(SELECT a.relid::oid FROM pg_catalog.pg_partition_ancestors($1) a)))";
 
 /// Refuses a table whose rows the server would not let us change, with the statement that mends it.
 pub(crate) async fn check_identity(

@@ -1,4 +1,6 @@
 //! The queries on the catalog, and the errors of a start: each names the object and the remedy.
+//!
+//! `= ANY (ARRAY(..))` stands where a join would do: the planner expects a thousand rows of a function, and reads a whole catalog to join them.
 
 use oncesink_engine::{Failure, SinkError};
 use oncesink_sql::plan::{Column, Mode, Section, TableName, Takes};
@@ -20,18 +22,20 @@ const RELATION: &str = "
            has_database_privilege(current_database(), 'TEMPORARY') AS may_stage, has_table_privilege(c.oid, 'INSERT, UPDATE, DELETE') AS may_lock,
            row_security_active(c.oid) AS row_security,
            (WITH RECURSIVE reached (oid) AS (
-                SELECT k.conrelid FROM pg_catalog.pg_constraint k WHERE k.contype = 'f' AND k.confdeltype IN ('c', 'n', 'd') AND k.confrelid = c.oid
+                SELECT k.confrelid FROM pg_catalog.pg_constraint k WHERE k.contype = 'f' AND k.confdeltype IN ('c', 'n', 'd') AND k.conrelid = c.oid
                 UNION
-                SELECT k.conrelid FROM pg_catalog.pg_constraint k JOIN reached r ON k.confrelid = r.oid
-                 WHERE k.contype = 'f' AND k.confdeltype IN ('c', 'n', 'd'))
+                SELECT UNNEST(ARRAY(SELECT k.confrelid FROM pg_catalog.pg_constraint k
+                                     WHERE k.contype = 'f' AND k.confdeltype IN ('c', 'n', 'd') AND k.conrelid = r.oid)) FROM reached r)
             SELECT EXISTS (SELECT FROM reached WHERE reached.oid = c.oid)) AS cascades,
            ARRAY(SELECT DISTINCT r.ev_type::text FROM pg_catalog.pg_rewrite r WHERE r.ev_class = c.oid) AS rules,
            EXISTS (SELECT FROM pg_catalog.pg_trigger t WHERE t.tgrelid = c.oid AND t.tgtype & 7 = 7 AND NOT t.tgisinternal) AS filled,
-           (SELECT min(l.oid::regclass::text) FROM pg_catalog.pg_partition_tree(c.oid) p JOIN pg_catalog.pg_class l ON l.oid = p.relid
-             WHERE c.relkind = 'p' AND (l.relkind = 'f' OR l.relpersistence <> 'p')) AS unfit_partition,
+           (SELECT min(l.oid::regclass::text) FROM pg_catalog.pg_class l
+             WHERE c.relkind = 'p' AND l.oid = ANY (ARRAY(SELECT p.relid::oid FROM pg_catalog.pg_partition_tree(c.oid) p))
+               AND (l.relkind = 'f' OR l.relpersistence <> 'p')) AS unfit_partition,
            current_user::text AS role
       FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
-     WHERE c.relname::text = $2 AND c.relkind IN ('r', 'p', 'v', 'm', 'f')
+     WHERE c.relname = $2::text AND c.relkind IN ('r', 'p', 'v', 'm', 'f')
+       AND c.relnamespace = ANY (ARRAY(SELECT s.oid FROM pg_catalog.pg_namespace s WHERE s.nspname = ANY (current_schemas(true) || $1::text::name)))
        AND CASE WHEN $1::text IS NULL THEN pg_catalog.pg_table_is_visible(c.oid) ELSE n.nspname::text = $1 END";
 
 /// Columns in the table's order. A domain may bring a default of its own.
@@ -69,8 +73,9 @@ pub(crate) const FINGERPRINTS: &str = "
                       (SELECT COALESCE(string_agg(r.oid::text, ',' ORDER BY r.oid), '') FROM pg_catalog.pg_rewrite r WHERE r.ev_class = c.oid)
                   ELSE '' END
                || CASE WHEN c.relkind = 'p' THEN
-                      (SELECT COALESCE(min(l.oid)::text, '') FROM pg_catalog.pg_partition_tree(c.oid) p JOIN pg_catalog.pg_class l ON l.oid = p.relid
-                        WHERE l.relkind = 'f' OR l.relpersistence <> 'p')
+                      (SELECT COALESCE(min(l.oid)::text, '') FROM pg_catalog.pg_class l
+                        WHERE l.oid = ANY (ARRAY(SELECT p.relid::oid FROM pg_catalog.pg_partition_tree(c.oid) p))
+                          AND (l.relkind = 'f' OR l.relpersistence <> 'p'))
                   ELSE '' END
                || string_agg(format(' %s %I %s %s %s %s%s', a.attnum, a.attname, a.atttypid, a.atttypmod, a.attnotnull, a.attgenerated,
                                             a.attidentity), '' ORDER BY a.attnum) AS fingerprint

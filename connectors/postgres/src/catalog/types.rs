@@ -19,8 +19,7 @@ const TYPES: &str = "
     WITH RECURSIVE needed (oid) AS (
         SELECT UNNEST($1::oid[])
         UNION
-        SELECT below.oid FROM needed n JOIN pg_catalog.pg_type t ON t.oid = n.oid
-         CROSS JOIN LATERAL (VALUES (t.typbasetype), (t.typelem)) AS below (oid) WHERE below.oid <> 0)
+        SELECT UNNEST((SELECT ARRAY[t.typbasetype, t.typelem] FROM pg_catalog.pg_type t WHERE t.oid = n.oid)) FROM needed n)
     SELECT t.oid AS oid, n.nspname::text AS schema, t.typname::text AS name, t.typtype::text AS class, t.typarray AS array,
            t.typbasetype AS base, t.typtypmod AS base_modifier,
            CASE WHEN t.typinput = 'pg_catalog.array_in'::regproc THEN t.typelem END AS element,
@@ -28,7 +27,8 @@ const TYPES: &str = "
                SELECT FROM pg_catalog.pg_depend d JOIN pg_catalog.pg_extension e ON e.oid = d.refobjid
                 WHERE d.classid = 'pg_catalog.pg_type'::regclass AND d.objid = t.oid AND d.deptype = 'e'
                   AND d.refclassid = 'pg_catalog.pg_extension'::regclass AND e.extname = 'citext') AS is_text
-      FROM needed JOIN pg_catalog.pg_type t ON t.oid = needed.oid JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace";
+      FROM pg_catalog.pg_type t JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace
+     WHERE t.oid = ANY (ARRAY(SELECT oid FROM needed))";
 
 /// The type in which a column's values are sent: the column's own, and for a domain what it is made of, so that the domain's rules are applied where the
 /// row is written and no temporary table of ours stands in the way of whoever changes them.

@@ -61,9 +61,9 @@ pub(super) async fn storage(
              SELECT t.relid FROM root, LATERAL pg_catalog.pg_partition_tree(root.oid) AS t
              WHERE root.relkind = 'p')
          SELECT n.nspname || '.' || c.relname AS relation, c.relkind::text AS kind, c.relpersistence::text AS persistence
-         FROM tree
-         JOIN pg_catalog.pg_class AS c ON c.oid = tree.oid
+         FROM pg_catalog.pg_class AS c
          JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
+         WHERE c.oid = ANY (ARRAY(SELECT oid FROM tree))
          ORDER BY relation",
     )
     .bind(schema)

@@ -1,6 +1,22 @@
 //! Many rows, many shapes, many columns.
 
+use oncesink::sqlx;
+
 use crate::fixture::{Fixture, batch};
+
+#[tokio::test]
+async fn opening_a_table_reads_no_catalog_from_end_to_end() {
+    let tables = "CREATE TABLE t (id bigint PRIMARY KEY, tags text[]) PARTITION BY HASH (id);
+        CREATE TABLE t0 PARTITION OF t FOR VALUES WITH (MODULUS 1, REMAINDER 0);
+        DO $$ BEGIN FOR n IN 1..2000 LOOP EXECUTE format('CREATE TABLE other_%s (a int CHECK (a > 0))', n); END LOOP; END $$;
+        ANALYZE pg_class, pg_type, pg_constraint";
+    let mut tx = Fixture::new("crowded", tables).await.begin().await;
+    let read = "SELECT sum(seq_tup_read)::bigint FROM pg_stat_xact_sys_tables WHERE relname IN ('pg_class', 'pg_type', 'pg_constraint')";
+    let before: i64 = sqlx::query_scalar(read).fetch_one(tx.sql()).await.unwrap();
+    let config = serde_json::from_str(r#"{"table":{"mode":"upsert","key":["id"]}}"#).unwrap();
+    oncesink_postgres::Tables::open(&config, &["t".to_owned()], &mut tx).await.unwrap();
+    assert_eq!(sqlx::query_scalar::<_, i64>(read).fetch_one(tx.sql()).await.unwrap(), before);
+}
 
 #[tokio::test]
 async fn ten_thousand_rows_in_one_batch() {
