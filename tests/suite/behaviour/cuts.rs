@@ -52,8 +52,7 @@ pub(super) async fn written<W: World>(
     let placed = placed(&case.records);
     let mut written = Books::default();
     let mut bad: Vec<BadRecord> = Vec::new();
-    let sink = open(&world, case, &placed).await;
-    let mut session = None;
+    let (sink, mut session) = open(&world, case, &placed).await;
     for batch in placed.chunks(size) {
         let mut records = batch.to_vec();
         if large {
@@ -125,14 +124,17 @@ fn fillers(case: &Case) -> impl Iterator<Item = Placed> + '_ {
     })
 }
 
-async fn open<W: World>(world: &W, case: &Case, records: &[Placed]) -> W::Sink {
+async fn open<W: World>(
+    world: &W,
+    case: &Case,
+    records: &[Placed],
+) -> (W::Sink, Option<<W::Store as Store>::Session>) {
     let config: Keys = serde_json::from_str(&world.named(&case.keys)).unwrap();
     let topics: BTreeSet<String> = records.iter().map(|(rec, _)| rec.topic.clone()).collect();
     let session = world.store().connect().await.unwrap();
     let mut tx = world.store().begin(session, <W::Sink as Sink<W::Store>>::STATEMENTS).await.unwrap();
     let sink = W::Sink::open(config, &Vec::from_iter(topics), &mut tx).await;
-    world.store().rollback(tx).await;
-    sink.unwrap_or_else(|error| panic!("{error}"))
+    (sink.unwrap_or_else(|error| panic!("{error}")), world.store().rollback(tx).await)
 }
 
 /// Writes one batch, and knows its bad records.

@@ -30,7 +30,7 @@ async fn c003_a_trigger_fires_once_for_each_record_through_kills() {
     rig.kafka_lines = "group.instance.id = \"one\"".to_owned();
     rig.sink_lines = "batch = { rows = 300 }".to_owned();
     rig.produce(2_000).await;
-    let load = Load::start(&rig, 100, Duration::from_millis(5));
+    let load = Load::start(&rig, 100, Duration::from_millis(20));
     for _ in 0..10 {
         let process = rig.run();
         rig.flows(&[0, 1, 2], 300).await;

@@ -19,7 +19,7 @@ async fn kill_9_ten_times_while_rows_flow() {
     rig.kafka_lines = "group.instance.id = \"one\"".to_owned();
     rig.sink_lines = "batch = { rows = 300 }".to_owned();
     rig.produce(2_000).await;
-    let load = Load::start(&rig, 200, Duration::from_millis(5));
+    let load = Load::start(&rig, 200, Duration::from_millis(20));
     let mut in_transaction = 0;
     for _ in 0..10 {
         let process = rig.run();

@@ -253,6 +253,8 @@ const TUNING: &[(&str, &str)] = &[
     ("skip-name-resolve", "ON"),
     ("max-connections", "300"),
     ("innodb-buffer-pool-size", "64M"),
+    // They spin between commits.
+    ("loose-innodb-log-writer-threads", "OFF"),
     // Careless on purpose.
     ("sql-mode", ""),
     ("character-set-server", "latin1"),

@@ -20,11 +20,11 @@ impl Schema {
     /// Makes the schema.
     pub async fn new(postgres: &Postgres, stem: &str) -> Self {
         let name = crate::unique(stem);
-        let mut connection = postgres.connection().await;
-        connection.execute(&*format!("CREATE SCHEMA {name}")).await.expect("making a schema");
         let url = url::with_search_path(postgres.url(), &name);
         let pool = PgPoolOptions::new().max_connections(4).connect_lazy(&url).expect("a valid URL");
-        Self { name, url, pool }
+        let schema = Self { name, url, pool };
+        schema.execute(&format!("CREATE SCHEMA {}", schema.name)).await;
+        schema
     }
 
     /// The same schema on another server, which has taken over the data.
@@ -56,7 +56,7 @@ impl Schema {
 
     /// Runs statements, several if separated by semicolons.
     pub async fn execute(&self, sql: &str) {
-        self.pool.execute(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
+        self.rows(sql).await;
     }
 
     /// The one value of a query with one row and one column.
@@ -64,7 +64,7 @@ impl Schema {
     where
         T: for<'r> sqlx::Decode<'r, Database> + Type<Database> + Send + Unpin,
     {
-        let row = self.pool.fetch_one(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
+        let row = self.rows(sql).await.into_iter().next().unwrap_or_else(|| panic!("{sql}: no row"));
         row.try_get(0).unwrap_or_else(|e| panic!("{sql}: {e}"))
     }
 
@@ -82,7 +82,11 @@ impl Schema {
 
     /// All rows of a query.
     pub async fn rows(&self, sql: &str) -> Vec<PgRow> {
-        self.pool.fetch_all(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"))
+        let mut connection = self.pool.acquire().await.unwrap_or_else(|e| panic!("{sql}: {e}"));
+        let rows = connection.fetch_all(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
+        // A dropped one is back too late for the next query, and a new one costs as much as a hundred queries.
+        connection.return_to_pool().await;
+        rows
     }
 
     /// `count(*)` of a table.
