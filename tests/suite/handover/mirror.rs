@@ -1,6 +1,10 @@
 //! `mirror_offsets`.
 
-use oncesink_test_support::eventually_within;
+use std::time::Duration;
+
+use oncesink_test_support::{eventually, eventually_within};
+use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer};
+use rdkafka::{Offset, TopicPartitionList};
 
 use super::{RUN, ends, member, with_file, written_by};
 use crate::harness::{PATIENCE, Rig};
@@ -51,6 +55,37 @@ async fn after_the_way_back_the_stored_offsets_are_refused() {
     ends(rig.command(RUN), 3, &["/0 at 15 (stored: 10)", "give group a new name"]).await;
     ends(with_file(&successor(&rig), RUN), 0, &[]).await;
     rig.each_once().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_a_visitor_of_the_group_wrote_is_not_written_again() {
+    let mut rig = mirroring(2).await;
+    let process = rig.run();
+    comes_to(&rig, vec![10, 10]).await;
+    let mut config = rig.kafka.client_config();
+    config.set("group.id", &rig.topic).set("enable.auto.commit", "false");
+    config.set("partition.assignment.strategy", "cooperative-sticky").set("heartbeat.interval.ms", "200");
+    let visitor: BaseConsumer = config.create().unwrap();
+    visitor.subscribe(&[&rig.topic]).unwrap();
+    let assigned = async || {
+        visitor.poll(Duration::ZERO);
+        visitor.assignment().unwrap().elements().first().map(|place| place.partition())
+    };
+    let partition = eventually(PATIENCE, assigned).await;
+    rig.produce(2).await;
+    rig.schema
+        .execute(&format!("INSERT INTO {} (partition_id, seq) VALUES ({partition}, 10)", rig.topic))
+        .await;
+    let mut offsets = TopicPartitionList::new();
+    offsets.add_partition_offset(&rig.topic, partition, Offset::Offset(11)).unwrap();
+    visitor.commit(&offsets, CommitMode::Sync).unwrap();
+    drop(visitor);
+
+    let reset = format!("reset ledger {}/{partition} --to 11 --reason", rig.topic);
+    let words = reset.clone();
+    process.wait_for_line(move |line| line.text.contains(&words), PATIENCE).await;
+    ends(rig.command(&Vec::from_iter(reset.split(' ').chain(["visitor"]))), 0, &[]).await;
+    rig.all_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

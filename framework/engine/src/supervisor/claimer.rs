@@ -20,6 +20,7 @@ use crate::metrics::emit;
 use crate::position::StartPolicy;
 use crate::record::TopicPartition;
 use crate::store::{Claim, Claimed, Identity, Refusal, Store, TopicIdentity, Wanted};
+use crate::supervisor::handover::OwnGroup;
 use crate::supervisor::live::LiveSink;
 use crate::supervisor::standstill::{Cause, REFUSED, Scope};
 use crate::supervisor::starts;
@@ -110,6 +111,8 @@ pub(crate) struct Claimer<S> {
     pub(crate) on_expired: OnExpired,
     pub(crate) topics: Topics,
     pub(crate) subscription: Subscription,
+    /// With `mirror_offsets`.
+    pub(crate) mirror: Option<Arc<OwnGroup>>,
     /// Topics that were claimed before. One that has no record any more was not forgotten by us: somebody emptied the tables.
     pub(crate) begun: TopicSet,
     /// Topics of which it was said that they have no id.
@@ -292,6 +295,12 @@ impl<S: Store> Claimer<S> {
                 let renamed = refusal.what == "sink";
                 (Halt { renamed, ..Halt::refused(refusal.to_string()) }, Found::Others(refusal.fence))
             }
+            _ if self.store.seat().is_some() => (
+                Halt::stopped(
+                    "the group has offsets of other partitions of its topic, and none of this one. A reset to a place before what was copied of it copies that again",
+                ),
+                Found::NoRow,
+            ),
             _ => (
                 Halt::stopped(
                     "its row is missing although the topic was claimed before: rows are written only by the first claim, so somebody deleted it. What it \
@@ -377,9 +386,19 @@ impl<S: Store> Claimer<S> {
 
     /// Checks positions before they are assigned; one that cannot be is confirmed by a second reading before anything stops.
     async fn check(self: Arc<Self>, claimed: Vec<Row>) {
+        let others = self.read_by_others(&claimed).await;
         self.with_ends(claimed, |(want, claim, row), ends| {
             if row.paused {
                 tokio::spawn(Arc::clone(&self).paused(want.place, claim, row));
+            } else if let Some(theirs) = others.get(&want.place).filter(|theirs| **theirs > row.offset) {
+                let reason = format!(
+                    "another program in our group has read on from {} to {theirs}, and what it wrote would be written again. If it wrote nothing here, \
+                     stop the sink and delete the group in Kafka",
+                    row.offset
+                );
+                let halt = Halt { read_to: Some(*theirs), ..Halt::stopped(reason) };
+                let found = Found::Mine { fence: row.fence, offset: row.offset };
+                self.bring(ClaimResult::Halted { place: want.place, claim, halt, found });
             } else if Position::of(row.offset, &ends) == Position::Readable
                 || judged_by_epoch(&want, &row, &ends)
             {
@@ -389,6 +408,27 @@ impl<S: Store> Claimer<S> {
             }
         })
         .await;
+    }
+
+    /// How far another program has got in a group that is mirrored to, however long the brokers take.
+    async fn read_by_others(&self, claimed: &[Row]) -> BTreeMap<TopicPartition, i64> {
+        let mut attempts = 0;
+        loop {
+            let wanted = claimed.iter().filter(|(want, claim, _)| self.current.is(&want.place, *claim));
+            let places: Vec<TopicPartition> = wanted.map(|(want, ..)| want.place.clone()).collect();
+            let Some(group) = self.mirror.as_ref().filter(|_| !places.is_empty()) else {
+                return BTreeMap::new();
+            };
+            let why = match group.of_others(&places).await {
+                Ok(others) => return others,
+                Err(failure) => format!("claim: {failure}"),
+            };
+            if self.waits(places.iter(), "mirror", &why) {
+                tracing::warn!("{why}; trying again");
+            }
+            attempts += 1;
+            tokio::time::sleep(back_off(AGAIN_AFTER, attempts)).await;
+        }
     }
 
     /// Whose order it was, the row tells.

@@ -14,7 +14,7 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedSender;
 
 use self::old_group::{Heritage, OldGroup};
-use self::own_group::OwnGroup;
+pub(crate) use self::own_group::OwnGroup;
 use crate::error::{Class, Failure};
 use crate::kafka::producer::{GroupOffset, Trouble};
 use crate::kafka::{self, ErrorCode, GroupClient, Monitor, PropertySource};
@@ -34,7 +34,7 @@ const NAMED_MAX: usize = 8;
 /// The groups in which another program may turn up.
 pub(crate) struct Handover {
     pub(super) old: Option<OldGroup>,
-    own: Option<OwnGroup>,
+    pub(super) own: Option<Arc<OwnGroup>>,
 }
 
 impl Handover {
@@ -52,7 +52,7 @@ impl Handover {
         let group = |name: &str, key| Group::new(settings, key, name.into(), monitor, partitions);
         Ok(Self {
             old: old.map(|name| OldGroup(group(name, "start"))),
-            own: mirrors.then(|| OwnGroup(group(&settings.group, "mirror_offsets"))),
+            own: mirrors.then(|| Arc::new(OwnGroup(group(&settings.group, "mirror_offsets")))),
         })
     }
 

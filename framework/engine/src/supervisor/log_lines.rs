@@ -228,9 +228,10 @@ impl LogLines {
                         );
                         ("read what the log has there now", command_hints::command(to_go_on))
                     }
-                    // Its rows are there, and nothing else says how far they go.
-                    None if stored.is_none() => {
-                        let to_go_on = format_args!("reset {name} {place} --to OFFSET --reason \"...\"");
+                    // Its rows are there, and the stored offset does not say how far they go.
+                    None if stored.is_none() || halt.read_to.is_some() => {
+                        let to = halt.read_to.map_or("OFFSET".to_owned(), |to| to.to_string());
+                        let to_go_on = format_args!("reset {name} {place} --to {to} --reason \"...\"");
                         ("go on behind the last of its rows", command_hints::command(to_go_on))
                     }
                     None => ("start over", to_reset(place)),

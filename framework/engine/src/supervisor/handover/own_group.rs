@@ -1,15 +1,16 @@
 //! The group that offsets are mirrored to. After a way back it is ahead of the store, and a start would write all that again.
 
-use super::{Group, at_odds, listed};
+use super::{ANSWER_MAX, Group, Stored, at_odds, listed};
 use crate::command_hints::command;
 use crate::error::Failure;
 use crate::kafka::MIRRORED;
+use crate::record::TopicPartition;
 use crate::store::Store;
 
 /// How Kafka Connect names the clients of its sinks.
 const CONNECT: &str = "connector-consumer-";
 
-pub(super) struct OwnGroup(pub(super) Group);
+pub(crate) struct OwnGroup(pub(super) Group);
 
 impl OwnGroup {
     /// Refuses where another program has gone on. Otherwise says for people whether the mirror is exact.
@@ -20,7 +21,7 @@ impl OwnGroup {
             at_odds(&stored, &committed, |theirs, ours| theirs.metadata != MIRRORED && theirs.offset > ours)
         {
             return Err(self.0.refusal(&format!(
-                "was moved on by another program: {ahead}. What it wrote would be written again. To go on where it stopped, give group a new name and write \
+                "was moved on by another program: {ahead}. What it wrote would be written again, also without this key. To go on where it stopped, give group a new name and write \
                  start = \"group:{}\". If it wrote nothing here, delete the group in Kafka",
                 self.0.name
             )));
@@ -28,7 +29,7 @@ impl OwnGroup {
         if stored.is_empty() {
             return Ok(Ok("no offset is stored yet".to_owned()));
         }
-        let mirrored: super::Stored = committed.into_iter().map(|one| (one.place, one.offset)).collect();
+        let mirrored: Stored = committed.into_iter().map(|one| (one.place, one.offset)).collect();
         let differing = stored.iter().filter(|(place, ours)| mirrored.get(place) != Some(ours));
         Ok(match listed(differing.map(|(place, _)| place.to_string())) {
             None => Ok(format!("Kafka has the stored offsets of all {} partitions", stored.len())),
@@ -37,6 +38,13 @@ impl OwnGroup {
                 command("run --until-end")
             )),
         })
+    }
+
+    /// The offsets that another program has committed last. A member that is none of ours may have had a partition since the start.
+    pub(crate) async fn of_others(&self, places: &[TopicPartition]) -> Result<Stored, Failure> {
+        let committed = self.0.client.offsets(places, ANSWER_MAX).await;
+        let committed = committed.map_err(|trouble| self.0.trouble(&trouble))?.into_iter();
+        Ok(committed.filter(|one| one.metadata != MIRRORED).map(|one| (one.place, one.offset)).collect())
     }
 
     /// Partitions would pass between it and us, and each would go by its own offsets.

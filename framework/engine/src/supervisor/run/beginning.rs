@@ -66,6 +66,7 @@ impl<S: Store> Supervisor<S> {
             on_expired: settings.on_expired,
             topics: settings.selection()?,
             subscription: subscription.clone(),
+            mirror: checked.handover.own.clone(),
             begun: checked.begun.clone(),
             unidentified: checked.unidentified.clone(),
             waiting: Waiting::default(),

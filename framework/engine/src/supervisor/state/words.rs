@@ -63,6 +63,8 @@ pub(crate) struct Halt {
     pub(crate) leader_epoch: Option<i32>,
     /// Offsets whose records are in the target, and in the log no more.
     pub(crate) gone: Option<Interval>,
+    /// How far another program has read, if that is why.
+    pub(crate) read_to: Option<i64>,
     /// The row is of this very log, and only the sink or its target bears another name.
     pub(crate) renamed: bool,
 }
@@ -78,6 +80,7 @@ impl Halt {
             in_place: false,
             leader_epoch: None,
             gone: None,
+            read_to: None,
             renamed: false,
         }
     }
