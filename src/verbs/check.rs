@@ -223,6 +223,20 @@ async fn stopped(context: &Context, sink: &SinkSection) -> String {
     }
 }
 
+/// A claim refuses offsets that were stored for another sink or target.
+async fn renamed(context: &Context, sink: &SinkSection, targets: &[(Arc<str>, String)]) -> Option<String> {
+    stored(context, sink).await.ok()?.into_iter().find_map(|row| {
+        let (topic, target) = targets.iter().find(|(topic, _)| *topic == row.place.topic)?;
+        let here = format!("{}: {target}", sink.name);
+        let there = row.sink.filter(|there| *there != here)?;
+        let reset = command_hints::command(&format!("reset {} {topic} --to stored --reason \"...\"", sink.name));
+        Some(format!(
+            "the offset of {} belongs to {there:?}, here it is {here:?}. A second sink needs a group of its own. After a rename, to go on: {reset}",
+            row.place
+        ))
+    })
+}
+
 /// `promised` is what the brokers have to do with the promise; none when it may not be given.
 async fn database(
     context: &Context,
@@ -270,7 +284,10 @@ async fn database(
     }
     let offsets = preflight.offsets.clone();
     let verdict = match preflight.problems.as_slice() {
-        [] => Ok(format!("group {}{}", sink.group, stopped(context, sink).await)),
+        [] => match renamed(context, sink, targets.as_deref().unwrap_or_default()).await {
+            Some(refusal) => Err(refusal),
+            None => Ok(format!("group {}{}", sink.group, stopped(context, sink).await)),
+        },
         problems => {
             // The table's name stands in front already.
             let named = format!("{offsets}: ");
@@ -312,9 +329,15 @@ async fn event_ids(context: &Context, sink: &SinkSection, topic: &str) -> Option
     let bad: Vec<BadRecord> = records.iter().filter_map(|record| dedupe.refuses(record)).collect();
     let (all, good) = (records.len(), records.len() - bad.len());
     let first = bad.first().map(|first| format!("; first without {first}")).unwrap_or_default();
-    let said = format!("{dedupe}; {good} of {all} sampled records have an id{first}");
+    let mut said = format!("{dedupe}; {good} of {all} sampled records have an id{first}");
+    let unlike = dedupe.unlike_copies(&records);
+    if unlike > 0 {
+        said += &format!(
+            "; {unlike} would be left out as copies although their values differ: is this the id of an event?"
+        );
+    }
     let finding = Finding::new("dedupe", topic, if good == 0 && all > 0 { Err(said) } else { Ok(said) });
-    Some(finding.warning_if(good < all))
+    Some(finding.warning_if(good < all || unlike > 0))
 }
 
 /// What the first records of a topic would become; none without records, or where the sink cannot say.

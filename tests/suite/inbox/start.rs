@@ -82,3 +82,10 @@ async fn mistakes_in_the_keys_are_told() {
     says(&rig, "preview", 0, "no_id").await;
     says(&rig, "run --until-end", 3, "would set the whole topic aside").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_doubts_an_id_that_different_events_share() {
+    let rig = rig::<Sqlite>("shared_id", PLAIN, "").await;
+    rig.kafka.produce(&rig.topic, [event(0, 1, 1), event(0, 1, 1), event(0, 1, 2)]).await;
+    says(&rig, "check", 0, "; 1 would be left out as copies").await;
+}

@@ -60,6 +60,13 @@ impl Dedupe {
         self.id("", record).err().map(|bad| *bad)
     }
 
+    /// How many of these records have the id of an earlier one and another value: a sign that the place holds no id of events.
+    pub fn unlike_copies(&self, records: &[Record<'_>]) -> usize {
+        let mut first = BTreeMap::new();
+        let values = records.iter().filter_map(|record| Some((self.id("", record).ok()?, record.value())));
+        values.filter(|(id, value)| first.entry(*id).or_insert(*value) != value).count()
+    }
+
     /// SHA-256, since whoever could make two ids collide could suppress another's event.
     pub(super) fn id(&self, group: &str, record: &Record<'_>) -> Result<Uuid, Box<BadRecord>> {
         let id = self.read(record).map_err(|flaw| {

@@ -62,6 +62,8 @@ async fn after_a_rename_the_log_leads_on_from_the_stored_offsets<P: Place>() {
         let commands = proposed(&line);
         let [go_on, start_over] = commands.as_slice() else { panic!("{line:?}") };
         assert_eq!(*go_on, format!("oncesink reset {sink} {} --to stored --reason \"...\"", rig.topic));
+        let (code, said) = launch(config, &["check"]).run(PATIENCE).await;
+        assert!(code == 3 && said.iter().any(|line| line.text.contains(go_on.as_str())), "{said:#?}");
         // Meant for an empty table, which this is not.
         let stands = 100 + 20 * (round - 1);
         carry_out(config, start_over)
