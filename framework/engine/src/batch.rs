@@ -15,6 +15,7 @@ use crate::dead_letter::DeadLetter;
 use crate::error::BadRecord;
 use crate::position::{Interval, after};
 use crate::record::{Headers, Record, TopicPartition};
+use crate::schemas::Lookups;
 
 /// A run of bytes in a slice's arena.
 #[derive(Clone, Copy, Debug)]
@@ -63,6 +64,7 @@ pub struct Slice {
     entries: Vec<Entry>,
     headers: Vec<HeaderSpan>,
     arena: Vec<u8>,
+    lookups: Lookups,
 }
 
 impl Slice {
@@ -105,6 +107,7 @@ impl Slice {
         let (first, last) = entry.headers;
         Record {
             place: &self.place,
+            lookups: &self.lookups,
             offset: entry.offset,
             timestamp: entry.timestamp,
             key: entry.key.map(|span| span.of(&self.arena)),
@@ -158,6 +161,7 @@ impl SliceBuilder {
             entries: Vec::new(),
             headers: Vec::new(),
             arena: Vec::new(),
+            lookups: Lookups::default(),
         };
         Self { slice }
     }

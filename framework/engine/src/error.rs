@@ -298,8 +298,18 @@ pub struct BadRecord {
 impl BadRecord {
     /// Codes beside those of [`Reason`], which programs match whole and which therefore cannot grow. A record with one of them has the reason beside it, and its
     /// message begins with the code.
-    const FINER: [(&'static str, Reason); 2] =
-        [(Self::UNKNOWN_RECORD, Reason::UnknownField), (Self::NO_ID, Reason::NoKey)];
+    const FINER: [(&'static str, Reason); 4] = [
+        (Self::UNKNOWN_RECORD, Reason::UnknownField),
+        (Self::NO_ID, Reason::NoKey),
+        (Self::UNKNOWN_SCHEMA, Reason::InvalidJson),
+        (Self::INVALID_RECORD, Reason::InvalidJson),
+    ];
+
+    /// The code of a record that names a schema which the registry does not have.
+    pub const UNKNOWN_SCHEMA: &'static str = "unknown_schema";
+
+    /// The code of a record whose bytes do not fit their schema or format.
+    pub const INVALID_RECORD: &'static str = "invalid_record";
 
     /// The code of a record without the event id that `dedupe` names.
     pub const NO_ID: &'static str = "no_id";

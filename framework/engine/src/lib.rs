@@ -38,6 +38,7 @@ pub mod diagnose;
 pub mod inbox;
 pub mod letters;
 pub mod relay;
+pub mod schemas;
 pub mod store;
 
 mod writer;

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 
 use crate::error::{BadRecord, Reason, SinkError};
+use crate::schemas::Lookups;
 
 /// Bytes of a field's name in a message.
 const FIELD_MAX: usize = 64;
@@ -43,6 +44,7 @@ pub struct Record<'a> {
     pub(crate) key: Option<&'a [u8]>,
     pub(crate) value: Option<&'a [u8]>,
     pub(crate) headers: Headers<'a>,
+    pub(crate) lookups: &'a Lookups,
 }
 
 impl<'a> Record<'a> {

@@ -13,6 +13,7 @@ use super::{Entry, Slice, SliceEnd, Span};
 use crate::error::BadRecord;
 use crate::position::{Interval, after};
 use crate::record::{Record, TopicPartition};
+use crate::schemas::Lookups;
 
 /// A run of a slice's records, by index, and the interval that it passes over. The whole slice, unless a bad record is being looked for.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -175,6 +176,10 @@ impl Part {
     /// Everything before the record at `offset`, as progress up to exactly that offset, and the rest.
     pub(crate) fn before(&self, offset: i64) -> Option<(Self, Self)> {
         Some(self.cut(self.index_of(offset)?, offset))
+    }
+
+    pub(crate) fn lookups(&self) -> &Lookups {
+        &self.slice.lookups
     }
 
     fn entries(&self) -> &[Entry] {
