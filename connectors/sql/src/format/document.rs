@@ -3,11 +3,14 @@
 //! Invariant: a schema is read once for the records that share it. It is most of their bytes, which are only compared.
 
 use std::cell::OnceCell;
-use std::rc::Rc;
+use std::sync::Arc;
 
-use oncesink_engine::Reason;
+use oncesink_engine::schemas::invalid;
+use oncesink_engine::{Reason, Record};
 
+use super::arena::Arena;
 use super::json::{self, Members, Refusal};
+use super::registered::Decoders;
 use super::schema::Schema;
 
 /// Schemas that are remembered: a topic may carry the events of several tables in turn.
@@ -17,7 +20,7 @@ const KNOWN_MAX: usize = 64;
 #[derive(Clone, Debug)]
 pub(crate) struct Node<'b> {
     pub(crate) raw: &'b str,
-    pub(crate) schema: Option<Rc<Schema>>,
+    pub(crate) schema: Option<Arc<Schema>>,
 }
 
 impl Node<'_> {
@@ -76,24 +79,35 @@ impl<'b> Document<'b> {
 pub(crate) struct Envelopes<'b> {
     opens: bool,
     known: Vec<Known<'b>>,
+    pub(crate) decoders: Decoders<'b>,
 }
 
 /// The bytes around a payload, and the schema in them.
 struct Known<'b> {
     before: &'b [u8],
     behind: &'b [u8],
-    schema: Option<Rc<Schema>>,
+    schema: Option<Arc<Schema>>,
 }
 
 impl<'b> Envelopes<'b> {
     /// Unless it `opens`, an envelope is an object like any other.
-    pub(crate) fn new(opens: bool) -> Self {
-        Self { opens, known: Vec::new() }
+    pub(crate) fn new(opens: bool, arena: &'b Arena) -> Self {
+        Self { opens, known: Vec::new(), decoders: Decoders::new(arena) }
+    }
+
+    /// A record's value, whatever it is written in; none for a tombstone.
+    #[inline]
+    pub(crate) fn value_of(&mut self, record: &Record<'b>) -> Option<Result<Document<'b>, Refusal>> {
+        Some(match record.framed_value() {
+            Ok(None) => self.value(record.value()?),
+            Ok(Some(framed)) => self.decoders.node(record, framed, record.value_indexes()).map(Document::new),
+            Err(why) => Err(invalid(why)),
+        })
     }
 
     /// The payload of an envelope, or else the value as it stands.
     #[inline]
-    pub(crate) fn value(&mut self, bytes: &'b [u8]) -> Result<Document<'b>, Refusal> {
+    fn value(&mut self, bytes: &'b [u8]) -> Result<Document<'b>, Refusal> {
         if let [0, a, b, c, d, ..] = bytes {
             return Err(of_registry(bytes, u32::from_be_bytes([*a, *b, *c, *d])));
         }
@@ -169,11 +183,12 @@ mod tests {
             record("int32", "2"),
             record("int32", "2,\"x\":3"),
         ];
-        let mut envelopes = Envelopes::new(true);
+        let arena = Arena::default();
+        let mut envelopes = Envelopes::new(true, &arena);
         let [one, other, again, longer] =
             records.each_ref().map(|record| envelopes.value(record.as_bytes()).unwrap().node);
-        assert!(Rc::ptr_eq(one.schema.as_ref().unwrap(), again.schema.as_ref().unwrap()));
-        assert!(!Rc::ptr_eq(one.schema.as_ref().unwrap(), other.schema.as_ref().unwrap()));
+        assert!(Arc::ptr_eq(one.schema.as_ref().unwrap(), again.schema.as_ref().unwrap()));
+        assert!(!Arc::ptr_eq(one.schema.as_ref().unwrap(), other.schema.as_ref().unwrap()));
         assert_eq!((one.raw, again.raw, longer.raw), ("1", "2", &*records[3]));
     }
 }

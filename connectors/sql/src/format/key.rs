@@ -1,5 +1,8 @@
 //! A record's key: an object, a bare JSON value, or text.
 
+use oncesink_engine::Record;
+use oncesink_engine::schemas::invalid;
+
 use super::document::{Document, Envelopes, Node};
 use super::json::{self, Members, Refusal};
 
@@ -17,7 +20,23 @@ pub(crate) enum Key<'b> {
 }
 
 impl<'b> Key<'b> {
-    /// Reads a key's bytes.
+    /// A record's key, whatever it is written in.
+    pub(crate) fn of(record: &Record<'b>, envelopes: &mut Envelopes<'b>) -> Result<Self, Refusal> {
+        let Some(framed) = record.framed_key().map_err(invalid)? else {
+            return record.key().map_or(Ok(Self::None), |bytes| Self::read(bytes, envelopes));
+        };
+        // The code of a message stays in front.
+        let refused = |(reason, message): Refusal| (reason, format!("{message} (in the key)"));
+        let node = envelopes.decoders.node(record, framed, record.key_indexes()).map_err(refused)?;
+        if !node.raw.starts_with('{') {
+            return Ok(Self::Scalar(node));
+        }
+        let object = Document::new(node);
+        object.members().map_err(refused)?;
+        Ok(Self::Object(object))
+    }
+
+    /// Reads the bytes of a key that names no schema of a registry.
     pub(crate) fn read(bytes: &'b [u8], envelopes: &mut Envelopes<'b>) -> Result<Self, Refusal> {
         let refused = |(reason, message): Refusal| {
             let verb = if message.starts_with("not ") { " is" } else { ":" };
@@ -66,7 +85,7 @@ mod tests {
     use super::*;
 
     fn read(bytes: &[u8]) -> Result<Key<'_>, Refusal> {
-        Key::read(bytes, &mut Envelopes::new(true))
+        Key::read(bytes, &mut Envelopes::new(true, Box::leak(Box::default())))
     }
 
     #[test]

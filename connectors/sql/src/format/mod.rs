@@ -2,8 +2,14 @@
 //!
 //! Must not: know a table, or guess. What only the reader can know stands in the file.
 
+#![allow(dead_code, reason = "not every language has its decoder yet")]
+
+pub(crate) mod arena;
 pub(crate) mod debezium;
+pub(crate) mod decoder;
 pub(crate) mod document;
 pub(crate) mod json;
 pub(crate) mod key;
+pub(crate) mod output;
+pub(crate) mod registered;
 pub(crate) mod schema;

@@ -15,6 +15,7 @@ use super::mapping::{Mapping, Unknown};
 use super::path::Path;
 use super::topic::{Action, Step, Walker};
 use super::used::places;
+use crate::format::arena::Arena;
 use crate::format::json::{below, fields};
 use crate::format::key::Key;
 use crate::value;
@@ -37,8 +38,9 @@ impl<T: Table> Mappings<T> {
     /// What these records of a topic have of the places that the file names; none for a topic that is not mapped.
     pub fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
         let topic = self.topic(topic).ok()?;
+        let arena = Arena::default();
         let mut seen: Vec<Seen<'_>> = topic.sections.iter().map(|_| Seen::default()).collect();
-        let (mut left, mut known, mut walker) = (Vec::new(), BTreeMap::new(), Walker::new(topic));
+        let (mut left, mut known, mut walker) = (Vec::new(), BTreeMap::new(), Walker::new(topic, &arena));
         let names_places =
             topic.mappings().any(|mapping| !mapping.places.is_empty() || !mapping.section.is_plain());
         for record in records.iter().take(if names_places { usize::MAX } else { RECORDS_FOR_FIELDS }) {

@@ -338,7 +338,7 @@ fn variable(raw: &str) -> Result<String, Fault> {
 }
 
 /// A value as it stands in a document, where it is read without its schema.
-fn document<'b>(raw: &'b str, schema: Option<&Schema>) -> Result<Cow<'b, str>, Fault> {
+pub(crate) fn document<'b>(raw: &'b str, schema: Option<&Schema>) -> Result<Cow<'b, str>, Fault> {
     match Converter::of_documents().one(raw, schema, Writer::Anybody)? {
         RowCell::Json(text) => Ok(text),
         _ => Ok(raw.into()),

@@ -24,6 +24,7 @@ mod topic;
 pub(crate) use topic::Taker;
 mod cell;
 mod convert;
+pub(crate) use convert::document as in_document;
 mod reader;
 mod records;
 mod row;

@@ -10,6 +10,7 @@ use super::encode::Mappings;
 use super::mapping::Tombstones;
 use super::records::Records;
 use super::topic::Action;
+use crate::format::arena::Arena;
 use crate::value;
 
 impl<T: Table> Mappings<T> {
@@ -27,7 +28,8 @@ impl<T: Table> Mappings<T> {
     /// Why it is bad.
     pub fn previews(&self, record: &Record<'_>) -> Result<Vec<(String, Preview)>, SinkError> {
         let mut previews = Vec::new();
-        let outcome = Records::new(self.topic(record.topic())?).read(record, |step, row| {
+        let arena = Arena::default();
+        let outcome = Records::new(self.topic(record.topic())?, &arena).read(record, |step, row| {
             let mut cells = Vec::new();
             for (index, column) in step.mapping.table.columns().iter().enumerate() {
                 row.encoded(step, index)?;
@@ -51,7 +53,8 @@ impl<T: Table> Mappings<T> {
     pub(crate) fn sums(&self, record: &Record<'_>) -> Vec<Vec<String>> {
         let Ok(topic) = self.topic(record.topic()) else { return Vec::new() };
         let mut sums = Vec::new();
-        let outcome = Records::new(topic).read(record, |step, row| {
+        let arena = Arena::default();
+        let outcome = Records::new(topic, &arena).read(record, |step, row| {
             let added = step.mapping.merge.sums.iter().filter(|index| row.carries(**index));
             sums.push(added.map(|index| step.mapping.table.columns()[*index].name.clone()).collect());
             Ok(())
@@ -63,7 +66,8 @@ impl<T: Table> Mappings<T> {
     pub fn touches(&self, record: &Record<'_>) -> Touches {
         let Ok(topic) = self.topic(record.topic()) else { return Touches::Unknown };
         let (mut keys, mut only_adds, mut whole) = (Vec::new(), true, None);
-        let outcome = Records::new(topic).read(record, |step, row| {
+        let arena = Arena::default();
+        let outcome = Records::new(topic, &arena).read(record, |step, row| {
             let mapping = step.mapping;
             if step.action == Action::Truncate {
                 whole = Some(Touches::Everything);

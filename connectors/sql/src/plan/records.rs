@@ -6,6 +6,7 @@ use super::cell::RowCell;
 use super::column::Table;
 use super::row::RowReader;
 use super::topic::{Action, Outcome, Step, Topic, Walker};
+use crate::format::arena::Arena;
 
 /// How many times its own size a record may come to. Each row repeats what stands beside the rows, so that a megabyte could ask for gigabytes.
 const GROWTH_MAX: usize = 100;
@@ -18,8 +19,8 @@ pub(super) struct Records<'t, 'b, T> {
 }
 
 impl<'t, 'b, T: Table> Records<'t, 'b, T> {
-    pub(super) fn new(topic: &'t Topic<T>) -> Self {
-        Self { walker: Walker::new(topic), rows: topic.sections.iter().map(|_| None).collect() }
+    pub(super) fn new(topic: &'t Topic<T>, arena: &'b Arena) -> Self {
+        Self { walker: Walker::new(topic, arena), rows: topic.sections.iter().map(|_| None).collect() }
     }
 
     /// Hands over each step of a record with its cells, up to the first fault.

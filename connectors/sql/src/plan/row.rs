@@ -5,7 +5,7 @@
 mod find;
 
 use std::borrow::Cow;
-use std::rc::Rc;
+use std::sync::Arc;
 
 use oncesink_engine::{BadRecord, Reason, Record};
 
@@ -44,7 +44,7 @@ fn no_key<T: Table>(mapping: &Mapping<T>, record: &Record<'_>, column: usize, nu
 }
 
 /// The type of a row, and by slot those of its fields.
-type Typed = (Rc<Schema>, Vec<Option<Rc<Schema>>>);
+type Typed = (Arc<Schema>, Vec<Option<Arc<Schema>>>);
 
 /// The cells of one row after the other, for one section.
 pub(super) struct RowReader<'b> {
@@ -144,10 +144,11 @@ impl<'b> RowReader<'b> {
             self.reader.clear();
             return Ok(());
         };
-        if row.schema.as_ref().map(Rc::as_ptr) != self.schema.as_ref().map(|(schema, _)| Rc::as_ptr(schema)) {
+        if row.schema.as_ref().map(Arc::as_ptr) != self.schema.as_ref().map(|(schema, _)| Arc::as_ptr(schema))
+        {
             let of_slots =
                 |schema: &Schema| mapping.slots.iter().map(|name| schema.kind.field(name).cloned()).collect();
-            self.schema = row.schema.as_ref().map(|schema| (Rc::clone(schema), of_slots(schema)));
+            self.schema = row.schema.as_ref().map(|schema| (Arc::clone(schema), of_slots(schema)));
         }
         self.reader.read(row.raw, mapping)
     }

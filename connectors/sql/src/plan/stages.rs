@@ -19,6 +19,7 @@ use super::records::Records;
 use super::row::RowReader;
 use super::rows::{Groups, RowAt};
 use super::topic::{Action, Outcome, Step, Topic};
+use crate::format::arena::Arena;
 
 /// What a stage does to one target.
 struct Work<'m, T> {
@@ -116,7 +117,8 @@ impl<'m, T: Table> Stages<'m, T> {
             self.end_stage();
             self.ordered = ordered;
         }
-        let mut records = Records::new(topic);
+        let arena = Arena::default();
+        let mut records = Records::new(topic, &arena);
         for record in part.records() {
             let mut steps = 0;
             let outcome = records.read(&record, |step, row| {

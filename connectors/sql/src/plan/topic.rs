@@ -11,6 +11,7 @@ use super::mapping::{Mapping, Tombstones, Unknown};
 use super::path::Path;
 use super::source::Source;
 use super::used::{Used, places};
+use crate::format::arena::Arena;
 use crate::format::debezium::Event;
 use crate::format::document::{Document, Envelopes, Node};
 use crate::format::json::{self, Refusal};
@@ -145,7 +146,7 @@ pub(super) struct Walker<'t, 'b, T> {
 }
 
 impl<'t, 'b, T: Table> Walker<'t, 'b, T> {
-    pub(super) fn new(topic: &'t Topic<T>) -> Self {
+    pub(super) fn new(topic: &'t Topic<T>, arena: &'b Arena) -> Self {
         let (opens_value, opens_key) = topic.opens();
         let reads_key = topic.mappings().any(|mapping| mapping.reads_key || mapping.section.is_debezium)
             || topic.conditions().any(|place| matches!(place, Place::Record(Path::Key(_))));
@@ -153,8 +154,8 @@ impl<'t, 'b, T: Table> Walker<'t, 'b, T> {
             !topic.mappings().any(|mapping| mapping.section.rows.as_ref().is_some_and(Vec::is_empty));
         Self {
             topic,
-            values: Envelopes::new(opens_value),
-            keys: reads_key.then(|| Envelopes::new(opens_key)),
+            values: Envelopes::new(opens_value, arena),
+            keys: reads_key.then(|| Envelopes::new(opens_key, arena)),
             splits,
             takers: Vec::new(),
         }
@@ -168,14 +169,14 @@ impl<'t, 'b, T: Table> Walker<'t, 'b, T> {
         take: &mut impl FnMut(&Step<'_, 'b, T>) -> Outcome,
     ) -> Outcome {
         let key = match (&mut self.keys, record.key()) {
-            (Some(envelopes), Some(bytes)) => Key::read(bytes, envelopes),
+            (Some(envelopes), Some(_)) => Key::of(record, envelopes),
             _ => Ok(Key::None),
         };
         let topic = self.topic;
         let unread = |refusal| {
             if topic.skips_unread(record, &key) { Ok(()) } else { Err(topic.refused(record, refusal)) }
         };
-        let value = match record.value().map(|bytes| self.values.value(bytes)) {
+        let value = match self.values.value_of(record) {
             Some(Err(refusal)) => return unread(refusal),
             Some(Ok(value)) if value.node.raw != "null" => value,
             _ => return self.one(record, None, &key, None, take),

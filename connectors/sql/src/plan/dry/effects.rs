@@ -2,6 +2,7 @@
 
 use oncesink_engine::{Record, SinkError};
 
+use crate::format::arena::Arena;
 use crate::format::json;
 use crate::plan::capability::Class;
 use crate::plan::cell::RowCell;
@@ -27,7 +28,8 @@ pub struct Effect {
 impl<T: Table> Mappings<T> {
     pub(super) fn effects(&self, record: &Record<'_>) -> Result<Vec<Effect>, SinkError> {
         let mut effects = Vec::new();
-        let outcome = Records::new(self.topic(record.topic())?).read(record, |step, row| {
+        let arena = Arena::default();
+        let outcome = Records::new(self.topic(record.topic())?, &arena).read(record, |step, row| {
             let mapping = step.mapping;
             let mut effect = Effect {
                 table: name(mapping, record),

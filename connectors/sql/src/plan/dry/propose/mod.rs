@@ -13,6 +13,7 @@ pub use self::names::toml_string;
 use self::sample::{Field, Sample, fields};
 use self::types::Type;
 use super::Declarer;
+use crate::format::arena::Arena;
 use crate::format::document::Envelopes;
 use crate::format::key::Key;
 use crate::format::schema::Kind;
@@ -77,7 +78,8 @@ pub(super) fn propose<T: Table>(
     wish: &Wish<'_>,
     records: &[Record<'_>],
 ) -> Result<Proposal, String> {
-    let sample = Sample::of(records)?;
+    let arena = Arena::default();
+    let sample = Sample::of(records, &arena)?;
     let mut draft = Draft::new(declarer, &sample);
     if let Some(name) = wish.ledger {
         draft.beside(name, Type::Text, Some("key"), false);
@@ -206,7 +208,8 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
     fn beside_the_value(&mut self, records: &[Record<'_>]) {
         let keys: Vec<&[u8]> = records.iter().filter_map(Record::key).collect();
         if self.primary.is_empty() && !keys.is_empty() {
-            let mut envelopes = Envelopes::new(true);
+            let arena = Arena::default();
+            let mut envelopes = Envelopes::new(true, &arena);
             let read: Option<Vec<Key<'_>>> = keys
                 .iter()
                 .map(|key| Key::read(key, &mut envelopes).ok().filter(|_| !key.contains(&0)))

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use oncesink_engine::Record;
 
+use crate::format::arena::Arena;
 use crate::format::debezium::{Event, is_unavailable};
 use crate::format::document::{Document, Envelopes, Node};
 use crate::format::json::{self, Refusal};
@@ -29,13 +30,13 @@ pub(super) struct Sample<'b> {
 
 impl<'b> Sample<'b> {
     /// Records that cannot be read are left out; the error says why none can.
-    pub(super) fn of(records: &[Record<'b>]) -> Result<Self, String> {
-        let (mut sample, mut envelopes) = (Self::default(), Envelopes::new(true));
+    pub(super) fn of(records: &[Record<'b>], arena: &'b Arena) -> Result<Self, String> {
+        let (mut sample, mut envelopes) = (Self::default(), Envelopes::new(true, arena));
         let (mut read, mut refusal) = (Vec::new(), None);
         for record in records {
             match sample.objects(record, &mut envelopes) {
                 Ok(objects) => {
-                    read.push((objects, record.key().and_then(|key| Key::read(key, &mut envelopes).ok())))
+                    read.push((objects, record.key().and_then(|_| Key::of(record, &mut envelopes).ok())))
                 }
                 Err((_, why)) => refusal = refusal.or(Some(why)),
             }
@@ -59,8 +60,11 @@ impl<'b> Sample<'b> {
         envelopes: &mut Envelopes<'b>,
     ) -> Result<Vec<Document<'b>>, Refusal> {
         let bytes = record.value().unwrap_or(b"null");
-        let node = envelopes.value(bytes)?.node;
-        self.has_envelopes |= node.raw.len() < bytes.trim_ascii().len();
+        let node = envelopes
+            .value_of(record)
+            .transpose()?
+            .map_or(Node { raw: "null", schema: None }, |value| value.node);
+        self.has_envelopes |= record.framed_value() == Ok(None) && node.raw.len() < bytes.trim_ascii().len();
         self.has_tombstones |= node.raw == "null";
         let nodes = match json::several(node.raw) {
             Some(several) => several.into_iter().map(|raw| Node { raw, schema: None }).collect(),

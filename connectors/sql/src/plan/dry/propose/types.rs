@@ -4,7 +4,7 @@
 
 use super::sample::Field;
 use crate::format::document::Node;
-use crate::format::schema::Kind;
+use crate::format::schema::{Kind, Type as Of};
 use crate::plan::capability::Target;
 use crate::plan::cell::RowCell;
 use crate::plan::convert::{Converter, Writer};
@@ -128,10 +128,12 @@ fn both(one: Type, other: Type) -> Type {
 fn by_schema(node: &Node<'_>, writer: Writer<'_, '_>) -> Option<Type> {
     let schema = node.schema.as_ref()?;
     Some(match schema.kind {
-        Kind::Plain if schema.base == "string" => return None,
-        Kind::Plain if schema.base == "boolean" => Type::Boolean,
-        Kind::Plain if schema.base.starts_with("int") => Type::Integer,
-        Kind::Plain | Kind::Float32 => Type::Double,
+        Kind::Plain | Kind::Float32 => match schema.of {
+            Of::Boolean => Type::Boolean,
+            Of::Int16 | Of::Int32 | Of::Int64 | Of::Uint32 | Of::Year => Type::Integer,
+            Of::Float32 | Of::Float64 => Type::Double,
+            _ => return None,
+        },
         Kind::Bytes => Type::Bytes,
         Kind::Decimal(..=9) => Type::Decimal,
         Kind::Decimal(_) | Kind::VariableDecimal => Type::WideDecimal,
@@ -145,7 +147,7 @@ fn by_schema(node: &Node<'_>, writer: Writer<'_, '_>) -> Option<Type> {
         Kind::Instant(_) if matches!(writer, Writer::Anybody) => Type::Instant,
         Kind::Wall(_) | Kind::Instant(_) => Type::Wall,
         Kind::Unzoned => Type::Text,
-        Kind::Json | Kind::Struct(_) | Kind::Array(_) | Kind::Map(..) => Type::Json,
+        Kind::Json | Kind::Document | Kind::Struct(_) | Kind::Array(_) | Kind::Map(..) => Type::Json,
     })
 }
 

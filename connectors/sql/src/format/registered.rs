@@ -1,0 +1,102 @@
+//! Keys and values that name a schema of a registry.
+//!
+//! Invariant: a schema is compiled once in a process, and finding it again takes neither a lock nor a count. That one is lacking is never remembered.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use oncesink_engine::Record;
+use oncesink_engine::schemas::{Framed, Id, Registered, invalid};
+
+use super::arena::Arena;
+use super::decoder::{Compiled, Decoder};
+use super::document::Node;
+use super::json::Refusal;
+use super::output::Output;
+
+/// What was made of a schema.
+pub(super) struct Prepared {
+    /// The error completes "the schema ...".
+    compiled: Result<Box<dyn Compiled>, String>,
+    /// Bytes of its text, and of those that it refers to.
+    size: usize,
+}
+
+impl Prepared {
+    fn of(schema: &Registered) -> Self {
+        let compiled = Err(format!("is in {}, which is not read", schema.language));
+        Self { compiled, size: with_references(schema).iter().map(|schema| schema.text.len()).sum() }
+    }
+}
+
+/// A schema behind all that it refers to, each once.
+pub(super) fn with_references(schema: &Registered) -> Vec<&Registered> {
+    fn add<'s>(schema: &'s Registered, all: &mut Vec<&'s Registered>) {
+        if !all.iter().any(|known| std::ptr::eq(*known, schema)) {
+            schema.references.iter().for_each(|(_, other)| add(other, all));
+            all.push(schema);
+        }
+    }
+    let mut all = Vec::new();
+    add(schema, &mut all);
+    all
+}
+
+/// Decodes one record after the other.
+pub(crate) struct Decoders<'b> {
+    pub(crate) arena: &'b Arena,
+    known: BTreeMap<Id, &'b Prepared>,
+    pub(crate) out: Output,
+}
+
+impl<'b> Decoders<'b> {
+    pub(crate) fn new(arena: &'b Arena) -> Self {
+        Self { arena, known: BTreeMap::new(), out: Output::default() }
+    }
+
+    /// The decoder of a key or value, and the bytes for it; the output is ready for them.
+    #[inline]
+    pub(crate) fn select(
+        &mut self,
+        record: &Record<'b>,
+        (id, bytes): Framed<'b>,
+        indexes: Option<&[u8]>,
+    ) -> Result<(&'b dyn Decoder, &'b [u8]), Refusal> {
+        let prepared = match self.known.get(&id) {
+            Some(prepared) => *prepared,
+            None => self.learn(record, id)?,
+        };
+        self.out.begin(bytes.len(), prepared.size);
+        prepared
+            .compiled
+            .as_ref()
+            .map_err(|why| invalid(format_args!("the schema {why}")))?
+            .select(bytes, indexes)
+    }
+
+    #[cold]
+    fn learn(&mut self, record: &Record<'b>, id: Id) -> Result<&'b Prepared, Refusal> {
+        let prepared =
+            self.arena.hold(record.schema(id).map_err(|lack| lack.refusal())?.compiled(Prepared::of));
+        self.known.insert(id, prepared);
+        Ok(prepared)
+    }
+
+    /// A key or value as JSON, with its type.
+    pub(super) fn node(
+        &mut self,
+        record: &Record<'b>,
+        framed: Framed<'b>,
+        indexes: Option<&[u8]>,
+    ) -> Result<Node<'b>, Refusal> {
+        let node = self.select(record, framed, indexes).and_then(|(decoder, bytes)| {
+            decoder.json(bytes, &mut self.out)?;
+            let raw = self.arena.keep(self.out.between(0, self.out.len())?);
+            Ok(Node { raw, schema: Some(Arc::clone(decoder.schema())) })
+        });
+        node.map_err(|(reason, message)| match self.known.contains_key(&framed.0) {
+            true => (reason, format!("{message} (schema {})", framed.0)),
+            false => (reason, message),
+        })
+    }
+}
