@@ -19,6 +19,8 @@ MySQL means MySQL 8 and MariaDB from 10.11 on. What a column takes from a record
 [Postgres](../connectors/postgres/README.md), [MySQL](../connectors/mysql/README.md) and
 [SQLite](../connectors/sqlite/README.md).
 
+Every [format](formats.md), text and CSV among them, and `flatten` work on each database.
+
 `-` means that the database has no such thing. The note says what takes its place.
 ";
 

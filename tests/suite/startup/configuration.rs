@@ -55,9 +55,9 @@ async fn the_file() {
             &["oncesink.toml:16: unknown key \"tabel\"", "did you mean \"table\"?"],
         ),
         wrong(
-            "a later part's key",
-            &[("table = \"@t\"", "format = \"csv\"")],
-            &["oncesink.toml:16: ", "format", "planned"],
+            "a format that the bytes say",
+            &[("table = \"@t\"", "format = \"avro\"")],
+            &["oncesink.toml:16: ", "leave format out", "[schema_registry]"],
         ),
         wrong(
             "a mode without its key",

@@ -38,6 +38,10 @@ impl<'b> Event<'b> {
             let row = |name| Ok(value.field(name)?.filter(|row| row.raw != "null"));
             return Self::of(field("op").unwrap_or_default(), row);
         }
+        if field("iodebeziumop").is_some() && field("specversion").is_some() {
+            let message = "a change event of Debezium's CloudEvents converter, which is not read; give the source another converter. Without format, rows = \"value.data.after\" reads its inserts";
+            return Err((Reason::Rejected, message.to_owned()));
+        }
         let row = || value.node.clone();
         match (field("__deleted"), field("__op")) {
             (Some("true" | "\"true\""), _) => Ok(Self::Delete(Some(row()))),

@@ -9,6 +9,7 @@ use oncesink_engine::schemas::invalid;
 use oncesink_engine::{Reason, Record};
 
 use super::arena::Arena;
+use super::foreign;
 use super::json::{self, Members, Refusal};
 use super::registered::Decoders;
 use super::schema::Schema;
@@ -108,8 +109,15 @@ impl<'b> Envelopes<'b> {
     /// The payload of an envelope, or else the value as it stands.
     #[inline]
     fn value(&mut self, bytes: &'b [u8]) -> Result<Document<'b>, Refusal> {
-        if let [0, a, b, c, d, ..] = bytes {
-            return Err(of_registry(bytes, u32::from_be_bytes([*a, *b, *c, *d])));
+        if let [0, a, b, c, d, ..] = bytes
+            && let id @ 1.. = i32::from_be_bytes([*a, *b, *c, *d])
+        {
+            return Err(of_registry(bytes, id.unsigned_abs()));
+        }
+        if !matches!(bytes, [b'{' | b'[', ..])
+            && let Some(refusal) = foreign::refusal(bytes)
+        {
+            return Err(refusal);
         }
         match self.payload(bytes)? {
             Some(payload) => Ok(payload),

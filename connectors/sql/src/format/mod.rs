@@ -5,11 +5,16 @@
 #![allow(dead_code, reason = "not every language has its decoder yet")]
 
 pub(crate) mod arena;
+pub(crate) mod csv;
 pub(crate) mod debezium;
 pub(crate) mod decoder;
 pub(crate) mod document;
+mod foreign;
 pub(crate) mod json;
+mod json_schema;
 pub(crate) mod key;
 pub(crate) mod output;
+mod protobuf;
 pub(crate) mod registered;
 pub(crate) mod schema;
+pub(crate) mod text;

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use oncesink_engine::Record;
-use oncesink_engine::schemas::{Framed, Id, Registered, invalid};
+use oncesink_engine::schemas::{Framed, Id, Language, Registered, invalid};
 
 use super::arena::Arena;
 use super::decoder::{Compiled, Decoder};
@@ -24,7 +24,11 @@ pub(super) struct Prepared {
 
 impl Prepared {
     fn of(schema: &Registered) -> Self {
-        let compiled = Err(format!("is in {}, which is not read", schema.language));
+        let compiled = match schema.language {
+            Language::Protobuf => super::protobuf::compile(schema),
+            Language::Json => super::json_schema::compile(schema),
+            other => Err(format!("is in {other}, which is not read")),
+        };
         Self { compiled, size: with_references(schema).iter().map(|schema| schema.text.len()).sum() }
     }
 }

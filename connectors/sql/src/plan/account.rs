@@ -51,7 +51,9 @@ impl<T: Table> Mappings<T> {
                 }
                 let members = step
                     .row
-                    .filter(|row| step.is_at_top() || row.raw.starts_with('{'))
+                    .filter(|row| {
+                        (step.is_at_top() && step.mapping.section.text.is_none()) || row.raw.starts_with('{')
+                    })
                     .map(|row| fields(row.raw))
                     .transpose();
                 for (name, _) in
@@ -60,6 +62,7 @@ impl<T: Table> Mappings<T> {
                     let mapping = step.mapping;
                     let is_known = matches!(mapping.unknown, Unknown::Column(_))
                         || mapping.slot(&name).is_some()
+                        || mapping.flattens(&name)
                         || step.is_taken(&name);
                     *known.entry((mapping.section.rows.clone(), name)).or_insert(false) |= is_known;
                 }
@@ -213,7 +216,7 @@ fn left_out<T: Table>(step: &Step<'_, '_, T>, out: &mut Vec<String>) {
         let name = &mapping.slots[*slot];
         let raw = step
             .row
-            .filter(|_| !step.is_taken(name))
+            .filter(|_| !step.is_taken(name) && !mapping.flattens(name))
             .and_then(|row| below(row.raw, std::slice::from_ref(name)));
         if let Some(Ok(Some(left))) = raw.map(|raw| used.left(raw)) {
             places(&[(Cow::Borrowed(name.as_str()), left)]).iter().for_each(|place| add(out, place));

@@ -345,6 +345,16 @@ pub(crate) fn document<'b>(raw: &'b str, schema: Option<&Schema>) -> Result<Cow<
     }
 }
 
+/// Key and value of a map's entry: a pair, or with JSON Schema an object.
+fn entry(raw: &str) -> Result<Vec<&str>, json::Refusal> {
+    match json::fields(raw) {
+        Ok(members) if members.len() == 2 => {
+            Ok(["key", "value"].iter().filter_map(|name| json::member(&members, name)).collect())
+        }
+        _ => json::elements(raw),
+    }
+}
+
 fn compound(raw: &str, kind: &Kind) -> Result<String, Fault> {
     let field = |name: &str, raw, schema| Ok(format!("{}:{}", json::string(name), document(raw, schema)?));
     let parts: Result<Vec<String>, Fault> = match kind {
@@ -354,7 +364,7 @@ fn compound(raw: &str, kind: &Kind) -> Result<String, Fault> {
             .map(|raw| Ok(document(raw, Some(element))?.into_owned()))
             .collect(),
         Kind::Map(keys, values) if raw.starts_with('[') => {
-            let pair = |raw| match json::elements(raw).map_err(malformed)?[..] {
+            let pair = |raw| match entry(raw).map_err(malformed)?[..] {
                 [key, value] => {
                     let key = document(key, Some(keys))?;
                     // Keys that are maps themselves would double their escapes at each level.

@@ -12,6 +12,7 @@ use super::capability::{self, Choice, Target};
 use super::column::{Column, Table, Takes};
 use super::config::{Delete, Mode, TableConfig, UnknownFields};
 use super::convert::Converter;
+use super::flatten::Flatten;
 use super::keys::{Place, Section, Way};
 use super::merge::Merge;
 use super::source::Source;
@@ -34,6 +35,7 @@ pub struct Mapping<T> {
     /// Top-level fields that somebody asks for, in the table's order as far as they go by name.
     pub(super) slots: Vec<String>,
     by_field: HashMap<String, usize>,
+    pub(super) flatten: Option<Flatten>,
     /// By column: where its values come from; none where nothing does.
     pub(super) sources: Vec<Option<Source>>,
     /// By column: how its values are read.
@@ -134,6 +136,7 @@ impl<T: Table> Mapping<T> {
             },
             slots: Vec::new(),
             by_field: HashMap::new(),
+            flatten: None,
             sources: vec![None; columns],
             converters: (0..columns).map(converter).collect(),
             is_verbatim: false,
@@ -152,6 +155,7 @@ impl<T: Table> Mapping<T> {
         };
         mapping.find_sources(&section)?;
         mapping.check_sources()?;
+        mapping.flatten = Flatten::of(&mapping);
         mapping.merge = Merge::of(&mapping)?;
         Ok(mapping)
     }
@@ -185,6 +189,11 @@ impl<T: Table> Mapping<T> {
         let version = self.merge.version.and_then(|column| self.sources[column].as_ref());
         self.section.is_debezium
             && (self.section.when.reads_value() || version.is_some_and(|source| !source.beside_the_value()))
+    }
+
+    /// Whether the fields of an object of this name have columns of their own.
+    pub(super) fn flattens(&self, field: &str) -> bool {
+        self.flatten.as_ref().is_some_and(|flatten| flatten.opens(field))
     }
 
     /// The slot of a field.

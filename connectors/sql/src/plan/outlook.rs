@@ -11,7 +11,9 @@ impl<T: Table> Mappings<T> {
     pub fn outlook(&self, topic: &str, fields: &[&str]) -> Option<Outlook> {
         let mappings = self.all_of(topic)?;
         let takes = |mapping: &Mapping<T>, field| {
-            matches!(mapping.unknown, Unknown::Column(_)) || mapping.slot(field).is_some()
+            matches!(mapping.unknown, Unknown::Column(_))
+                || mapping.slot(field).is_some()
+                || mapping.flattens(field)
         };
         let known =
             fields.iter().filter(|field| mappings.iter().any(|mapping| takes(mapping, **field))).count();

@@ -5,6 +5,7 @@
 
 use std::borrow::Cow;
 use std::fmt;
+use std::sync::Arc;
 
 use oncesink_engine::Reason;
 use serde::de::{self, Deserializer, MapAccess, Visitor};
@@ -14,11 +15,14 @@ use super::column::Table;
 use super::mapping::Mapping;
 use super::used::{Left, LeftFields};
 use crate::format::json::{Name, Refusal, describe, twice, unique};
+use crate::format::schema::Schema;
 
 /// The fields of one record; used again for the next one.
 pub(super) struct Reader<'b> {
     /// By slot: the raw JSON of the field, when the record carries it.
     pub(super) values: Vec<Option<&'b str>>,
+    /// By slot, with `flatten`: the type of a value that stood within an object.
+    pub(super) nested: Vec<Option<Arc<Schema>>>,
     /// What nobody asked for, in the record's order; behind it what paths leave of the objects that they lead into.
     pub(super) unknown: LeftFields<'b>,
     /// The slot of the n-th field of the record before: records of a topic mostly have their fields in one order.
@@ -30,7 +34,13 @@ impl<'b> Reader<'b> {
     /// Nothing read yet; the first guess is the order of the slots.
     pub(super) fn new<T: Table>(mapping: &Mapping<T>) -> Self {
         let slots = mapping.slots.len();
-        Self { values: vec![None; slots], unknown: Vec::new(), predicted: (0..slots).collect(), fault: None }
+        Self {
+            values: vec![None; slots],
+            nested: Vec::new(),
+            unknown: Vec::new(),
+            predicted: (0..slots).collect(),
+            fault: None,
+        }
     }
 
     /// Reads a value. The error is a reason and a message without the value.

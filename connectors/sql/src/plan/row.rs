@@ -24,6 +24,7 @@ use crate::format::debezium::is_unavailable;
 use crate::format::document::Node;
 use crate::format::json::Refusal;
 use crate::format::schema::Schema;
+use crate::format::text::Text;
 
 fn no_key<T: Table>(mapping: &Mapping<T>, record: &Record<'_>, column: usize, null: bool) -> BadRecord {
     let name = mapping.table.columns().get(column).map_or("", |column| column.name.as_str());
@@ -137,9 +138,10 @@ impl<'b> RowReader<'b> {
     /// Takes a row apart into its fields.
     fn fields<T: Table>(&mut self, step: &Step<'_, 'b, T>, row: Option<&Node<'b>>) -> Result<(), Refusal> {
         let mapping = step.mapping;
-        // The elements of `["red", "green"]` have no fields, and are taken whole.
+        // The elements of `["red", "green"]` have no fields, and are taken whole. So is a text.
         let Some(row) = row
             .filter(|row| step.element.is_none() || row.raw.starts_with('{') || !mapping.has(&Source::Row))
+            .filter(|_| !matches!(mapping.section.text, Some(Text::Whole)))
         else {
             self.reader.clear();
             return Ok(());
@@ -150,7 +152,9 @@ impl<'b> RowReader<'b> {
                 |schema: &Schema| mapping.slots.iter().map(|name| schema.kind.field(name).cloned()).collect();
             self.schema = row.schema.as_ref().map(|schema| (Arc::clone(schema), of_slots(schema)));
         }
-        self.reader.read(row.raw, mapping)
+        self.reader.read(row.raw, mapping)?;
+        let Some(flatten) = &mapping.flatten else { return Ok(()) };
+        flatten.spread(row, &mut self.reader, &|name| step.is_taken(name))
     }
 
     /// The cells that have no place of their own in the record, and the fields that have no column.

@@ -131,7 +131,8 @@ impl<T: Table> Mapping<T> {
         self.twins.iter().for_each(|(_, slot)| used.entry(*slot).or_default().ask(&[]));
         self.parts_used = used.into_iter().filter(|(_, used)| *used != Used::All).collect();
         self.reads_key = self.key_used != Used::default();
-        self.is_verbatim = !section.is_debezium && self.converters.iter().all(Converter::is_idle);
+        self.is_verbatim =
+            !section.is_debezium && section.text.is_none() && self.converters.iter().all(Converter::is_idle);
         section.rows.iter().filter(|path| !path.is_empty()).for_each(|path| self.outer.ask(path));
         for place in section.when.places() {
             match place {

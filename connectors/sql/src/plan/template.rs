@@ -62,6 +62,11 @@ fn placeholder<'t>(word: &str, topic: &'t str) -> Result<&'t str, String> {
     if word == "topic" {
         return Ok(topic);
     }
+    if matches!(word.split('.').next(), Some("value" | "key" | "header" | "source")) {
+        return Err(format!(
+            "${{{word}}} in table: a record cannot name its table, since tables are read and checked at the start; write a section for each table, and choose its records by when"
+        ));
+    }
     let index = word.strip_prefix("topic[").and_then(|inside| inside.strip_suffix(']'));
     let Some(index) = index.and_then(|digits| digits.parse::<usize>().ok()) else {
         return Err(format!(

@@ -16,6 +16,7 @@ use crate::format::debezium::Event;
 use crate::format::document::{Document, Envelopes, Node};
 use crate::format::json::{self, Refusal};
 use crate::format::key::Key;
+use crate::format::text::Texts;
 
 /// What a section is, once its table is known.
 #[derive(Debug)]
@@ -138,6 +139,7 @@ impl<T: Table> Topic<T> {
 pub(super) struct Walker<'t, 'b, T> {
     topic: &'t Topic<T>,
     values: Envelopes<'b>,
+    texts: Option<Texts<'t>>,
     /// None where nobody asks for keys.
     keys: Option<Envelopes<'b>>,
     /// Whether an array is so many values, and not the `rows` of one.
@@ -155,6 +157,7 @@ impl<'t, 'b, T: Table> Walker<'t, 'b, T> {
         Self {
             topic,
             values: Envelopes::new(opens_value, arena),
+            texts: topic.texts(),
             keys: reads_key.then(|| Envelopes::new(opens_key, arena)),
             splits,
             takers: Vec::new(),
@@ -176,7 +179,11 @@ impl<'t, 'b, T: Table> Walker<'t, 'b, T> {
         let unread = |refusal| {
             if topic.skips_unread(record, &key) { Ok(()) } else { Err(topic.refused(record, refusal)) }
         };
-        let value = match self.values.value_of(record) {
+        let value = match &self.texts {
+            None => self.values.value_of(record),
+            Some(texts) => texts.value_of(record, &mut self.values),
+        };
+        let value = match value {
             Some(Err(refusal)) => return unread(refusal),
             Some(Ok(value)) if value.node.raw != "null" => value,
             _ => return self.one(record, None, &key, None, take),
@@ -396,6 +403,7 @@ impl<T: Table> Step<'_, '_, T> {
             section != self.section
                 && (&other.section.rows, other.section.is_debezium) == (&own.rows, own.is_debezium)
                 && (other.slot(field).is_some()
+                    || (other.flattens(field) && !self.mapping.flattens(field))
                     || (matches!(other.unknown, Unknown::Column(_))
                         && self.mapping.unknown == Unknown::Error))
         };

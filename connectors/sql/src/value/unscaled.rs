@@ -6,7 +6,7 @@ use oncesink_engine::Reason;
 use super::{Fault, Form, Reading, bytes};
 
 /// Making digits of bytes takes time by the square of their number. These are nearly 20,000 digits.
-const BYTES_MAX: usize = 8192;
+pub(crate) const BYTES_MAX: usize = 8192;
 /// Beyond this scale an exponent stands for the zeros, so that a short record gives no long text.
 const ZEROS_MAX: usize = 100;
 

@@ -11,7 +11,6 @@ use serde::de::{
 };
 
 use super::error::{ConfigError, Place, hint};
-use super::later;
 use super::located;
 use super::section;
 use super::tree::{Node, Value};
@@ -57,9 +56,6 @@ impl fmt::Display for Failed {
         match &self.what {
             What::Message(message) => write!(f, "{path}: {message}"),
             What::UnknownKey { key, known } => f.write_str(&section::unknown(key, path, known)),
-            What::UnknownValue { value, .. } if later::value(path, value) => {
-                write!(f, "{path}: {value:?} is not known yet: it is planned for a later version")
-            }
             What::UnknownValue { value, known } => {
                 write!(f, "{path}: unknown value {value:?}{}", hint(value, known))
             }

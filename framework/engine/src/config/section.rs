@@ -196,9 +196,6 @@ pub(crate) fn word<'w>(node: &Node, words: &[&'w str]) -> Result<&'w str, String
     if let Some(word) = words.iter().find(|word| **word == text) {
         return Ok(word);
     }
-    if later::value(&node.path, text) {
-        return Err(format!("{text:?} is not known yet: it is planned for a later version"));
-    }
     Err(format!("unknown value {text:?}{}", hint(text, words)))
 }
 

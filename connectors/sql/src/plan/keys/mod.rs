@@ -4,6 +4,7 @@
 //! those stands here. Must not: look at a database.
 
 mod column;
+mod format;
 mod place;
 mod section;
 mod when;
@@ -102,6 +103,12 @@ fn together(sections: &[Section]) -> Result<(), &'static str> {
     if before_last.iter().any(|section| section.way == Way::Skip && section.when.is_empty()) {
         return Err(
             "mode = \"skip\" without when takes every record from the sections behind it; put it last",
+        );
+    }
+    let mut texts = sections.iter().filter(|section| section.way != Way::Skip).map(|section| &section.text);
+    if texts.next().is_some_and(|first| texts.any(|other| other != first)) {
+        return Err(
+            "a value is read once for all sections: with format = \"text\" or \"csv\", give each that writes the same format, fields and delimiter",
         );
     }
     let replaces_beside = |one: &Section| {

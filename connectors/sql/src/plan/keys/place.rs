@@ -29,7 +29,11 @@ impl TryFrom<String> for Place {
             ("schema", _) => Ok(Self::Schema),
             (_, Some(Ok(Path::Value(names)))) => Ok(Self::Row(names)),
             _ => Path::parse(&text).map(Self::Record).map_err(|error| {
-                if error.starts_with("unknown path") { error + ", row.<field>, index, schema" } else { error }
+                match error.starts_with("unknown path") {
+true if text.contains(['(', ' ']) => error + ". Expressions and scripts are not run: compute it in a view, a generated column or a connector of your own",
+true => error + ", row.<field>, index, schema",
+false => error,
+}
             }),
         }
     }

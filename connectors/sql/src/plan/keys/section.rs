@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use oncesink_engine::config::Located;
 use serde::Deserialize;
 
+use super::format::Format;
 use super::{ColumnKeys, Place, When};
+use crate::format::csv::Csv;
+use crate::format::text::Text;
 use crate::plan::config::{ColumnConfig, Delete, KeyFrom, Mode, TableConfig, UnknownFields, rules};
 use crate::plan::path::Path;
 
@@ -20,6 +23,9 @@ pub struct Section {
     /// `unknown_fields` is written, and so holds at any depth.
     pub(crate) judges: bool,
     pub(crate) is_debezium: bool,
+    pub(crate) text: Option<Text>,
+    /// What joins the names of an object and its field.
+    pub(crate) flatten: Option<String>,
     /// The place of the rows in the value.
     pub(crate) rows: Option<Vec<String>>,
     pub(crate) when: When,
@@ -66,12 +72,6 @@ pub(crate) enum Times {
     Adaptive,
 }
 
-#[derive(Deserialize)]
-#[serde(rename_all = "kebab-case")]
-enum Format {
-    Debezium,
-}
-
 #[derive(PartialEq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 enum MissingRow {
@@ -115,6 +115,9 @@ struct Written {
     #[serde(default)]
     columns: BTreeMap<String, Located<ColumnKeys>>,
     format: Option<Format>,
+    fields: Option<Vec<String>>,
+    delimiter: Option<String>,
+    flatten: Option<String>,
     rows: Option<Place>,
     #[serde(default)]
     when: When,
@@ -126,19 +129,49 @@ struct Written {
 }
 
 impl Written {
+    fn is_debezium(&self) -> bool {
+        self.format == Some(Format::Debezium)
+    }
+
+    /// How values are read that do not say what they are.
+    fn text(&self) -> Result<Option<Text>, String> {
+        let is_whole = |place: &Place| matches!(place, Place::Record(Path::Value(names)) | Place::Row(names) if names.is_empty());
+        let takes_whole = self.columns.values().flat_map(|column| &column.value.from).any(is_whole);
+        let mistake = match self.format {
+            Some(Format::Text | Format::Csv) if self.rows.is_some() || self.flatten.is_some() => {
+                "text and CSV have no objects within them: leave rows and flatten out"
+            }
+            Some(Format::Csv) => {
+                let fields = self.fields.clone().unwrap_or_default();
+                return Ok(Some(Text::Csv(Csv::new(fields, self.delimiter.as_deref())?)));
+            }
+            _ if self.fields.is_some() || self.delimiter.is_some() => {
+                "fields and delimiter go with format = \"csv\"; write that, or leave them out"
+            }
+            Some(Format::Text) if takes_whole || self.mode == Some(Way::Skip) => {
+                return Ok(Some(Text::Whole));
+            }
+            Some(Format::Text) => {
+                "format = \"text\" needs a column for the text; write for instance columns.line = \"value\""
+            }
+            Some(Format::Debezium) | None => return Ok(None),
+        };
+        Err(mistake.to_owned())
+    }
+
     fn adds(&self) -> bool {
         self.columns.values().any(|column| column.value.add)
     }
 
     /// Whether its keys make sense for rows by key only, so that mode and delete need no word.
     fn implies_upsert(&self) -> bool {
-        self.sql.is_none() && (self.format.is_some() || self.newer.is_some() || self.adds())
+        self.sql.is_none() && (self.is_debezium() || self.newer.is_some() || self.adds())
     }
 
     /// The first pair of keys that do not go together.
     fn conflict(&self, way: Way) -> Option<&'static str> {
         let (debezium, newer, sql, adds) =
-            (self.format.is_some(), self.newer.is_some(), self.sql.is_some(), self.adds());
+            (self.is_debezium(), self.newer.is_some(), self.sql.is_some(), self.adds());
         let by_key = matches!(way, Way::Upsert | Way::Update);
         let delete = self.delete.as_ref().map(|delete| &delete.value);
         let (deletes, soft) = (
@@ -208,6 +241,10 @@ impl Written {
                 !debezium && self.times == Some(Times::Adaptive),
                 "times = \"adaptive\" goes with format = \"debezium\"; name a unit such as \"epoch-ms\"",
             ),
+            (
+                self.flatten.as_deref() == Some(""),
+                "flatten names what joins two names; write for instance flatten = \"_\"",
+            ),
             (adds && !by_key, "add goes with mode = \"upsert\" or \"update\""),
             (newer && !by_key, "newer goes with mode = \"upsert\" or \"update\""),
             (soft && !by_key, "delete = \"soft:...\" goes with mode = \"upsert\" or \"update\""),
@@ -239,7 +276,7 @@ impl TryFrom<Written> for Section {
             Way::InsertIgnore => Mode::InsertIgnore,
             Way::Insert | Way::Replace | Way::Skip => Mode::Insert,
         };
-        let is_debezium = written.format.is_some();
+        let (is_debezium, text) = (written.is_debezium(), written.text()?);
         let (delete, soft) = match written.delete {
             Some(Located { value: Deletes(delete, soft), at }) => {
                 (Some(delete), soft.map(|value| Located { value, at }))
@@ -281,6 +318,8 @@ impl TryFrom<Written> for Section {
             way,
             judges,
             is_debezium,
+            text,
+            flatten: written.flatten,
             rows,
             when,
             soft,
@@ -316,6 +355,8 @@ impl Section {
         let more = [
             self.is_debezium,
             self.rows.is_some(),
+            self.text.is_some(),
+            self.flatten.is_some(),
             !self.when.is_empty(),
             self.soft.is_some(),
             self.times.is_some(),

@@ -60,6 +60,9 @@ impl<'b> RowReader<'b> {
             ))
         };
         Ok(match source {
+            Source::Field(slot) if mapping.section.text.is_some() && self.schema.is_none() => {
+                self.reader.values[*slot].map(|raw| converter.csv_cell(raw))
+            }
             Source::Field(slot) => self.available(self.field(*slot), is_debezium).map(cell),
             Source::Below(slot, path) => {
                 self.available(self.field(*slot), is_debezium).and_then(|field| field.below(path)).map(cell)
@@ -151,7 +154,8 @@ impl<'b> RowReader<'b> {
     }
 
     fn field(&self, slot: usize) -> Option<Node<'b>> {
-        let schema = self.schema.as_ref().and_then(|(_, slots)| slots[slot].clone());
+        let nested = || self.reader.nested.get(slot).cloned().flatten();
+        let schema = self.schema.as_ref().and_then(|(_, slots)| nested().or_else(|| slots[slot].clone()));
         Some(Node { raw: self.reader.values[slot]?, schema })
     }
 

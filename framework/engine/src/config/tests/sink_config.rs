@@ -95,9 +95,9 @@ fn a_third_partys_mistakes() {
             "oncesink.toml:10: unknown key \"tabel\" in [sinks.o.table]; did you mean \"table\"?",
         ),
         (
-            "largest_cents = 1\n[sinks.o.table]\nflatten = []",
+            "largest_cents = 1\n[sinks.o.table]\nschema = []",
             &[],
-            "oncesink.toml:10: key \"flatten\" in [sinks.o.table] is not known yet: it is planned for a later version",
+            "oncesink.toml:10: key \"schema\" in [sinks.o.table] is not known yet: it is planned for a later version",
         ),
         (
             "largest_cents = 1\n[sinks.o.tables.t]\ntable = \"x\"",

@@ -1,0 +1,202 @@
+//! Lines of values between delimiters, quoted as in RFC 4180, as JSON objects of strings.
+//!
+//! Invariant: nothing between two delimiters is null, and `""` an empty text. Libraries do not tell the two apart, and mend a wrong quote in silence.
+
+use std::borrow::Cow;
+
+use super::decoder::{Value, invalid};
+use super::json::Refusal;
+use super::output::Output;
+
+const LINE_ENDS: [char; 2] = ['\r', '\n'];
+
+type Line<'t> = Vec<Option<Cow<'t, str>>>;
+
+/// `fields` and `delimiter`.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Csv {
+    fields: Vec<String>,
+    delimiter: char,
+}
+
+impl Csv {
+    /// The error is for people.
+    pub(crate) fn new(fields: Vec<String>, delimiter: Option<&str>) -> Result<Self, String> {
+        if fields.is_empty() {
+            return Err("format = \"csv\" needs the names of a line's values, in their order; write for instance fields = [\"id\", \"name\"]".to_owned());
+        }
+        if let Some((_, name)) = fields.iter().enumerate().find(|(nth, name)| fields[..*nth].contains(name)) {
+            return Err(format!("fields names {name:?} twice; give each value a name of its own"));
+        }
+        match delimiter.unwrap_or(",").parse() {
+            Ok('"' | '\r' | '\n') | Err(_) => {
+                Err("delimiter is one character, but no quote and no line break; a tab is \"\\t\"".to_owned())
+            }
+            Ok(delimiter) => Ok(Self { fields, delimiter }),
+        }
+    }
+
+    /// Writes an object for one line, and an array for several. A line of the fields' names is refused unless the file `skips` some records.
+    pub(super) fn json(&self, text: &str, skips: bool, out: &mut Output) -> Result<(), Refusal> {
+        out.begin(text.len(), self.fields.iter().map(String::len).sum());
+        // Spreadsheets begin a file with a byte order mark.
+        let mut rest = self.behind_empty_lines(text.strip_prefix('\u{feff}').unwrap_or(text));
+        for nth in 1_usize.. {
+            let line = self.line(&mut rest).and_then(|line| self.checked(line, skips));
+            let line = line.map_err(|why| invalid(format_args!("row {nth} of the CSV {why}")))?;
+            rest = self.behind_empty_lines(rest);
+            let (before, behind) = match (nth, rest) {
+                (1, "") => ("", ""),
+                (1, _) => ("[", ","),
+                (_, "") => ("", "]"),
+                _ => ("", ","),
+            };
+            out.raw(before);
+            self.object(&line, out);
+            out.raw(behind);
+            out.check()?;
+            if rest.is_empty() {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// With one field an empty line is a null.
+    fn behind_empty_lines<'t>(&self, text: &'t str) -> &'t str {
+        if self.fields.len() == 1 { text } else { text.trim_start_matches(LINE_ENDS) }
+    }
+
+    fn line<'t>(&self, rest: &mut &'t str) -> Result<Line<'t>, String> {
+        let mut line = Vec::with_capacity(self.fields.len());
+        while line.len() < self.fields.len() {
+            let nth = line.len() + 1;
+            line.push(self.value(rest).map_err(|what| format!("has {what} in value {nth}"))?);
+            if let Some(behind) = rest.strip_prefix(self.delimiter) {
+                *rest = behind;
+                continue;
+            }
+            let behind =
+                rest.strip_prefix("\r\n").or(rest.strip_prefix(LINE_ENDS)).or(rest.is_empty().then_some(""));
+            *rest = behind.ok_or_else(|| {
+                format!("has no delimiter = {:?} behind the closing quote of value {nth}; a quote within quotes is written twice", self.delimiter.to_string())
+            })?;
+            return Ok(line);
+        }
+        Err(format!(
+            "has more values than the {} of fields; a value with the delimiter in it stands in quotes",
+            self.fields.len()
+        ))
+    }
+
+    fn value<'t>(&self, rest: &mut &'t str) -> Result<Option<Cow<'t, str>>, &'static str> {
+        let Some(quoted) = rest.strip_prefix('"') else {
+            let (value, behind) =
+                rest.split_at(rest.find([self.delimiter, '\r', '\n']).unwrap_or(rest.len()));
+            if value.trim_start().starts_with('"') {
+                return Err("a blank before the opening quote");
+            }
+            *rest = behind;
+            return Ok((!value.is_empty()).then_some(value.into()));
+        };
+        let mut end = 0;
+        loop {
+            end += quoted[end..].find('"').ok_or("a quote that is not closed")?;
+            *rest = &quoted[end + 1..];
+            if !rest.starts_with('"') {
+                return Ok(Some(quoted[..end].replace("\"\"", "\"").into()));
+            }
+            end += 2;
+        }
+    }
+
+    fn checked<'t>(&self, line: Line<'t>, skips: bool) -> Result<Line<'t>, String> {
+        let (found, wanted) = (line.len(), self.fields.len());
+        if found < wanted {
+            let count =
+                |other: &str| line.iter().flatten().map(|value| value.matches(other).count()).sum::<usize>();
+            let other = [";", "\t", "|", ","]
+                .into_iter()
+                .find(|other| !other.starts_with(self.delimiter) && count(other) + 1 == wanted);
+            let cure = other.map(|other| format!("; delimiter = {other:?} would fit")).unwrap_or_default();
+            return Err(format!("has {found} of the {wanted} values of fields{cure}"));
+        }
+        let is_name = |value: &str| self.fields.iter().any(|name| name.eq_ignore_ascii_case(value.trim()));
+        if !skips
+            && wanted > 1
+            && line[0] != line[1]
+            && line.iter().all(|value| value.as_deref().is_some_and(is_name))
+        {
+            let first = &self.fields[0];
+            return Err(format!(
+                "is a header. If fields has its order, pass over it by a first section with mode = \"skip\" and when = {{ \"value.{first}\" = \"{first}\" }}"
+            ));
+        }
+        Ok(line)
+    }
+
+    fn object(&self, line: &Line<'_>, out: &mut Output) {
+        out.raw("{");
+        for (name, value) in self.fields.iter().zip(line) {
+            out.value(Value::Text(name));
+            out.raw(":");
+            out.value(value.as_deref().map_or(Value::Null, Value::Text));
+            out.raw(",");
+        }
+        out.close("}");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use serde_json::json;
+
+    use super::*;
+
+    fn read(text: &str, delimiter: &str) -> Result<serde_json::Value, String> {
+        let (csv, mut out) =
+            (Csv::new(vec!["id".into(), "note".into()], Some(delimiter))?, Output::default());
+        csv.json(text, false, &mut out).map_err(|(_, message)| message)?;
+        Ok(serde_json::from_str(out.between(0, out.len()).unwrap()).unwrap())
+    }
+
+    #[test]
+    fn a_line_is_the_same_however_it_was_saved() {
+        for text in ["1,5\" nail", "\u{feff}1,5\" nail\r\n", "\n\"1\",\"5\"\" nail\"\r", "1,5\" nail\n\n"] {
+            assert_eq!(read(text, ","), Ok(json!({"id": "1", "note": "5\" nail"})), "{text:?}");
+        }
+    }
+
+    #[test]
+    fn what_could_be_misread_is_refused_with_its_place() {
+        for (text, expected) in [
+            ("", "row 1 of the CSV has 1 of the 2 values"),
+            ("1,a\n2;b", "row 2 of the CSV has 1 of the 2 values of fields; delimiter = \";\" would fit"),
+            ("1,a,", "more values than the 2"),
+            ("1,\"a", "a quote that is not closed in value 2"),
+            ("1,\"a\\\"b\"", "behind the closing quote of value 2"),
+            ("1, \"a\"", "a blank before the opening quote in value 2"),
+            ("Note,ID\na,1", "is a header"),
+        ] {
+            let message = read(text, ",").unwrap_err();
+            assert!(
+                message.starts_with("invalid_record: ") && message.contains(expected),
+                "{text:?}: {message}"
+            );
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn quoted_values_and_nulls_come_back(
+            rows in prop::collection::vec(prop::array::uniform2(prop::option::of("[a\"\r\n,;§\t ]{0,4}")), 2..4),
+            delimiter in "[,;§\t ]",
+        ) {
+            let quoted = |value: Option<String>| value.map(|text| format!("\"{}\"", text.replace('"', "\"\""))).unwrap_or_default();
+            let lines: Vec<String> = rows.iter().map(|row| row.clone().map(quoted).join(&delimiter)).collect();
+            let expected = rows.iter().map(|[id, note]| json!({"id": id, "note": note})).collect();
+            prop_assert_eq!(read(&lines.join("\r\n"), &delimiter), Ok(expected));
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! The text of a schema with all that it imports, as descriptors.
+//!
+//! Must not: open a file. An import is a reference of the schema, or one of those that every registry takes for granted.
+
+use std::cell::RefCell;
+use std::collections::HashMap;
+use std::rc::Rc;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use oncesink_engine::schemas::Registered;
+use prost_reflect::prost::Message as _;
+use prost_reflect::prost_types::FileDescriptorProto;
+use prost_reflect::{FileDescriptor, MessageDescriptor};
+use protox::file::{File, FileResolver, GoogleFileResolver};
+use protox::{Compiler, Error};
+
+use super::bundled;
+use super::options::Notes;
+use crate::format::registered::with_references;
+
+/// A registry has no name for the file itself.
+const OWN: &str = "(schema)";
+
+pub(super) struct Source {
+    /// The one whose messages the indexes of a record count.
+    pub(super) file: FileDescriptor,
+    pub(super) notes: Notes,
+    places: HashMap<String, usize>,
+}
+
+impl Source {
+    /// The error completes "the schema ...".
+    pub(super) fn of(schema: &Registered) -> Result<Self, String> {
+        let references = with_references(schema).into_iter().flat_map(|schema| &schema.references);
+        let named: HashMap<&str, &Registered> =
+            references.map(|(name, schema)| (name.as_str(), &**schema)).chain([(OWN, schema)]).collect();
+        let texts = named.into_iter().map(|(name, schema)| (name.to_owned(), schema.text.clone())).collect();
+        let notes = Rc::<RefCell<Notes>>::default();
+        let mut compiler = Compiler::with_file_resolver(Files { texts, notes: Rc::clone(&notes) });
+        let pool = compiler.open_file(OWN).map_err(|error| unread(&error))?.descriptor_pool();
+        let places = pool.all_messages().map(|message| message.full_name().to_owned()).zip(0..).collect();
+        // A file of nothing but `import public` stands for the one that it imports.
+        let file = std::iter::successors(pool.get_file_by_name(OWN), |file| {
+            file.public_dependencies().next().filter(|_| file.public_dependencies().len() == 1)
+        })
+        .find(|file| file.messages().len() > 0);
+        Ok(Self { file: file.ok_or("declares no message")?, notes: notes.take(), places })
+    }
+
+    /// Among all messages.
+    pub(super) fn place(&self, message: &MessageDescriptor) -> usize {
+        self.places[message.full_name()]
+    }
+}
+
+fn unread(error: &Error) -> String {
+    // Only its Debug has the line.
+    let (with_line, words) = (format!("{error:?}"), error.to_string());
+    if error.is_file_not_found() {
+        return format!("lacks a reference: {words:.300}; register it with one of that name");
+    }
+    format!("is neither proto2 nor proto3: {with_line:.300}")
+}
+
+struct Files {
+    texts: HashMap<String, String>,
+    notes: Rc<RefCell<Notes>>,
+}
+
+impl FileResolver for Files {
+    fn open_file(&self, name: &str) -> Result<File, Error> {
+        let text = self.texts.get(name).cloned().or_else(|| bundled::text(name));
+        let (mut file, is_text) = match (text.as_deref().and_then(serialized), text) {
+            (Some(file), _) => (file, false),
+            (_, Some(text)) => (File::from_source(name, text.trim_start_matches('\u{feff}'))?.into(), true),
+            (_, None) => (GoogleFileResolver::new().open_file(name)?.into(), false),
+        };
+        file.name = Some(name.to_owned());
+        self.notes.borrow_mut().take_from(&mut file, is_text);
+        Ok(file.into())
+    }
+}
+
+/// Clients in Python and .NET register a descriptor in base64, and a registry may hand out what it was given.
+fn serialized(text: &str) -> Option<FileDescriptorProto> {
+    FileDescriptorProto::decode(&*STANDARD.decode(text.trim()).ok()?).ok()
+}

@@ -1,0 +1,26 @@
+//! The words of `format`: only what the bytes of a record cannot say.
+
+use serde::de::{Deserialize, Deserializer, Error};
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Format {
+    Debezium,
+    Text,
+    Csv,
+}
+
+impl<'de> Deserialize<'de> for Format {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        match String::deserialize(deserializer)?.as_str() {
+            "debezium" => Ok(Self::Debezium),
+            "text" => Ok(Self::Text),
+            "csv" => Ok(Self::Csv),
+            word @ ("avro" | "protobuf" | "json" | "json-schema" | "connect-json") => {
+                Err(Error::custom(format_args!(
+                    "{word:?} needs no word, since the bytes say it: leave format out. Records that name a schema need [schema_registry]"
+                )))
+            }
+            word => Err(Error::unknown_variant(word, &["debezium", "text", "csv"])),
+        }
+    }
+}
