@@ -13,7 +13,7 @@ mod unique;
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::{Class, Target};
-use oncesink_sql::plan::{self, Cell, Detail, Mode};
+use oncesink_sql::plan::{self, Cell, Detail, Mode, Typed};
 use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{Fault, Form};
 
@@ -117,6 +117,12 @@ impl plan::Table for Table {
             ));
         }
         Ok(())
+    }
+
+    fn encode_typed(&self, column: usize, value: Typed<'_>, out: &mut Vec<u8>) -> bool {
+        let (Some(kind), start) = (self.kind(column), out.len()) else { return false };
+        value::typed::encode(kind, value, out).is_some()
+            && !(self.numbered == Some(column) && is_zero(kind, &out[start..]))
     }
 
     fn detail(&self, column: usize) -> Detail {

@@ -10,6 +10,7 @@ mod network;
 mod number;
 mod text;
 mod time;
+pub(crate) mod typed;
 mod wire;
 
 use oncesink_engine::Reason;

@@ -16,7 +16,11 @@ pub(super) fn text(
 ) -> Result<(), Fault> {
     let start = out.len();
     TextRule { limit: column.characters, null_character: true }.append(raw, reading, out)?;
-    let text = out.get(start..).unwrap_or_default();
+    check(column, out.get(start..).unwrap_or_default())
+}
+
+/// Whether the column's character set has all characters, and the column room for them in it.
+pub(super) fn check(column: &Text, text: &[u8]) -> Result<(), Fault> {
     column.charset.check(text)?;
     if let Some(limit) = column.bytes
         && column.charset.bytes(text).is_some_and(|bytes| bytes as u64 > limit)

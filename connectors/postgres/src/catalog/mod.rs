@@ -11,7 +11,7 @@ mod types;
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::{Class, Target};
-use oncesink_sql::plan::{self, Cell, Detail, NonFinite};
+use oncesink_sql::plan::{self, Cell, Detail, NonFinite, Typed};
 use oncesink_sql::value::{Fault, Form};
 use sqlx::postgres::types::Oid;
 
@@ -117,6 +117,12 @@ impl plan::Table for Table {
             Some(sort) => value::encode(sort, cell, form, out),
             None => Err(Fault::new(Reason::WrongType, "a value")),
         }
+    }
+
+    #[inline(always)]
+    fn encode_typed(&self, column: usize, value: Typed<'_>, out: &mut Vec<u8>) -> bool {
+        let Some(sort) = self.sort(column) else { return false };
+        sort.element.is_none() && value::typed::encode(&sort.kind, value, out).is_some()
     }
 
     fn detail(&self, column: usize) -> Detail {

@@ -8,6 +8,7 @@ mod interval;
 mod json;
 mod network;
 mod numeric;
+pub(crate) mod typed;
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::Class;

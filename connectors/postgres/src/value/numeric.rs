@@ -3,7 +3,7 @@
 //!
 //! Invariant: digits that the column would cut are a fault. The display scale is the one written, as it would be for the same number in text form.
 
-use oncesink_sql::value::{Decimal, Fault};
+use oncesink_sql::value::{Decimal, Fault, Scaled};
 
 use crate::catalog::NumericBounds;
 
@@ -39,6 +39,27 @@ pub(super) fn encode(
         out.extend_from_slice(&digit.to_be_bytes());
     }
     Ok(())
+}
+
+/// The same by arithmetic; none where that does not reach, or the column may not hold it.
+pub(super) fn scaled(value: Scaled, bounds: Option<&NumericBounds>, out: &mut Vec<u8>) -> Option<()> {
+    const BASE: u64 = 10_000;
+    if bounds.is_some_and(|bounds| !value.fits(bounds.precision, bounds.scale)) {
+        return None;
+    }
+    // The point must stand between two digits of the base.
+    let mut rest =
+        value.unscaled().unsigned_abs().checked_mul([1, 1000, 100, 10][usize::from(value.scale() % 4)])?;
+    let mut weight = if rest == 0 { 0 } else { -1 - i16::from(value.scale().div_ceil(4)) };
+    let (mut digits, mut count) = (0_u128, 0_u16);
+    while rest > 0 {
+        digits = digits >> 16 | u128::from(rest % BASE) << 112;
+        count += u16::from(digits != 0);
+        (rest, weight) = (rest / BASE, weight + 1);
+    }
+    header(count, weight, if value.unscaled() < 0 { NEGATIVE } else { 0 }, value.scale().into(), out);
+    out.extend_from_slice(&digits.to_be_bytes()[..2 * usize::from(count)]);
+    Some(())
 }
 
 /// Whether a numeric of these bounds, or any numeric, holds the value as it is.

@@ -101,6 +101,7 @@ impl<'b> Envelopes<'b> {
     pub(crate) fn value_of(&mut self, record: &Record<'b>) -> Option<Result<Document<'b>, Refusal>> {
         Some(match record.framed_value() {
             Ok(None) => self.value(record.value()?),
+            _ if !self.decoders.has_registry(record) => self.value(record.value()?),
             Ok(Some(framed)) => self.decoders.node(record, framed, record.value_indexes()).map(Document::new),
             Err(why) => Err(invalid(why)),
         })
@@ -171,8 +172,8 @@ impl<'b> Known<'b> {
 /// A value that begins as those of a schema registry do: a zero, and the four bytes of a schema's id.
 fn of_registry(bytes: &[u8], id: u32) -> Refusal {
     let message = format!(
-        "no plain JSON: it begins with the id of a schema ({id}), as Avro, Protobuf and JSON Schema do with a schema registry. JSON is read here: \
-         let the producer write it without a registry, or convert the topic"
+        "no plain JSON: it begins with the id of a schema ({id}), as Avro, Protobuf and JSON Schema do with a schema registry, and no schema \
+         registry is configured; write its url in [schema_registry]"
     );
     (json::utf8(bytes).map_or(Reason::InvalidUtf8, |_| Reason::InvalidJson), message)
 }

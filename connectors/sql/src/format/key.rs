@@ -22,12 +22,17 @@ pub(crate) enum Key<'b> {
 impl<'b> Key<'b> {
     /// A record's key, whatever it is written in.
     pub(crate) fn of(record: &Record<'b>, envelopes: &mut Envelopes<'b>) -> Result<Self, Refusal> {
-        let Some(framed) = record.framed_key().map_err(invalid)? else {
+        let Some(framed) =
+            record.framed_key().transpose().filter(|_| envelopes.decoders.has_registry(record))
+        else {
             return record.key().map_or(Ok(Self::None), |bytes| Self::read(bytes, envelopes));
         };
         // The code of a message stays in front.
         let refused = |(reason, message): Refusal| (reason, format!("{message} (in the key)"));
-        let node = envelopes.decoders.node(record, framed, record.key_indexes()).map_err(refused)?;
+        let node = envelopes
+            .decoders
+            .node(record, framed.map_err(invalid)?, record.key_indexes())
+            .map_err(refused)?;
         if !node.raw.starts_with('{') {
             return Ok(Self::Scalar(node));
         }

@@ -2,9 +2,8 @@
 //!
 //! Must not: know a table, or guess. What only the reader can know stands in the file.
 
-#![allow(dead_code, reason = "not every language has its decoder yet")]
-
 pub(crate) mod arena;
+mod avro;
 pub(crate) mod csv;
 pub(crate) mod debezium;
 pub(crate) mod decoder;

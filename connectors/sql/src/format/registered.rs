@@ -27,7 +27,7 @@ impl Prepared {
         let compiled = match schema.language {
             Language::Protobuf => super::protobuf::compile(schema),
             Language::Json => super::json_schema::compile(schema),
-            other => Err(format!("is in {other}, which is not read")),
+            Language::Avro => super::avro::compile(schema),
         };
         Self { compiled, size: with_references(schema).iter().map(|schema| schema.text.len()).sum() }
     }
@@ -56,6 +56,11 @@ pub(crate) struct Decoders<'b> {
 impl<'b> Decoders<'b> {
     pub(crate) fn new(arena: &'b Arena) -> Self {
         Self { arena, known: BTreeMap::new(), out: Output::default() }
+    }
+
+    /// Without one nothing names a schema: a key may well begin with a zero.
+    pub(super) fn has_registry(&self, record: &Record<'_>) -> bool {
+        !self.known.is_empty() || record.has_registry()
     }
 
     /// The decoder of a key or value, and the bytes for it; the output is ready for them.

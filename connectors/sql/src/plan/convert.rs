@@ -11,7 +11,7 @@ use super::cell::RowCell;
 use super::column::{Detail, NonFinite, Table, Takes};
 use super::keys::{Conversion, Times};
 use crate::format::document::{Document, Node};
-use crate::format::schema::{Kind, Schema};
+use crate::format::schema::{Kind, Schema, Type};
 use crate::format::{debezium, json};
 use crate::value::{self, DAY, Decimal, Fault, Form, Reading, Unit, unscaled};
 
@@ -83,16 +83,22 @@ impl Converter {
     }
 
     pub(super) fn cell<'b>(&self, node: &Node<'b>, writer: Writer<'_, '_>) -> RowCell<'b> {
-        let schema = node.schema.as_deref();
+        self.cell_of(node.raw, node.schema.as_deref(), writer)
+    }
+
+    pub(super) fn cell_of<'b>(
+        &self,
+        raw: &'b str,
+        schema: Option<&Schema>,
+        writer: Writer<'_, '_>,
+    ) -> RowCell<'b> {
         if schema.is_none() && self.is_idle() && matches!(writer, Writer::Anybody) {
-            return RowCell::json(node.raw);
+            return RowCell::json(raw);
         }
         let converted = match self.form.reading {
-            Some(Reading::JsonText) => document(node.raw, schema).map(RowCell::json),
-            _ if self.detail.element.is_some() && node.raw.starts_with('[') => {
-                self.array(node.raw, schema, writer)
-            }
-            _ => self.one(node.raw, schema, writer),
+            Some(Reading::JsonText) => document(raw, schema).map(RowCell::json),
+            _ if self.detail.element.is_some() && raw.starts_with('[') => self.array(raw, schema, writer),
+            _ => self.one(raw, schema, writer),
         };
         converted.unwrap_or_else(RowCell::unfit)
     }
@@ -125,6 +131,9 @@ impl Converter {
         let is_string = raw.starts_with('"');
         if value::is_null(raw) {
             return Ok(RowCell::Null);
+        }
+        if is_string && self.class != Class::Float && schema.is_some_and(|schema| is_no_number(raw, schema)) {
+            return Err(Fault::new(Reason::OutOfRange, "infinity or NaN"));
         }
         if let Some(value) = self.non_finite(raw).filter(|_| is_debezium || schema.is_some()) {
             return Ok(RowCell::NonFinite(value));
@@ -275,6 +284,12 @@ impl Converter {
             _ => RowCell::json(raw),
         })
     }
+}
+
+/// Whether a float is one of those that come as strings. Text and documents would take it for one.
+fn is_no_number(raw: &str, schema: &Schema) -> bool {
+    matches!(schema.of, Type::Float32 | Type::Float64)
+        && matches!(raw, "\"NaN\"" | "\"Infinity\"" | "\"-Infinity\"")
 }
 
 fn is_count(raw: &str) -> bool {

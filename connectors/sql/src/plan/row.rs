@@ -135,6 +135,18 @@ impl<'b> RowReader<'b> {
         mapping.merge.version.map_or(Ok(()), |column| self.read_version(step, column))
     }
 
+    /// Reads only these cells, of which none comes from the value; none unless the record carries them all, and its key is in order.
+    pub(super) fn read_beside<T: Table>(&mut self, step: &Step<'_, 'b, T>, columns: &[usize]) -> Option<()> {
+        if step.mapping.reads_key {
+            step.input.key.as_ref().ok()?;
+            self.check_key_fields(step).ok()?;
+        }
+        for index in columns {
+            self.cells[*index] = Some(self.find(step, *index, step.mapping.sources[*index].as_ref()?).ok()??);
+        }
+        Some(())
+    }
+
     /// Takes a row apart into its fields.
     fn fields<T: Table>(&mut self, step: &Step<'_, 'b, T>, row: Option<&Node<'b>>) -> Result<(), Refusal> {
         let mapping = step.mapping;

@@ -60,12 +60,18 @@ impl Group {
         }
     }
 
+    /// Takes back the cells behind so many bytes.
+    pub(super) fn cut(&mut self, bytes: usize) {
+        self.bytes.truncate(bytes);
+    }
+
     /// Appends a null.
     pub(super) fn null(&mut self) {
         self.bytes.extend_from_slice(&(-1_i32).to_be_bytes());
     }
 
     /// Appends a value with its length in front.
+    #[inline(always)]
     pub(super) fn value<E>(&mut self, write: impl FnOnce(&mut Vec<u8>) -> Result<(), E>) -> Result<(), E> {
         let start = self.bytes.len();
         self.bytes.extend_from_slice(&[0; 4]);
@@ -165,6 +171,15 @@ impl Groups {
         }
         self.last = self.find();
         self.last
+    }
+
+    /// The same for a list of them.
+    #[inline]
+    pub(super) fn of_these(&mut self, columns: usize, carried: &[usize]) -> usize {
+        match self.groups.get(self.last) {
+            Some(last) if last.columns == carried => self.last,
+            _ => self.of(columns, carried.iter().copied()),
+        }
     }
 
     fn find(&mut self) -> usize {

@@ -5,7 +5,8 @@
 
 use std::sync::Arc;
 
-use oncesink_engine::{BadRecord, Batch, Counts, Part, Reason, SinkError, Written};
+use oncesink_engine::schemas::Framed;
+use oncesink_engine::{BadRecord, Batch, Counts, Part, Reason, Record, SinkError, Written};
 
 use super::cell::{RowCell, encode_cell};
 use super::changes::{Changes, RecordAt};
@@ -18,8 +19,12 @@ use super::mapping::Mapping;
 use super::records::Records;
 use super::row::RowReader;
 use super::rows::{Groups, RowAt};
+use super::straight::Straight;
 use super::topic::{Action, Outcome, Step, Topic};
 use crate::format::arena::Arena;
+
+/// Bytes of a row for one of Avro or Protobuf, about.
+const DENSITY: usize = 2;
 
 /// What a stage does to one target.
 struct Work<'m, T> {
@@ -117,9 +122,27 @@ impl<'m, T: Table> Stages<'m, T> {
             self.end_stage();
             self.ordered = ordered;
         }
+        let mut records = part.records();
+        while self.some(topic, index, &mut records) {}
+    }
+
+    /// Takes records until the text that was decoded of them is worth letting go, and says whether more may be left.
+    fn some<'b>(
+        &mut self,
+        topic: &'m Topic<T>,
+        index: usize,
+        part: &mut impl Iterator<Item = Record<'b>>,
+    ) -> bool {
         let arena = Arena::default();
-        let mut records = Records::new(topic, &arena);
-        for record in part.records() {
+        let (mut records, mut straight) = (Records::new(topic, &arena), None);
+        while !arena.is_full() {
+            let Some(record) = part.next() else { return false };
+            if let Ok(Some(framed)) = record.framed_value()
+                && let Some(straight) = straight.get_or_insert_with(|| Straight::new(topic, &arena))
+                && self.straight(straight, topic.targets[0], index, &record, framed).is_some()
+            {
+                continue;
+            }
             let mut steps = 0;
             let outcome = records.read(&record, |step, row| {
                 match step.action {
@@ -140,6 +163,42 @@ impl<'m, T: Table> Stages<'m, T> {
                 }
             }
         }
+        true
+    }
+
+    /// Takes a record the short way; none where it has to go the long one, and has left nothing behind.
+    #[inline(never)]
+    fn straight<'b>(
+        &mut self,
+        straight: &mut Straight<'m, 'b, T>,
+        target: usize,
+        part: usize,
+        record: &Record<'b>,
+        framed: Framed<'b>,
+    ) -> Option<()> {
+        let mapping = straight.mapping;
+        let work = self.open[target]
+            .get_or_insert_with(|| Work::new(mapping, DENSITY * std::mem::take(&mut self.room)));
+        let at = straight.row(record, framed, &mut work.groups)?;
+        work.has_rows = true;
+        self.counts[part].records += 1;
+        if let Some(fold) = &mut work.fold {
+            key_of(mapping, &work.groups, at, &mut self.key);
+            self.same.replace(target, &mut self.key);
+            let (from, counted) =
+                (RecordAt { part, offset: record.offset() }, Some(Counted { part, deletes: false }));
+            let entry = Entry { key: &self.key, from, counted, mapping, row: &straight.beside };
+            let need = if mapping.mode == Mode::Update { Need::Must } else { Need::Make };
+            if fold.put(&entry, at, need, &work.groups, &mut self.counts) != Folded::In {
+                work.groups.group_mut(at.group).drop_row();
+                self.counts[part].records -= 1;
+                return None;
+            }
+        } else if mapping.mode == Mode::InsertIgnore {
+            work.order.push(at);
+        }
+        self.rows[part] += 1;
+        Some(())
     }
 
     pub(super) fn finish(mut self, batch: &Batch) -> Result<Planned, SinkError> {
@@ -206,17 +265,7 @@ impl<'m, T: Table> Stages<'m, T> {
             };
             let key = &mut self.key;
             match at {
-                Some(at) => {
-                    key.clear();
-                    mapping.key.iter().for_each(|column| {
-                        append_key(
-                            &*mapping.table,
-                            *column,
-                            work.groups.cell(at, *column).unwrap_or_default(),
-                            key,
-                        )
-                    });
-                }
+                Some(at) => key_of(mapping, &work.groups, at, key),
                 None => *key = row.key(step)?,
             }
             self.same.replace(target, key);
@@ -282,6 +331,15 @@ impl<'m, T: Table> Stages<'m, T> {
             }
         }
         Ok(false)
+    }
+}
+
+/// The key of an encoded row.
+#[inline]
+fn key_of<T: Table>(mapping: &Mapping<T>, groups: &Groups, at: RowAt, key: &mut Vec<u8>) {
+    key.clear();
+    for column in &mapping.key {
+        append_key(&*mapping.table, *column, groups.cell(at, *column).unwrap_or_default(), key);
     }
 }
 

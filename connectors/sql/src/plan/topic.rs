@@ -4,7 +4,7 @@
 
 use oncesink_engine::{BadRecord, Reason, Record, names};
 
-use super::column::Table;
+use super::column::{Table, Takes};
 use super::config::Mode;
 use super::keys::{Place, Truncate, When};
 use super::mapping::{Mapping, Tombstones, Unknown};
@@ -111,6 +111,23 @@ impl<T: Table> Topic<T> {
         (!takes_value, !MEMBERS.into_iter().any(|name| mapping.key_used.asks(name)))
     }
 
+    /// Whether keys are only taken as bytes. Such a key may begin like one that names a schema, and no registry is asked for that.
+    fn takes_keys_raw(&self) -> bool {
+        let columns = self.mappings().flat_map(|mapping| mapping.sources.iter().zip(mapping.table.columns()));
+        let mut is_raw = false;
+        for (sources, column) in columns {
+            for source in sources.iter().flat_map(Source::each) {
+                match source {
+                    Source::KeyBytes => is_raw = true,
+                    Source::Key(path) if path.is_empty() && column.takes == Takes::Bytes => is_raw = true,
+                    Source::Key(_) | Source::KeyColumn { .. } => return false,
+                    _ => {}
+                }
+            }
+        }
+        is_raw && !self.conditions().any(|place| matches!(place, Place::Record(Path::Key(_))))
+    }
+
     fn refused(&self, record: &Record<'_>, (reason, message): Refusal) -> Box<BadRecord> {
         Box::new(match self.sections.as_slice() {
             [Taker::Write(mapping)] => mapping.bad(record, reason, message, None),
@@ -142,6 +159,7 @@ pub(super) struct Walker<'t, 'b, T> {
     texts: Option<Texts<'t>>,
     /// None where nobody asks for keys.
     keys: Option<Envelopes<'b>>,
+    takes_keys_raw: bool,
     /// Whether an array is so many values, and not the `rows` of one.
     splits: bool,
     takers: Vec<usize>,
@@ -159,9 +177,40 @@ impl<'t, 'b, T: Table> Walker<'t, 'b, T> {
             values: Envelopes::new(opens_value, arena),
             texts: topic.texts(),
             keys: reads_key.then(|| Envelopes::new(opens_key, arena)),
+            takes_keys_raw: topic.takes_keys_raw(),
             splits,
             takers: Vec::new(),
         }
+    }
+
+    #[inline]
+    fn key(&mut self, record: &Record<'b>) -> Result<Key<'b>, Refusal> {
+        match (&mut self.keys, record.key()) {
+            (Some(envelopes), Some(bytes)) if self.takes_keys_raw && record.has_registry() => {
+                Key::read(bytes, envelopes).or(Ok(Key::None))
+            }
+            (Some(envelopes), Some(_)) => Key::of(record, envelopes),
+            _ => Ok(Key::None),
+        }
+    }
+
+    /// Hands over the step that writes a record by the topic's only section, without its value.
+    #[inline(never)]
+    pub(super) fn beside(
+        &mut self,
+        record: &Record<'b>,
+        take: impl FnOnce(&Step<'_, 'b, T>) -> Option<()>,
+    ) -> Option<()> {
+        let (topic, key) = (self.topic, &self.key(record));
+        let input = &Input { topic, takers: &[0], record, value: None, key, nth: None };
+        take(&Step {
+            input,
+            section: 0,
+            mapping: topic.mappings().next()?,
+            action: Action::Write,
+            row: None,
+            element: None,
+        })
     }
 
     /// Hands over the steps of a record in their order, up to the first fault.
@@ -171,10 +220,7 @@ impl<'t, 'b, T: Table> Walker<'t, 'b, T> {
         record: &Record<'b>,
         take: &mut impl FnMut(&Step<'_, 'b, T>) -> Outcome,
     ) -> Outcome {
-        let key = match (&mut self.keys, record.key()) {
-            (Some(envelopes), Some(_)) => Key::of(record, envelopes),
-            _ => Ok(Key::None),
-        };
+        let key = self.key(record);
         let topic = self.topic;
         let unread = |refusal| {
             if topic.skips_unread(record, &key) { Ok(()) } else { Err(topic.refused(record, refusal)) }

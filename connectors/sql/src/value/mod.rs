@@ -12,10 +12,12 @@ pub(crate) use float::shortest;
 pub use float::{double, real};
 mod integer;
 pub use integer::integer;
+mod scaled;
+pub use scaled::Scaled;
 mod string;
 pub use string::{TextRule, characters, null_character, unescape, unescape_into, unicode};
 mod time;
-pub use time::{DAY, Zone, date, instant, time_of_day, time_with_offset, wall, written};
+pub use time::{DAY, Zone, cut, date, instant, time_of_day, time_with_offset, wall, written};
 mod bytes;
 pub use bytes::bytes;
 mod sum;
@@ -164,7 +166,10 @@ pub fn boolean(raw: &str) -> Result<bool, Fault> {
 /// # Errors
 /// Anything else.
 pub fn uuid(raw: &str) -> Result<[u8; 16], Fault> {
-    let text = text(raw)?;
-    let parsed = uuid::Uuid::try_parse(&text).ok().filter(|_| !text.starts_with("urn:"));
-    parsed.map(uuid::Uuid::into_bytes).ok_or(Fault::new(Reason::WrongType, "a string that is no UUID"))
+    uuid_of(&text(raw)?).ok_or(Fault::new(Reason::WrongType, "a string that is no UUID"))
+}
+
+/// The same of a text.
+pub fn uuid_of(text: &str) -> Option<[u8; 16]> {
+    uuid::Uuid::try_parse(text).ok().filter(|_| !text.starts_with("urn:")).map(uuid::Uuid::into_bytes)
 }

@@ -19,6 +19,16 @@ pub struct TextRule {
 }
 
 impl TextRule {
+    /// Appends a text that is no JSON; none where the column does not hold it.
+    #[inline(always)]
+    pub fn append_text(self, text: &str, out: &mut Vec<u8>) -> Option<()> {
+        let bytes = text.as_bytes();
+        let is_short = self
+            .limit
+            .is_none_or(|limit| bytes.len() <= limit as usize || characters(bytes) <= limit as usize);
+        (is_short && (self.null_character || !bytes.contains(&0))).then(|| out.extend_from_slice(bytes))
+    }
+
     /// Appends the text of a value. With `as = "json-text"` objects and arrays are their JSON.
     ///
     /// # Errors

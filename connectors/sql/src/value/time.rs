@@ -220,7 +220,11 @@ fn parse(raw: &str) -> Result<Wall, Fault> {
 }
 
 /// Cuts what a column of fewer digits would round.
-fn cut(micros: i64, digits: u8) -> i64 {
+#[inline]
+pub fn cut(micros: i64, digits: u8) -> i64 {
+    if digits >= 6 {
+        return micros;
+    }
     let unit = 10_i64.pow(u32::from(6_u8.saturating_sub(digits)));
     micros.saturating_sub(micros.rem_euclid(unit))
 }

@@ -10,7 +10,7 @@ mod read;
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::{Class, Target};
-use oncesink_sql::plan::{self, Cell, Detail, quote};
+use oncesink_sql::plan::{self, Cell, Detail, Typed, quote};
 use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{Fault, Form};
 
@@ -97,6 +97,10 @@ impl plan::Table for Table {
             Some(kind) => value::encode(kind, cell, form, out),
             None => Err(Fault::new(Reason::WrongType, "a value")),
         }
+    }
+
+    fn encode_typed(&self, column: usize, value: Typed<'_>, out: &mut Vec<u8>) -> bool {
+        self.kind(column).and_then(|kind| value::typed::encode(kind, value, out)).is_some()
     }
 
     fn detail(&self, column: usize) -> Detail {

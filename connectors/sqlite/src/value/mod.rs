@@ -5,6 +5,7 @@
 
 mod number;
 mod time;
+pub(crate) mod typed;
 
 use std::borrow::Cow;
 

@@ -1,0 +1,113 @@
+//! Which field of a type goes into which column, found once for all its records.
+//!
+//! Invariant: there is a layout only where no record of the type could be bad for the fields that it has or lacks.
+
+use crate::format::decoder::Value;
+use crate::format::schema::Schema;
+use crate::plan::column::{Table, Takes};
+use crate::plan::config::Mode;
+use crate::plan::mapping::{Mapping, Unknown};
+use crate::plan::source::Source;
+use crate::plan::typed::Meaning;
+
+#[derive(Default)]
+pub(super) struct Layout<'b> {
+    /// Those that the rows carry, ascending, and what is put into each.
+    pub(super) columns: Vec<usize>,
+    pub(super) puts: Vec<Put<'b>>,
+    /// Those of them that come from beside the value.
+    pub(super) beside: Vec<usize>,
+    /// The fields of the record at hand.
+    pub(super) values: Vec<Value<'b>>,
+}
+
+pub(super) struct Put<'b> {
+    pub(super) column: usize,
+    pub(super) from: From<'b>,
+    pub(super) takes_null: bool,
+    /// Of a column that comes from the key: the field of its name.
+    pub(super) twin: Option<Field<'b>>,
+}
+
+pub(super) enum From<'b> {
+    Field(Field<'b>),
+    Beside,
+    Nothing,
+}
+
+pub(super) struct Field<'b> {
+    pub(super) nth: usize,
+    pub(super) schema: &'b Schema,
+    pub(super) meaning: Meaning,
+}
+
+/// Whether each value is one row, of which nothing but its key decides what becomes of it.
+pub(super) fn is_simple<T: Table>(mapping: &Mapping<T>) -> bool {
+    let section = &mapping.section;
+    section.when.is_empty()
+        && section.rows.is_none()
+        && !section.is_debezium
+        && section.text.is_none()
+        && mapping.flatten.is_none()
+        && !mapping.replaces()
+        && !mapping.is_statement()
+        && mapping.merge.version.is_none()
+        && mapping.merge.sums.is_empty()
+        && mapping.parts_used.is_empty()
+        && !mapping.table.deletes_reach_other_rows()
+}
+
+impl<'b> Layout<'b> {
+    #[inline(never)]
+    pub(super) fn of<T: Table>(mapping: &Mapping<T>, schema: &'b Schema) -> Option<Self> {
+        let fields = schema.fields()?;
+        let by_slot = by_slot(mapping, schema)?;
+        let mut layout = Self { values: vec![Value::Null; fields.len()], ..Self::default() };
+        for (index, column) in mapping.table.columns().iter().enumerate() {
+            let field = |slot: usize| {
+                let nth = by_slot[slot]?;
+                let schema = &*fields[nth].1;
+                let meaning = match column.takes {
+                    Takes::Unsupported => Meaning::Json,
+                    _ => Meaning::of(&schema.kind, &mapping.converters[index]),
+                };
+                Some(Field { nth, schema, meaning })
+            };
+            let is_key = mapping.key.contains(&index);
+            let from = from(mapping.sources[index].as_ref().map_or(&[], Source::each), field)?;
+            match from {
+                From::Nothing if mapping.optional.contains(&index) => {}
+                From::Nothing if is_key || (column.required && mapping.mode != Mode::Update) => return None,
+                From::Nothing => continue,
+                From::Beside => layout.beside.push(index),
+                From::Field(_) => {}
+            }
+            let twin = mapping.twins.iter().find(|(key, _)| *key == index).and_then(|(_, slot)| field(*slot));
+            layout.columns.push(index);
+            layout.puts.push(Put { column: index, from, takes_null: !column.not_null && !is_key, twin });
+        }
+        Some(layout)
+    }
+}
+
+/// The field of each slot; none at all where the fields without a slot are somebody's concern.
+fn by_slot<T: Table>(mapping: &Mapping<T>, schema: &Schema) -> Option<Vec<Option<usize>>> {
+    let mut by_slot = vec![None; mapping.slots.len()];
+    for (nth, (name, _)) in schema.fields()?.iter().enumerate() {
+        match mapping.slot(name) {
+            Some(slot) => by_slot[slot] = Some(nth),
+            None if mapping.unknown == Unknown::Ignore => {}
+            None => return None,
+        }
+    }
+    by_slot.iter().any(Option::is_some).then_some(by_slot)
+}
+
+/// The first of a column's sources that the type has; none where that takes the value's JSON.
+fn from<'b>(sources: &[Source], field: impl Fn(usize) -> Option<Field<'b>>) -> Option<From<'b>> {
+    match sources {
+        [] => Some(From::Nothing),
+        [Source::Field(slot), rest @ ..] => field(*slot).map(From::Field).or_else(|| from(rest, field)),
+        _ => sources.iter().all(Source::beside_the_value).then_some(From::Beside),
+    }
+}

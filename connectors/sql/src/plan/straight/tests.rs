@@ -1,0 +1,223 @@
+//! Records that name a schema through the whole plan, into a table whose cells are their JSON.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use oncesink_engine::schemas::{Id, Language, Registered, Schemas};
+use oncesink_engine::{Batch, Part, Reason, SinkError, SliceBuilder, TopicPartition};
+use proptest::prelude::*;
+use proptest::sample::select;
+use serde_json::{Value, json};
+
+use crate::plan::{Cell, Column, Mapping, Mappings, Table, Takes, Typed};
+use crate::value::{Fault, Form};
+
+#[derive(Debug)]
+struct Texts {
+    columns: Vec<Column>,
+    typed: AtomicUsize,
+}
+
+impl Table for Texts {
+    fn display(&self) -> String {
+        "t".to_owned()
+    }
+
+    fn columns(&self) -> &[Column] {
+        &self.columns
+    }
+
+    fn encode(&self, _: usize, cell: Cell<'_>, _: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
+        match cell {
+            Cell::Json("13") => return Err(Fault::new(Reason::OutOfRange, "a number")),
+            Cell::Json(raw) => out.extend(raw.bytes()),
+            Cell::Bytes(bytes) => out.extend(hex::encode(bytes).bytes()),
+        }
+        Ok(())
+    }
+
+    /// Leaves something behind of what it does not take.
+    fn encode_typed(&self, _: usize, value: Typed<'_>, out: &mut Vec<u8>) -> bool {
+        self.typed.fetch_add(1, Ordering::Relaxed);
+        let Typed::Int(number) = value else { return false };
+        out.extend(number.to_string().bytes());
+        number < 2
+    }
+
+    fn check_key(&self, _: &[usize]) -> Result<(), String> {
+        Ok(())
+    }
+
+    fn json_types(&self) -> &'static str {
+        "none"
+    }
+}
+
+/// From 1 on: records of these optional numbers. Then a bare number.
+fn schemas() -> Schemas {
+    let record = |fields: &str| {
+        let fields: Value =
+            fields.split(' ').map(|name| json!({"name": name, "type": ["null", "int"]})).collect();
+        json!({"type": "record", "name": "R", "fields": fields})
+    };
+    let all = ["id", "id a", "b a", "a x", "id b"].map(record).into_iter().chain([json!("int")]);
+    Schemas::fixed(
+        (1..)
+            .map(Id::Number)
+            .zip(all.map(|schema| Registered::new(Language::Avro, schema.to_string(), vec![]))),
+    )
+}
+
+type Sent = (Option<Vec<u8>>, Option<Vec<u8>>);
+
+fn avro(schema: u8, bytes: &[u8]) -> Option<Vec<u8>> {
+    Some([&[0, 0, 0, 0, schema], bytes].concat())
+}
+
+#[derive(Debug, Default, PartialEq)]
+struct Outcome {
+    rows: Vec<String>,
+    /// Whatever else a connector is told.
+    rest: String,
+    bad: Vec<(i64, &'static str, String)>,
+}
+
+/// With the number of typed values.
+fn encode(section: &Value, records: &[Sent], schemas: &Schemas) -> (Outcome, usize) {
+    let columns = ["id", "a", "b", "raw"].map(|name| Column {
+        name: name.to_owned(),
+        type_name: "any".to_owned(),
+        takes: if name == "raw" { Takes::Bytes } else { Takes::Plain },
+        not_null: name == "a",
+        required: name == "a",
+        insert_only: false,
+        insertable: true,
+        updatable: true,
+    });
+    let table = Arc::new(Texts { columns: columns.into(), typed: AtomicUsize::new(0) });
+    let mut mappings = Mappings::default();
+    mappings
+        .add("t", Mapping::of(serde_json::from_value(section.clone()).unwrap(), Arc::clone(&table)).unwrap());
+    let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
+    for (offset, (key, value)) in (0..).zip(records) {
+        slice.push(offset, None, None, key.as_deref(), value.as_deref(), []);
+    }
+    let batch = Batch::new(vec![Part::whole(Arc::new(slice.build()))]);
+    schemas.serve(batch.parts());
+    let mut outcome = Outcome::default();
+    match mappings.encode(&batch) {
+        Ok(planned) => {
+            outcome.rest = format!("{:?}", planned.written);
+            for (_, changes) in &planned.targets {
+                outcome.rest += &format!("{:?}{}", changes.order, changes.updates().count());
+                for chosen in changes.groups().chain(changes.updates()).chain([changes.deletes()]) {
+                    let cells =
+                        |nth| chosen.cells(nth).map(|cell| String::from_utf8_lossy(cell.unwrap_or(b"-")));
+                    outcome
+                        .rows
+                        .extend((0..chosen.len()).map(|nth| cells(nth).collect::<Vec<_>>().join("|")));
+                    outcome.rest += &format!("{:?}{:?}", chosen.group.columns, chosen.sources);
+                }
+            }
+        }
+        Err(SinkError::Bad(bad)) => {
+            outcome.bad = bad.into_iter().map(|bad| (bad.offset, bad.code(), bad.message)).collect()
+        }
+        Err(other) => panic!("{other}"),
+    }
+    (outcome, table.typed.load(Ordering::Relaxed))
+}
+
+fn sections() -> Vec<Value> {
+    vec![
+        json!({}),
+        json!({"unknown_fields": "ignore", "columns": {"id": "offset", "b": ["value.x", "value.b", "key"]}}),
+        json!({"mode": "insert-ignore", "columns": {"b": {"from": "value.b", "optional": true}}}),
+        json!({"mode": "upsert", "key": ["id"], "delete": "tombstone"}),
+        json!({"mode": "update", "key": ["id"], "delete": "tombstone"}),
+        json!({"mode": "upsert", "key": ["id"], "key_from": "value", "delete": "none"}),
+    ]
+}
+
+/// A `when` takes a section off the short way.
+fn through_json(section: &Value) -> Value {
+    let mut section = section.clone();
+    section["when"] = json!({"topic": "t"});
+    section
+}
+
+fn sent() -> impl Strategy<Value = Sent> {
+    let key = select(vec![
+        None,
+        Some(b"1".to_vec()),
+        avro(6, &[4]),
+        avro(1, &[2, 2]),
+        avro(1, &[0]),
+        avro(2, &[2, 2, 0]),
+        avro(9, &[]),
+    ]);
+    let field = || select(vec![&[0][..], &[2, 2], &[2, 2], &[2, 4], &[2, 26], &[2]]);
+    let value =
+        (1..8_u8, field(), field()).prop_map(|(schema, one, other)| avro(schema, &[one, other].concat()));
+    (key, prop_oneof![8 => value, 1 => Just(None), 1 => Just(Some(br#"{"a":5}"#.to_vec()))])
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 100, failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn the_short_way_gives_what_the_way_through_json_does(section in select(sections()), mut records in prop::collection::vec(sent(), 60)) {
+        let schemas = schemas();
+        // Again without the bad ones, as a writer does.
+        for _ in 0..2 {
+            let (short, _) = encode(&section, &records, &schemas);
+            let (long, typed) = encode(&through_json(&section), &records, &schemas);
+            prop_assert_eq!((&short, typed), (&long, 0));
+            short.bad.iter().rev().for_each(|(offset, ..)| drop(records.remove(*offset as usize)));
+        }
+    }
+}
+
+#[test]
+fn plain_rows_reach_the_connector_as_typed_values() {
+    for section in sections() {
+        let (outcome, typed) = encode(&section, &[(avro(1, &[2, 2]), avro(2, &[2, 2, 2, 4]))], &schemas());
+        assert!(outcome.rows.len() == 1 && typed > 0, "{section}: {outcome:?}");
+    }
+}
+
+#[test]
+fn no_record_is_lost_where_decoded_text_is_let_go() {
+    let schema = json!({"type": "record", "name": "R", "fields": [{"name": "a", "type": "string"}]});
+    let schemas =
+        Schemas::fixed([(Id::Number(1), Registered::new(Language::Avro, schema.to_string(), vec![]))]);
+    let records = vec![(None, avro(1, &[&[0x80, 0x80, 0x10][..], &[b'x'; 1 << 17]].concat())); 10];
+    assert_eq!(encode(&through_json(&json!({})), &records, &schemas).0.rows.len(), 10);
+}
+
+#[test]
+fn a_key_that_is_taken_as_bytes_names_no_schema() {
+    let records = [(avro(9, &[0, 0, 0xff]), avro(3, &[0, 2, 2]))];
+    let number = json!({"id": {"from": "key", "as": "big-endian"}});
+    for (section, row) in [
+        (json!({"columns": {"raw": "key"}}), "1|-|00000000090000ff"),
+        (json!({"columns": {"raw": "value"}}), "1|-|0000000003000202"),
+        (json!({"columns": number}), "150995199|1|-"),
+        (json!({"format": "debezium", "key": ["id"], "columns": number}), "150995199|1|-"),
+    ] {
+        assert_eq!(encode(&section, &records, &schemas()).0.rows, [row], "{section}");
+    }
+    assert_eq!(encode(&json!({"columns": {"id": "key"}}), &records, &schemas()).0.bad[0].1, "unknown_schema");
+}
+
+#[test]
+fn without_a_registry_a_zero_in_front_names_no_schema() {
+    let (section, none) = (json!({"columns": {"id": "key"}}), Schemas::default());
+    let (outcome, _) = encode(&section, &[(avro(b'x', &[]), Some(br#"{"a":5}"#.to_vec()))], &none);
+    assert_eq!(outcome.rows, [r#""\u0000\u0000\u0000\u0000x"|5"#]);
+    let (outcome, _) = encode(&section, &[(None, avro(1, &[0]))], &none);
+    assert!(
+        matches!(&outcome.bad[..], [(0, "invalid_json", told)] if told.contains("[schema_registry]")),
+        "{outcome:?}"
+    );
+}
