@@ -24,8 +24,7 @@ const VARIABLES: [&str; 2] = ["ONCESINK_LOG", "RUST_LOG"];
 
 /// What others say only when something is wrong; a directive for the same target that comes later wins. What a procedure or a trigger raises
 /// may quote a record, and is in the server's log.
-const OTHERS: &str =
-    "librdkafka=warn,rdkafka=warn,sqlx=warn,sqlx::postgres::notice=off,hyper=warn,hyper_util=warn,axum=warn";
+const OTHERS: &str = "librdkafka=warn,rdkafka=warn,sqlx=warn,sqlx::postgres::notice=off,hyper=warn,hyper_util=warn,axum=warn,ureq=warn,ureq_proto=warn";
 
 /// What this process says on standard error.
 static OUTLET: Outlet = Outlet::new();

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use oncesink::config::{Config, ConfigError, Environment, KafkaSection, Kind, SinkSection};
 use oncesink::inbox::{self, SeenIds};
-use oncesink::letters::{self, Letters, Permissions, Report, Selection};
+use oncesink::letters::{self, Letters, Permissions, Reading, Report, Selection};
 use oncesink::plan::{Account, Outlook, Preview};
 use oncesink::relay::{OutboxStore, Published};
 use oncesink::store::TopicIdentity;
@@ -199,7 +199,10 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
         settings.until_end = until_end;
         let task = SinkTask::new::<S, K>(settings, store, config_of::<S, K>(sink));
         let task = task.start_group(sink.start_group.clone()).mirror_offsets(sink.mirror_offsets);
-        Ok(task.bad_records_max(sink.bad_records_max).dedupe(sink.dedupe.clone()))
+        Ok(task
+            .bad_records_max(sink.bad_records_max)
+            .dedupe(sink.dedupe.clone())
+            .schemas(sink.schemas.clone()))
     }
 
     async fn replay(
@@ -212,8 +215,10 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
     ) -> Result<Report, VerbError> {
         let store = Arc::new(S::of(sink, &sink.group, who)?);
         let (settings, config) = (SinkSettings::new(kafka, sink), config_of::<S, K>(sink));
-        let (kept, dedupe) = (store.letters()?, sink.dedupe.as_ref());
-        Ok(letters::replay::<S, K>(&settings, dedupe, &store, &*kept, &config, selection, permissions).await)
+        let (kept, mut reading) = (store.letters()?, Reading::default());
+        (reading.dedupe, reading.schemas) = (sink.dedupe.clone(), sink.schemas.clone());
+        Ok(letters::replay::<S, K>(&settings, &reading, &store, &*kept, &config, selection, permissions)
+            .await)
     }
 
     async fn rehearse(
@@ -275,6 +280,17 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
         let opened = K::open(config, &[topic.to_owned()], &mut tx).await;
         store.rollback(tx).await;
         let opened = opened?;
+        sink.schemas.answer(&sampled.records, || Self::previewed(&opened, sink, topic, sampled)).await?
+    }
+}
+
+impl<S: Operated, K: Sink<S>> Typed<S, K> {
+    fn previewed(
+        opened: &K,
+        sink: &SinkSection,
+        topic: &str,
+        sampled: &Sampled<'_>,
+    ) -> Result<Previewed, SinkError> {
         let fields: Vec<&str> = sampled.fields.iter().map(String::as_str).collect();
         let previews = |record| match sink.dedupe.as_ref().and_then(|dedupe| dedupe.refuses(record)) {
             Some(bad) => Err(bad.into()),

@@ -1,12 +1,13 @@
 //! `check`: what `run` looks at before it consumes anything, by itself, with a verdict a line.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use oncesink::config::SinkSection;
 use oncesink::kafka::{Monitor, MonitorError, TopicState};
 use oncesink::plan::Met;
 use oncesink::store::operator_rules::{StatusRow, VerbError};
-use oncesink::{BadRecord, Promise, SinkError, TopicIds, Topics, command_hints};
+use oncesink::{BadRecord, Class, Promise, Record, SinkError, TopicIds, Topics, command_hints};
 use serde::Serialize;
 
 use super::cluster::TopicNow;
@@ -19,7 +20,7 @@ pub(super) const SAMPLED: usize = 20;
 
 #[derive(Debug, Serialize)]
 pub(crate) struct Finding {
-    /// `kafka`, `target`, `mapping`, `dedupe` or `offsets`.
+    /// `registry`, `kafka`, `target`, `mapping`, `dedupe` or `offsets`.
     what: &'static str,
     /// Brokers, database or table.
     place: String,
@@ -83,7 +84,7 @@ pub(crate) async fn run(context: &Context) -> Result<Exit, Failed> {
 
 /// Looks at everything; a problem of one part does not hide those of another.
 pub(crate) async fn look(context: &Context) -> Result<Findings, Failed> {
-    let mut findings = Findings::default();
+    let mut findings = Findings { checks: registry(context).await, ..Findings::default() };
     for sink in &context.config.sinks {
         if let Some(relay) = sink.relay() {
             let found = super::relay::check(context, sink, relay).await?;
@@ -113,6 +114,30 @@ pub(crate) async fn look(context: &Context) -> Result<Findings, Failed> {
         }
     }
     Ok(findings)
+}
+
+/// Each URL of the schema registry; one that answers is enough to run.
+async fn registry(context: &Context) -> Vec<Finding> {
+    let Some(sink) = context.config.sinks.first() else { return Vec::new() };
+    let verdicts = sink.schemas.probe().await;
+    let one_answers = verdicts.iter().any(|(_, verdict)| verdict.is_ok());
+    let finding = |(url, verdict): (String, Result<(), String>)| match verdict {
+        Err(why) if one_answers => Finding::warning("registry", url, why),
+        verdict => {
+            let how = if url.starts_with("https") { "TLS" } else { "not encrypted" };
+            Finding::new("registry", url, verdict.map(|()| format!("answers; {how}")))
+        }
+    };
+    verdicts.into_iter().map(finding).collect()
+}
+
+/// The schemas by which these records were read.
+fn schemas_used(sink: &SinkSection, records: &[Record<'_>]) -> Option<String> {
+    let frames = records.iter().flat_map(|record| [record.framed_key(), record.framed_value()]);
+    let ids: BTreeSet<_> = frames.filter_map(|framed| Some(framed.ok()??.0)).collect();
+    let named = |id| Some(format!("schema {id} ({})", sink.schemas.known(id)?.language));
+    let used: Vec<String> = ids.into_iter().filter_map(named).collect();
+    (!used.is_empty()).then(|| used.join(", "))
 }
 
 /// Whatever else `run` would refuse: above all, to fill a table that has rows already.
@@ -352,12 +377,16 @@ async fn mapping(context: &Context, sink: &SinkSection, topic: &str) -> Option<F
         Err(failed) => return Some(Finding::new("mapping", topic, Err(failed.message))),
     };
     let records = sample::in_turn(&parts, SAMPLED);
-    let (fields, previewed) = match sample::previewed(context, sink, topic, records).await {
+    let (fields, previewed) = match sample::previewed(context, sink, topic, records.clone()).await {
         Ok(previewed) => previewed,
+        Err(SinkError::Failed(failure)) if failure.class == Class::Transient => {
+            return Some(Finding::new("mapping", topic, Err(failure.to_string())));
+        }
         // A connector that cannot show what a record becomes.
         Err(_) => return None,
     };
     let outlook = previewed.outlook?;
+    let schemas = Vec::from_iter(schemas_used(sink, &records));
     let place = format!("{topic} -> {}", previewed.target);
     let bad: Vec<&BadRecord> =
         previewed.becomes.iter().filter_map(|becomes| becomes.as_ref().err()).collect();
@@ -398,7 +427,7 @@ async fn mapping(context: &Context, sink: &SinkSection, topic: &str) -> Option<F
     let takes_none =
         !previewed.account.unmet.is_empty() && previewed.becomes.iter().flatten().all(Vec::is_empty);
     let is_wrong = takes_none || bad.len() == sampled || previewed.account.places.iter().any(Met::is_missing);
-    let said = [remarks, vec![said]].concat().join("; ");
+    let said = [remarks, schemas, vec![said]].concat().join("; ");
     Some(
         Finding::new("mapping", place, if is_wrong { Err(said) } else { Ok(said) })
             .warning_if(!bad.is_empty()),

@@ -29,6 +29,7 @@ mod payloads;
 mod pooler;
 mod positions;
 mod rebalance;
+mod registry;
 mod relay;
 mod reports;
 mod secrets;

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
 use oncesink_engine::Sink;
+use oncesink_engine::schemas::Schemas;
 use oncesink_engine::store::Store;
 
 use super::conformance;
@@ -39,6 +40,7 @@ impl<T: Target> Kit<T> {
         let material = Material {
             topic: "kit".into(),
             config: String::new(),
+            schemas: Schemas::default(),
             make: None,
             again: None,
             bad: None,
@@ -54,6 +56,13 @@ impl<T: Target> Kit<T> {
     #[must_use]
     pub fn config(mut self, toml: &str) -> Self {
         toml.clone_into(&mut self.material.config);
+        self
+    }
+
+    /// The schemas that the records name, as [`Schemas::fixed`]: the kit asks no registry.
+    #[must_use]
+    pub fn schemas(mut self, schemas: Schemas) -> Self {
+        self.material.schemas = schemas;
         self
     }
 

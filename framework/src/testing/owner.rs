@@ -294,6 +294,7 @@ pub(crate) fn told(outcome: &Outcome) -> String {
             format!("bad records: {}", bad.join("; "))
         }
         Outcome::RolledBack(failure) => format!("rolled back: {failure} (class {})", failure.class.label()),
+        Outcome::Unfetched => "a schema is not fetched; give the kit Schemas::fixed".to_owned(),
         Outcome::Seen => "an event id is stored already".to_owned(),
         Outcome::Withdrawn => "withdrawn".to_owned(),
         Outcome::InDoubt(failure, _) => format!("in doubt: {failure}"),

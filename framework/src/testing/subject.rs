@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncesink_engine::position::StartPolicy;
+use oncesink_engine::schemas::Schemas;
 use oncesink_engine::store::{Identity, Starts, Store, TopicIdentity, Wanted};
 use oncesink_engine::{BadRecord, Failure, Part, Reason, Sink, SliceBuilder, TopicPartition};
 use serde::de::DeserializeOwned;
@@ -26,6 +27,7 @@ type Make = Box<dyn Fn(u64) -> Message + Send + Sync>;
 pub(crate) struct Material {
     pub(crate) topic: Arc<str>,
     pub(crate) config: String,
+    pub(crate) schemas: Schemas,
     pub(crate) make: Option<Make>,
     pub(crate) again: Option<Make>,
     pub(crate) bad: Option<Make>,
@@ -168,6 +170,7 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
         }
         slice.pass_to(to);
         let mut part = Part::whole(Arc::new(slice.build()));
+        self.material.schemas.serve(std::slice::from_ref(&part));
         for (_, offset) in
             log.aside.iter().filter(|(of, offset)| *of == partition && (from..to).contains(offset))
         {

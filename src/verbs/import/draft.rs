@@ -1,5 +1,7 @@
 //! The file that is being made.
 
+use std::collections::BTreeMap;
+
 use toml::Value;
 
 /// The lines of a section, in the order in which they were set.
@@ -20,6 +22,7 @@ pub(super) struct Draft {
     pub(super) name: String,
     pub(super) kind: &'static str,
     pub(super) kafka: Lines,
+    pub(super) registry: BTreeMap<&'static str, String>,
     pub(super) sink: Lines,
     pub(super) target: Lines,
     /// The table of each topic, or of all.
@@ -40,7 +43,14 @@ impl Draft {
             rows: Lines(rows),
             ..
         } = self;
-        let mut text = format!("[kafka]\n{kafka}\n[sinks.{name}]\n{sink}\n[sinks.{name}.target]\n{target}");
+        let mut text = format!("[kafka]\n{kafka}");
+        if !self.registry.is_empty() {
+            text += "\n[schema_registry]\n";
+            text.extend(
+                self.registry.iter().map(|(key, value)| format!("{key} = {}\n", Value::from(value.as_str()))),
+            );
+        }
+        text += &format!("\n[sinks.{name}]\n{sink}\n[sinks.{name}.target]\n{target}");
         for (topic, table) in &self.tables {
             let mut head = match topic {
                 Some(topic) => format!("[sinks.{name}.tables.{}]", key(topic)),

@@ -8,6 +8,7 @@ mod draft;
 mod kafka;
 mod needless;
 mod read;
+mod registry;
 mod rows;
 mod settings;
 mod tables;

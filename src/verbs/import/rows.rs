@@ -1,9 +1,9 @@
 //! How a record becomes a row: converters, mode, key, deletes and columns.
 
-use super::Maker;
 use super::draft::{self, Draft};
 use super::settings::Settings;
 use super::transforms::{Chain, EXCLUDED, ROUTED, path};
+use super::{Maker, registry};
 
 const JSON: &str = "org.apache.kafka.connect.json.JsonConverter";
 const COORDINATES: [&str; 3] = ["topic", "partition", "offset"];
@@ -181,7 +181,7 @@ impl Rows<'_> {
                 _ if is_key && !self.reads_key => self.settings.replace(key, "nothing: the key is not read"),
                 None => self.settings.remark(
                     key,
-                    "the worker's, which was not seen (--worker); Avro and Protobuf are not read yet",
+                    "the worker's, which was not seen (--worker); Avro and Protobuf need [schema_registry]",
                 ),
                 Some(JSON) => self.settings.replace(
                     key,
@@ -190,16 +190,9 @@ impl Rows<'_> {
                 Some(class) if is_key && (is_number(class) || class.ends_with(".StringConverter")) => {
                     self.settings.take(key, "a bare key")
                 }
-                Some(class) => {
-                    let format =
-                        ["Avro", "Protobuf", "JsonSchema"].into_iter().find(|format| class.contains(format));
-                    let why = format.map_or_else(
-                        || "it has no like here".to_owned(),
-                        |format| format!("{format} and schema registries are not read yet"),
-                    );
-                    self.settings.refuse(key, format!("{class}: {why}; records must be those of {JSON}"));
-                }
-            }
+Some(class) if registry::is_converter(class) => registry::translate(self.settings, self.draft, key),
+Some(class) => self.settings.refuse(key, format!("{class}: it has no like here; these have: JsonConverter, and Confluent's for Avro, Protobuf and JSON Schema")),
+}
             self.settings.replace_all(key, &format!("see {key}"));
         }
     }

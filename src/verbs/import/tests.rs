@@ -31,9 +31,12 @@ fn what_has_no_like_is_refused_by_name() {
         ),
         (
             "value.converter=io.confluent.connect.avro.AvroConverter\nvalue.converter.schema.registry.url=r",
-            "Avro and schema registries",
+            "schema_registry.url: expected",
         ),
-        ("value.converter=io.confluent.connect.protobuf.ProtobufConverter", "Protobuf and"),
+        (
+            "value.converter=io.confluent.connect.protobuf.ProtobufConverter",
+            "schema.registry.url: is missing",
+        ),
         ("connector.class=io.confluent.connect.jdbc.JdbcSourceConnector", "connector.class: must be"),
         ("connection.url=jdbc:oracle:thin:app/hunter2@db", "there are targets for"),
         ("connection.url=jdbc:postgresql://db/shop?sslpassword=hunter2", "no like here: sslpassword"),
@@ -89,6 +92,45 @@ fn settings_become_their_lines_and_secrets_are_not_printed() {
         assert!(text.contains(line) && !verdicts.contains("hunter2"), "{more}: {text}{verdicts}");
     }
     assert!(imported("schema.evolution=basic").unwrap().1.contains("cannot create tables or columns yet"));
+}
+
+#[test]
+fn converters_with_a_registry_become_its_section() {
+    let with = |more: &str| {
+        let lines = format!(
+            "~=io.confluent.connect.avro.AvroConverter\n~.schema.registry.url=https://a,https://b\n{more}"
+        );
+        imported(&lines.replace('~', "value.converter"))
+    };
+    for (more, lines) in [
+        ("~.schemas.enable=true", "[schema_registry]\nurl = \"https://a,https://b\"\n\n"),
+        (
+            "~.basic.auth.credentials.source=USER_INFO\n~.basic.auth.user.info=app:hunter2:x",
+            "password = \"hunter2:x\"",
+        ),
+        (
+            "~.schema.registry.basic.auth.user.info=${file:/s:name}:${file:/s:word}",
+            "username = \"${env:REGISTRY_USERNAME}\"",
+        ),
+        ("~.bearer.auth.token=hunter2", "token = \"hunter2\""),
+        (
+            "~.schema.registry.ssl.truststore.type=PEM\n~.schema.registry.ssl.truststore.location=/ca",
+            "ca = \"/ca\"",
+        ),
+    ] {
+        let (text, verdicts) = with(more).expect(more);
+        assert!(text.contains(lines) && !verdicts.contains("hunter2"), "{more}: {text}{verdicts}");
+    }
+    let keys = "insert.mode=upsert\nprimary.key.mode=record_key\nkey.converter=io.confluent.connect.avro.AvroConverter\nkey.converter.schema.registry.url=https://a";
+    assert!(with(&format!("{keys},https://b")).is_ok());
+    for (more, says) in [
+        (keys, "the same registry"),
+        ("~.basic.auth.user.info=hunter2", "NAME:PASSWORD"),
+        ("~.use.latest.version=true", "no like"),
+        ("~.schema.registry.ssl.truststore.location=/a.jks", "Export PEM"),
+    ] {
+        assert!(with(more).is_err_and(|said| said.contains(says) && !said.contains("hunter2")), "{more}");
+    }
 }
 
 #[test]

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use oncesink::config::{Config, Environment, Known, SinkSection};
 use oncesink::plan::dry::{self, Declared};
-use oncesink::{Part, Record};
+use oncesink::{BadRecord, Part, Record, SinkError};
 use serde_json::json;
 
 use self::rows::Outcome;
@@ -93,6 +93,13 @@ fn try_all(sink: &SinkSection, tables: &[Declared], parts: &[Part]) -> Result<Tr
             .extend(trial.account.remarks().into_iter().map(|(_, remark)| format!("{topic}: {remark}")));
         tried.unknown.extend(trial.unknown);
         for (nth, effects) in places.into_iter().zip(trial.effects) {
+            if matches!(&effects, Err(SinkError::Bad(bad)) if bad.iter().any(|bad| bad.code() == BadRecord::UNKNOWN_SCHEMA))
+            {
+                return Err(Failed::configuration(format!(
+                    "record {} of --records names a schema, and test asks no registry; write it as JSON, or try the topic with oncesink preview",
+                    nth + 1
+                )));
+            }
             let without_id = sink.dedupe.as_ref().and_then(|dedupe| dedupe.refuses(&all[nth]));
             outcomes.push((nth, Outcome::of(without_id.map_or(effects, |bad| Err(bad.into())))?));
         }

@@ -39,7 +39,10 @@ fn collect(
             DeValue::String(text) if Secret::parse(text).is_err() => {
                 let stand_in = match path[..] {
                     [_, _, "target" | "source", "url"] => url,
-                    ["kafka", ..] | [_, _, "target" | "source", "password"] => Some(STAND_IN),
+                    ["schema_registry", "url"] => Some("https://not-set"),
+                    ["kafka" | "schema_registry", ..] | [_, _, "target" | "source", "password"] => {
+                        Some(STAND_IN)
+                    }
                     _ => None,
                 };
                 found.extend(stand_in.map(|stand_in| (value.span(), stand_in)));

@@ -16,12 +16,12 @@ async fn init_has_a_table_for_every_format<H: Home>() {
     let (kafka, home) = (Servers::shared().await.kafka(), H::make("init").await);
     let (folder, stem) = (Folder::with_password_of(home.url()), unique("p"));
     let (mut topics, mut records) = (BTreeMap::new(), Vec::new());
-    for case in case::chosen() {
-        for sent in &case.records {
+    for case in case::chosen().iter().filter(|case| case.schemas.is_empty()) {
+        for (sent, record) in case.records.iter().zip(case.produced().await) {
             let topic = format!("{stem}-{}-{}", case.name, sent.topic.replace('.', "-"));
             let partitions = topics.entry(topic.clone()).or_insert(1);
             *partitions = (sent.partition + 1).max(*partitions);
-            records.push((topic, sent.record()));
+            records.push((topic, record));
         }
     }
     kafka.create_topics(&topics, &[("retention.ms", "-1")]).await;
@@ -51,7 +51,8 @@ async fn init_has_a_table_for_every_format<H: Home>() {
 
 async fn test_calls_bad_what_the_database_does<H: Home>() {
     let mut differences = Vec::new();
-    for case in case::chosen().iter().filter(|case| case.ddl.contains_key(H::KIND)) {
+    for case in case::chosen().iter().filter(|case| case.ddl.contains_key(H::KIND) && case.schemas.is_empty())
+    {
         let bad: Vec<Value> = case.bad.as_ref().map(|bad| bad.on(H::KIND)).unwrap_or_default();
         // These depend on the rows and the partitions that are there.
         let bad = bad

@@ -7,9 +7,12 @@ use std::fs;
 use std::path::Path;
 
 use oncesink_test_support::kafka::Record;
+use oncesink_test_support::registry::{framed, guid_header};
 use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
+
+use super::schemas::{self, Numbers, Schema};
 
 /// Parts of names, with commas between them.
 pub(crate) const ONLY: &str = "ONCESINK_TEST_PAYLOADS";
@@ -24,8 +27,12 @@ pub(crate) struct Case {
     _note: Option<String>,
     pub(crate) ddl: BTreeMap<String, Vec<String>>,
     pub(crate) keys: ByDatabase,
+    #[serde(default)]
+    pub(crate) schemas: Vec<Schema>,
     pub(crate) records: Vec<Sent>,
     pub(crate) rows: BTreeMap<String, Table>,
+    #[serde(default)]
+    pub(crate) types: BTreeMap<String, ByDatabase>,
     pub(crate) bad: Option<ByDatabase>,
     pub(crate) skipped: Option<usize>,
     #[serde(default)]
@@ -33,6 +40,12 @@ pub(crate) struct Case {
 }
 
 impl Case {
+    /// Its records as Kafka gets them, once its schemas are registered.
+    pub(crate) async fn produced(&self) -> Vec<Record> {
+        let numbers = schemas::register(self).await;
+        self.records.iter().map(|sent| sent.record(&numbers)).collect()
+    }
+
     /// Keys of the whole sink would hold for the other cases too.
     pub(crate) fn can_share_a_sink(&self, database: &str) -> bool {
         let keys: BTreeMap<String, Value> = self.keys.on(database);
@@ -73,16 +86,16 @@ pub(crate) struct Sent {
 }
 
 impl Sent {
-    pub(crate) fn record(&self) -> Record {
+    fn record(&self, numbers: &Numbers<'_>) -> Record {
         let mut record = Record::to(self.partition);
         if let Some(timestamp) = self.timestamp {
             record = record.timestamp(timestamp);
         }
         if let Some(key) = &self.key {
-            record = record.key(key.bytes());
+            record = key.put(record, numbers, "__key_schema_id", Record::key);
         }
         if let Some(value) = &self.value {
-            record = record.value(value.bytes());
+            record = value.put(record, numbers, "__value_schema_id", Record::value);
         }
         for (name, text) in &self.headers {
             record = record.header(name, text.as_deref().map(str::as_bytes));
@@ -96,10 +109,35 @@ impl Sent {
 pub(crate) struct Bytes(BTreeMap<String, Box<RawValue>>);
 
 impl Bytes {
+    /// Sets them as key or value, with the id of their schema in front or in this header.
+    fn put(
+        &self,
+        record: Record,
+        numbers: &Numbers<'_>,
+        header: &str,
+        set: fn(Record, Vec<u8>) -> Record,
+    ) -> Record {
+        let member =
+            |name| self.0.get(name).map(|raw| serde_json::from_str::<&str>(raw.get()).expect("a string"));
+        match (member("schema").map(|name| numbers[name]), member("frame"), member("indexes")) {
+            (None, None, None) => set(record, self.bytes()),
+            (Some(number), None, None) => set(record, framed(number, &self.bytes())),
+            (Some(number), Some("header"), indexes) => {
+                let id = [guid_header(number), from_hex(indexes.unwrap_or_default())].concat();
+                set(record, self.bytes()).header(header, Some(&id[..]))
+            }
+            _ => panic!("frame is \"header\" and needs schema, indexes need frame: {:?}", self.0),
+        }
+    }
+
+    /// Without the id of a schema.
     pub(crate) fn bytes(&self) -> Vec<u8> {
         let string = |raw| serde_json::from_str::<String>(raw).expect("a string");
         let forms = self.0.iter().map(|(form, raw)| (form.as_str(), raw.get()));
-        match forms.filter(|(form, _)| *form != "means").collect::<Vec<_>>()[..] {
+        match forms
+            .filter(|(form, _)| !["means", "schema", "frame", "indexes"].contains(form))
+            .collect::<Vec<_>>()[..]
+        {
             [("json", raw)] => raw.into(),
             [("text", raw)] => string(raw).into(),
             [("hex", raw)] => from_hex(&string(raw)),

@@ -7,6 +7,7 @@
 
 pub(crate) mod case;
 mod names;
+mod schemas;
 mod trial;
 mod verdict;
 
@@ -28,6 +29,8 @@ const BAD_TOGETHER: usize = 6;
 async fn all_cases<H: Home>() {
     let mut cases = case::chosen();
     cases.retain(|case| case.ddl.contains_key(H::KIND));
+    // Together, so that few sinks wait for the registry to start.
+    cases.sort_by_key(|case| case.schemas.is_empty());
     let apart = [case::ONLY, "ONCESINK_TEST_EVERYTHING"].iter().any(|name| std::env::var_os(name).is_some());
     let (sharing, mut alone): (Vec<_>, Vec<_>) =
         cases.iter().partition(|case| !apart && case.can_share_a_sink(H::KIND));

@@ -62,7 +62,11 @@ impl<'a> Named<'a> {
     pub(super) fn sql(&self, sql: &str) -> String {
         let ddl = self.case.ddl[self.database].iter().flat_map(|statement| pieces(statement));
         let words: Vec<&str> = ddl.filter(|piece| piece.starts_with(char::is_alphabetic)).collect();
-        let is_created = |piece| words.windows(2).any(|pair| pair[1] == piece && CREATED.contains(&pair[0]));
+        // A table may be made by the sink.
+        let is_created = |piece: &str| {
+            self.case.rows.contains_key(piece)
+                || words.windows(2).any(|pair| pair[1] == piece && CREATED.contains(&pair[0]))
+        };
         pieces(sql).flat_map(|piece| [piece, if is_created(piece) { &self.number } else { "" }]).collect()
     }
 

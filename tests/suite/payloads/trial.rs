@@ -14,7 +14,7 @@ use oncesink_test_support::{Servers, unique};
 
 use super::case::Case;
 use super::names::Named;
-use super::verdict;
+use super::{schemas, verdict};
 use crate::harness::{Home, PATIENCE};
 
 const WHOLE: &str = "whole";
@@ -34,11 +34,13 @@ struct Trial<'a> {
     halves: [Vec<(String, Record)>; 2],
     /// Behind the name of a way, it is the name of its group.
     group: String,
+    /// `[schema_registry]`, if a case needs it.
+    registry: String,
 }
 
 /// A text for each case that ends otherwise than it says; an error if the end is not reached.
 pub(super) async fn run<H: Home>(cases: &[&Case]) -> Result<Vec<String>, String> {
-    let trial = Trial::new(cases, H::KIND, Servers::shared().await.kafka());
+    let trial = Trial::new(cases, H::KIND, Servers::shared().await.kafka()).await;
     let (whole, one_by_one, killed) = tokio::join!(H::make(WHOLE), H::make(ONE_BY_ONE), H::make(KILLED));
     let ways = [(WHOLE, whole.url()), (ONE_BY_ONE, one_by_one.url()), (KILLED, killed.url())];
     let mut sessions = trial.prepare(&ways).await?;
@@ -104,7 +106,8 @@ impl Counts {
 }
 
 impl<'a> Trial<'a> {
-    fn new(cases: &[&'a Case], database: &'static str, kafka: &'static Kafka) -> Self {
+    async fn new(cases: &[&'a Case], database: &'static str, kafka: &'static Kafka) -> Self {
+        let registry = schemas::section(cases).await;
         let named = cases
             .iter()
             .enumerate()
@@ -112,13 +115,14 @@ impl<'a> Trial<'a> {
         let cases: Vec<Named<'_>> = named.collect();
         let mut halves = [Vec::new(), Vec::new()];
         for named in &cases {
-            for (at, sent) in named.case.records.iter().enumerate() {
+            for (at, (sent, record)) in named.case.records.iter().zip(named.case.produced().await).enumerate()
+            {
                 halves[usize::from(at >= named.case.records.len() / 2)]
-                    .push((named.topic(&sent.topic), sent.record()));
+                    .push((named.topic(&sent.topic), record));
             }
         }
         let topics = cases.iter().flat_map(Named::topics).collect();
-        Self { cases, database, kafka, topics, halves, group: unique("") }
+        Self { cases, database, kafka, topics, halves, group: unique(""), registry }
     }
 
     /// Makes tables and topics; gives a session in the place of each way.
@@ -175,6 +179,7 @@ impl<'a> Trial<'a> {
             "[kafka]\nbrokers = {:?}\ngroup.instance.id = \"only\"\nfetch.wait.max.ms = 200\n[http]\nlisten = \"127.0.0.1:0\"\n",
             self.kafka.bootstrap()
         );
+        file += &self.registry;
         let topics: Vec<&String> = self.topics.keys().collect();
         let keys: String = self.cases.iter().map(Named::keys).collect();
         for &(way, url) in ways {

@@ -7,6 +7,18 @@ use serde_json::Value;
 use super::case::from_hex;
 use super::names::Named;
 
+/// How Postgres and MariaDB print types, and how people write them.
+const SPELLINGS: [(&str, &str); 8] = [
+    ("character varying", "varchar"),
+    (" without time zone", ""),
+    (" with time zone", "tz"),
+    ("int(6)", "int"),
+    ("int(10)", "int"),
+    ("int(11)", "int"),
+    ("int(20)", "int"),
+    ("year(4)", "year"),
+];
+
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Bad {
@@ -69,6 +81,9 @@ pub(super) async fn differences(named: &Named<'_>, session: &mut Session) -> Vec
             session.printed(&named.sql(&format!("SELECT {} FROM {name}", table.columns.join(", ")))).await;
         lines.extend(compare(name, table.rows.on(database), found, suffix));
     }
+    for (name, types) in &case.types {
+        lines.extend(other_types(named, session, name, types.on(database)).await);
+    }
     let bad: Vec<Bad> = case.bad.as_ref().map(|bad| bad.on(database)).unwrap_or_default();
     let expected = bad.into_iter().map(|Bad { topic, partition, offset, reason, column }| {
         let attempts = Some("1".to_owned());
@@ -81,6 +96,35 @@ pub(super) async fn differences(named: &Named<'_>, session: &mut Session) -> Vec
     );
     lines.extend(compare("dead letters", expected.collect(), session.printed(&letters).await, suffix));
     lines
+}
+
+/// Compares the types of all columns, in their order.
+async fn other_types(
+    named: &Named<'_>,
+    session: &mut Session,
+    table: &str,
+    mut expected: Vec<String>,
+) -> Option<String> {
+    let name = named.sql(table);
+    let sql = match named.database {
+        "postgres" => format!(
+            "SELECT format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = '{name}'::regclass AND attnum > 0 ORDER BY attnum"
+        ),
+        "mysql" => format!(
+            "SELECT column_type, version() FROM information_schema.columns WHERE table_schema = database() AND table_name = '{name}' ORDER BY ordinal_position"
+        ),
+        _ => format!("SELECT type FROM pragma_table_info('{name}') ORDER BY cid"),
+    };
+    let rows = session.printed(&sql).await;
+    let text =
+        |value: &Option<Vec<u8>>| String::from_utf8_lossy(value.as_deref().unwrap_or_default()).into_owned();
+    if rows.iter().flatten().any(|value| text(value).contains("MariaDB")) {
+        expected.iter_mut().filter(|name| *name == "json").for_each(|name| *name = "longtext".into());
+    }
+    let short =
+        |row: &Printed| SPELLINGS.iter().fold(text(&row[0]), |name, (long, short)| name.replace(long, short));
+    let found: Vec<String> = rows.iter().map(short).collect();
+    (found != expected).then(|| format!("{table}: types {found:?}, not {expected:?}"))
 }
 
 fn compare(name: &str, expected: Vec<Vec<Cell>>, mut found: Vec<Printed>, suffix: &str) -> Vec<String> {

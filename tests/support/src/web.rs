@@ -5,15 +5,17 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
 
 use openssl::pkey::PKey;
-use openssl::ssl::{SslAcceptor, SslMethod};
+use openssl::ssl::{SslAcceptor, SslAcceptorBuilder, SslMethod, SslVerifyMode};
 use openssl::x509::X509;
 
-use crate::tls::Identity;
+use crate::tls::{Authority, Identity};
 
 /// What a client sent.
 pub struct Request {
     /// Method and path, such as `GET /`.
     pub route: String,
+    /// As it came, without the `?`.
+    pub query: String,
     /// Those of the query and of a form, and the headers in lower case.
     fields: HashMap<String, String>,
 }
@@ -32,7 +34,8 @@ impl Request {
         let (route, query) = target.split_once('?').unwrap_or((target, ""));
         let headers = head.iter().filter_map(|line| line.split_once(": "));
         let fields = headers.map(|(name, value)| (name.to_lowercase(), value.to_owned())).collect();
-        let (mut request, mut form) = (Self { route: route.to_owned(), fields }, String::new());
+        let (mut request, mut form) =
+            (Self { route: route.to_owned(), query: query.to_owned(), fields }, String::new());
         reader.take(request.get("content-length").parse().unwrap_or(0)).read_to_string(&mut form).ok()?;
         for (name, value) in query.split('&').chain(form.split('&')).filter_map(|pair| pair.split_once('=')) {
             let value = value.replace('+', " ");
@@ -48,10 +51,27 @@ pub type Answer = Option<(u16, String)>;
 
 /// Serves until the process ends; gives its URL.
 pub fn serve(identity: Option<&Identity>, answer: impl Fn(&Request) -> Answer + Send + 'static) -> String {
+    listen(identity.map(|identity| acceptor(identity).build()), answer)
+}
+
+/// The same for clients with a certificate of this authority.
+pub fn serve_clients_of(
+    authority: &Authority,
+    identity: &Identity,
+    answer: impl Fn(&Request) -> Answer + Send + 'static,
+) -> String {
+    let mut tls = acceptor(identity);
+    tls.cert_store_mut()
+        .add_cert(X509::from_pem(authority.certificate().as_bytes()).expect("PEM"))
+        .expect("an authority");
+    tls.set_verify(SslVerifyMode::PEER | SslVerifyMode::FAIL_IF_NO_PEER_CERT);
+    listen(Some(tls.build()), answer)
+}
+
+fn listen(tls: Option<SslAcceptor>, answer: impl Fn(&Request) -> Answer + Send + 'static) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-    let scheme = if identity.is_some() { "https" } else { "http" };
+    let scheme = if tls.is_some() { "https" } else { "http" };
     let url = format!("{scheme}://{}", listener.local_addr().expect("an address"));
-    let tls = identity.map(acceptor);
     std::thread::spawn(move || {
         for stream in listener.incoming().flatten() {
             match &tls {
@@ -70,10 +90,10 @@ fn exchange(mut stream: impl Read + Write, answer: impl Fn(&Request) -> Answer) 
     stream.write_all(text.as_bytes()).ok()
 }
 
-fn acceptor(identity: &Identity) -> SslAcceptor {
+fn acceptor(identity: &Identity) -> SslAcceptorBuilder {
     let mut tls = SslAcceptor::mozilla_intermediate_v5(SslMethod::tls()).expect("TLS");
     tls.set_certificate(&X509::from_pem(identity.certificate.as_bytes()).expect("PEM"))
         .expect("a certificate");
     tls.set_private_key(&PKey::private_key_from_pem(identity.key.as_bytes()).expect("PEM")).expect("a key");
-    tls.build()
+    tls
 }

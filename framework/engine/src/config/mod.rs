@@ -18,6 +18,7 @@ mod layers;
 mod librdkafka;
 mod located;
 mod redact;
+mod registry;
 mod relay;
 mod resolved;
 mod rules;
@@ -128,6 +129,7 @@ impl Config {
         let node = Node { at: Place::file(name), path: String::new(), value: Value::Table(root) };
         let mut top = Section::of(node, &mut problems);
         let [kafka, http, sinks, relays] = ["kafka", "http", "sinks", "relays"].map(|key| top.take(key));
+        let registry = top.take("schema_registry");
         top.finish();
 
         let section = |node: Option<Node>, key: &str| {
@@ -157,6 +159,9 @@ impl Config {
         }
         if let Some(kafka) = &kafka {
             read.iter_mut().for_each(|sink| sink.target.set_cluster(kafka));
+        }
+        if let Some(schemas) = registry.and_then(|node| registry::read(Section::of(node, &mut problems))) {
+            read.iter_mut().for_each(|sink| sink.schemas = schemas.clone());
         }
         rules::check(&read, &mut problems);
         let config = match (kafka, http) {

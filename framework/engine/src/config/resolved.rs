@@ -68,6 +68,7 @@ impl Resolved {
         let mut keys = Vec::new();
         let mut printer = Printer { reference: &reference, kinds: known.kinds, keys: &mut keys };
         printer.kafka(table_in(&root, &["kafka"]).clone(), &config);
+        printer.section(&["schema_registry"], table_in(&root, &["schema_registry"]));
         printer.section(&["http"], table_in(&root, &["http"]));
         for sink in &config.sinks {
             let [top, _] = sink.keys_in_file();
@@ -249,7 +250,7 @@ impl Printer<'_> {
     /// A variable holds text; in a file the same stands as a number, a boolean or a list.
     fn typed(&self, path: &[&str], key: &str, node: &Node) -> Value {
         let Value::Text(text) = &node.value else { return node.value.clone() };
-        if !node.at.is_variable() || path == ["kafka"] {
+        if !node.at.is_variable() || path == ["kafka"] || path == ["schema_registry"] {
             return node.value.clone();
         }
         let written = text.expose().trim();

@@ -13,6 +13,7 @@ use super::target::{self, Kind, TargetSection};
 use super::tree::{Node, Table, Value};
 use crate::inbox::Dedupe;
 use crate::position::StartPolicy;
+use crate::schemas::Schemas;
 use crate::supervisor::handover;
 use crate::topics::Topics;
 
@@ -46,6 +47,8 @@ pub struct SinkSection {
     pub start_group: Option<String>,
     /// Stored offsets are told to the Kafka group too.
     pub mirror_offsets: bool,
+    /// Those of `[schema_registry]`, which all sinks of a file share.
+    pub schemas: Schemas,
     /// Connections, each with one transaction at a time.
     pub writers: usize,
     /// Limits of one batch.
@@ -269,6 +272,7 @@ pub(crate) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
         tables,
         places: Places { group: group_at, memory: memory_at, batch_bytes: bytes_at },
         relay: None,
+        schemas: Schemas::default(),
     })
 }
 

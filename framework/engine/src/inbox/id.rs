@@ -16,6 +16,7 @@ use crate::config::show_duration;
 use crate::error::{BadRecord, Reason};
 use crate::path::Path;
 use crate::record::Record;
+use crate::schemas::Framed;
 
 const MISSING: &str = "is missing or empty";
 
@@ -87,10 +88,13 @@ impl Dedupe {
     fn read<'r>(&self, record: &Record<'r>) -> Result<Cow<'r, [u8]>, &'static str> {
         let id = match &self.path {
             Path::Header(name) => record.headers().last(name).ok_or(MISSING)?.into(),
-            Path::Value(names) => {
-                field(record.value().ok_or("is missing: a tombstone has no value")?, names)?
+            Path::Value(names) => field(
+                json(record.value().ok_or("is missing: a tombstone has no value")?, record.framed_value())?,
+                names,
+            )?,
+            Path::Key(names) if !names.is_empty() => {
+                field(json(record.key().ok_or(MISSING)?, record.framed_key())?, names)?
             }
-            Path::Key(names) if !names.is_empty() => field(record.key().ok_or(MISSING)?, names)?,
             _ => record.key().ok_or(MISSING)?.into(),
         };
         if id.is_empty() { Err(MISSING) } else { Ok(id) }
@@ -100,6 +104,15 @@ impl Dedupe {
 impl fmt::Display for Dedupe {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "one record for each {} within {}", self.path, show_duration(self.window))
+    }
+}
+
+/// Without the id of a JSON Schema. Only sinks read the other languages.
+fn json<'r>(bytes: &'r [u8], framed: Result<Option<Framed<'r>>, String>) -> Result<&'r [u8], &'static str> {
+    match framed {
+        Ok(Some((_, rest))) if rest.trim_ascii_start().starts_with(b"{") => Ok(rest),
+        Ok(Some(_)) => Err("is not read from Avro or Protobuf; name a header, or the whole key"),
+        _ => Ok(bytes),
     }
 }
 
@@ -143,6 +156,7 @@ mod tests {
             ("header:id", "", ""),
             ("header.id", "", ""),
             ("key", "7", ""),
+            ("value.id", "", "\0\0\0\0\x01{\"id\":7}"),
             ("key.id", r#"{"id": 7 }"#, ""),
             ("value.id", "", r#"{"other":{"id":8},"id":"7"}"#),
             ("value.\"a.b\".id", "", r#"{"a.b":{"\u0069d":"\u0037"}}"#),
@@ -168,6 +182,11 @@ mod tests {
             let bad = id.unwrap_err();
             assert!(bad.code() == "no_id" && !bad.message.contains("secret"), "{bad}");
         }
+    }
+
+    #[test]
+    fn a_field_of_avro_is_refused_with_what_helps() {
+        assert!(id("value.id", "", Some("\0\0\0\0\x01\x0e")).unwrap_err().message.contains("name a header"));
     }
 
     #[test]

@@ -41,6 +41,7 @@ mod monitor;
 #[cfg(feature = "testing")]
 #[doc(hidden)]
 pub mod offline;
+pub(crate) use login::http::proxy_for;
 pub use monitor::{
     ClusterFacts, Ends, Holder, IdAnswer, Monitor, MonitorError, Output, Oversized, PropertySource,
     TopicFacts, TopicState,

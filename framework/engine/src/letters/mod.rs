@@ -8,7 +8,7 @@ mod replay;
 mod report;
 mod transaction;
 
-pub use replay::{Permissions, replay};
+pub use replay::{Permissions, Reading, replay};
 pub use report::{Obstacle, Report};
 
 use std::sync::Arc;

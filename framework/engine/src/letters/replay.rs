@@ -9,13 +9,15 @@ use std::time::Duration;
 
 use super::order::Order;
 use super::{EVERY_OFFSET, History, Letter, NEW, Obstacle, REPLAYED, Replayable, Report, Selection, records};
+use crate::answers::Touches;
 use crate::back_off::back_off;
 use crate::batch::Part;
 use crate::error::{Class, Failure};
 use crate::inbox::Dedupe;
 use crate::kafka::{LogReader, Monitor, TopicState};
 use crate::position::{Interval, after};
-use crate::record::TopicPartition;
+use crate::record::{Record, TopicPartition};
+use crate::schemas::Schemas;
 use crate::sink::Sink;
 use crate::store::Store;
 use crate::supervisor::SinkSettings;
@@ -39,10 +41,20 @@ pub struct Permissions {
     pub write_again: bool,
 }
 
+/// How the sink reads its records: what is set on its [`SinkTask`](crate::SinkTask).
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Reading {
+    /// Where records have their event ids.
+    pub dedupe: Option<Dedupe>,
+    /// Where they get their schemas.
+    pub schemas: Schemas,
+}
+
 /// Writes the new letters of a selection through the sink as it is configured now. Safe to end at any moment, and to run again.
 pub async fn replay<S: Store, K: Sink<S>>(
     settings: &SinkSettings,
-    dedupe: Option<&Dedupe>,
+    reading: &Reading,
     store: &Arc<S>,
     letters: &dyn Replayable<S::Tx>,
     config: &ConfigSource<K::Config>,
@@ -51,7 +63,8 @@ pub async fn replay<S: Store, K: Sink<S>>(
 ) -> Report {
     let mut replay = Replay::<S, K> {
         settings,
-        dedupe,
+        dedupe: reading.dedupe.as_ref(),
+        schemas: &reading.schemas,
         store,
         letters,
         config,
@@ -68,6 +81,7 @@ pub async fn replay<S: Store, K: Sink<S>>(
 pub(super) struct Replay<'r, S: Store, K: Sink<S>> {
     pub(super) settings: &'r SinkSettings,
     pub(super) dedupe: Option<&'r Dedupe>,
+    pub(super) schemas: &'r Schemas,
     pub(super) store: &'r Arc<S>,
     pub(super) letters: &'r dyn Replayable<S::Tx>,
     config: &'r ConfigSource<K::Config>,
@@ -133,8 +147,9 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         let batches = self.batches(&letters);
         if !self.permissions.force {
             for offsets in &batches {
-                for letter in self.records(place, offsets).await?.records() {
-                    pass.order.expect(&letter, &pass.sink.touches(&letter));
+                let part = self.records(place, offsets).await?;
+                for (letter, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
+                    pass.order.expect(&letter, &touches);
                 }
             }
             pass.log = self.log(&pass).await?;
@@ -194,16 +209,24 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
     /// Reads on, up to an offset that is stored.
     pub(super) async fn read_log(&self, pass: &mut Pass<K>, to: i64) -> Result<(), Failure> {
         let Some((log, from)) = pass.log.as_mut().filter(|(_, from)| *from < to) else { return Ok(()) };
-        let within = Interval { from: *from, to };
+        let mut within = Interval { from: *from, to };
         let mut letters = self.list(&Selection::default(), &pass.place, within).await?;
         letters.retain(|letter| letter.status != REPLAYED && !pass.history.went_back_before(letter));
         let unapplied: HashSet<i64> = letters.into_iter().map(|letter| letter.offset).collect();
-        let meet = |record: &crate::Record<'_>| {
-            pass.order.meet(record, &pass.sink.touches(record), !unapplied.contains(&record.offset()));
-        };
-        log.read(within, meet).await.map_err(unread)?;
+        log.begin(within.from).map_err(unread)?;
+        while let Some(part) = log.next(&mut within).await.map_err(unread)? {
+            for (record, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
+                pass.order.meet(&record, &touches, !unapplied.contains(&record.offset()));
+            }
+        }
         *from = to;
         Ok(())
+    }
+
+    async fn touches(&self, sink: &K, part: &Part) -> Result<Vec<Touches>, Failure> {
+        let records: Vec<Record<'_>> = part.records().collect();
+        let ask = || records.iter().map(|record| sink.touches(record)).collect();
+        self.schemas.answer(&records, ask).await
     }
 
     /// The offsets of each transaction.

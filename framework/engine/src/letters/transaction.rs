@@ -13,6 +13,7 @@ use crate::error::{BadRecord, Class, CommitFailure, DataError, Failure, Reason, 
 use crate::inbox::{self, Ids, Sifted};
 use crate::position::{Interval, after};
 use crate::record::TopicPartition;
+use crate::schemas::are_unfetched;
 use crate::sink::{Sink, Statements};
 use crate::store::Store;
 
@@ -103,11 +104,30 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         mut batch: Batch,
         sifted: &Sifted,
     ) -> Result<bool, SinkError> {
+        // A sink may look up its schemas only while it writes.
+        loop {
+            let records = Vec::from_iter(batch.records());
+            let encoded = self.schemas.answer(&records, || pass.sink.encode(&batch)).await??;
+            batch.set_encoded(encoded);
+            let written = self.apply_encoded(pass, &batch, sifted).await;
+            if !are_unfetched(batch.parts()) {
+                return written;
+            }
+        }
+    }
+
+    async fn apply_encoded(
+        &mut self,
+        pass: &mut Pass<K>,
+        batch: &Batch,
+        sifted: &Sifted,
+    ) -> Result<bool, SinkError> {
         let offsets: Vec<i64> = batch.records().map(|letter| letter.offset()).collect();
-        batch.set_encoded(pass.sink.encode(&batch)?);
         let mut tx = self.begin(pass.sink.statements()).await?;
         let written = match self.take(pass, &mut tx, &offsets).await.map_err(of_our_tables)? {
-            true => self.rows(&pass.sink, &mut tx, &batch, sifted).await.map(|()| true),
+            true => {
+                self.rows(&pass.sink, &mut tx, batch, sifted).await.map(|()| !are_unfetched(batch.parts()))
+            }
             false => Ok(false),
         };
         match &written {

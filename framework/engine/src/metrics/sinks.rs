@@ -26,7 +26,7 @@ const UP: (&str, &str) =
 const STANDSTILLS: (&str, &str) = (
     "oncesink_standstills",
     "What does not move for some time, by cause: kafka (the brokers do not answer), login, group, topic (not there, or not ours to read), database, table, \
-     claim (a row that cannot be claimed), stopped (waits for a person's word), stranger (a member of the group has it that is no sink), ended, outbox (a relay does not publish). /readyz says which, and what helps.",
+     claim (a row that cannot be claimed), stopped (waits for a person's word), stranger (a member of the group has it that is no sink), ended, outbox (a relay does not publish), registry (a schema cannot be fetched). /readyz says which, and what helps.",
 );
 
 /// Names of all series per sink.

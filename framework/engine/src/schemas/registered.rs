@@ -2,7 +2,7 @@
 
 use std::any::Any;
 use std::fmt;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 
 /// What a schema is written in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -49,7 +49,7 @@ impl Registered {
     }
 
     fn slot<T: Any + Send + Sync>(&self) -> Arc<OnceLock<Arc<T>>> {
-        let mut slots = self.compiled.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut slots = super::locked(&self.compiled);
         slots.iter().find_map(|slot| Arc::clone(slot).downcast().ok()).unwrap_or_else(|| {
             let slot = Arc::new(OnceLock::<Arc<T>>::new());
             slots.push(slot.clone());

@@ -107,6 +107,7 @@ impl LogLines {
         self.live.moves(&scope, Cause::Topic);
         // The writer says so itself.
         self.live.standstills().moves(&scope, Cause::Database, Instant::now());
+        self.live.standstills().moves(&scope, Cause::Registry, Instant::now());
     }
 
     /// One line for a burst of claims, when all have ended.

@@ -406,8 +406,9 @@ impl<S: Store> Supervisor<S> {
                 let reason = Failure::fatal(reason).of_sink(&self.settings.name).message;
                 self.log_lines.sick(&place, &reason, "; trying again, the others flow on");
             }
-            WriterMessage::Ill(reason) => self.ill(writer, Some(&reason)),
-            WriterMessage::Well => self.ill(writer, None),
+            WriterMessage::Ill(reason) => self.ill(writer, Cause::Database, Some(&reason)),
+            WriterMessage::Well => self.ill(writer, Cause::Database, None),
+            WriterMessage::Registry(reason) => self.ill(writer, Cause::Registry, reason.as_deref()),
             WriterMessage::Settles(token) => self.outside_changes.settles(writer, token),
             WriterMessage::Fatal(failure) => {
                 let failure = failure.of_sink(&self.settings.name);

@@ -4,12 +4,12 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::batch::Part;
 use crate::command_hints;
 use crate::config::OnBadRecord;
-use crate::error::{BadRecord, Failure, SinkError};
+use crate::error::{BadRecord, Class, Failure, SinkError};
 use crate::kafka::{Ends, Monitor};
 use crate::position::StartPolicy;
 use crate::record::{Record, TopicPartition};
@@ -21,6 +21,8 @@ use crate::supervisor::starts;
 /// Records of each partition that are looked at, and how many have to be bad, all of them, to speak for those behind them.
 const SAMPLED: usize = 20;
 const READ_MAX: Duration = Duration::from_secs(5);
+/// For the schemas of all topics together: enough to learn that a registry is not the producers'.
+const SCHEMAS_MAX: Duration = Duration::from_secs(8);
 
 /// Looks at the first records of each topic, and at its last ones before it speaks for all of them.
 ///
@@ -34,21 +36,25 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
     sink: &K,
     partitions: &BTreeMap<Arc<str>, i32>,
 ) -> Result<(), Failure> {
+    let mut patience = if options.schemas.has_registry() { SCHEMAS_MAX } else { Duration::ZERO };
     for (topic, count) in partitions {
         let names_places = sink.account(topic, &[]).is_some_and(|account| !account.places.is_empty());
         if !names_places && settings.on_bad_record == OnBadRecord::Stop {
             continue;
         }
         let places = (0..*count).map(|partition| TopicPartition::new(Arc::clone(topic), partition)).collect();
+        let most = READ_MAX + patience;
         let looked = async {
             let next = next(settings, store, monitor, places).await?;
             let first = records(settings, monitor, &next.logs).await?;
+            fetch::<S, K>(sink, options, topic, &first, &mut patience).await?;
             let Some(bad) = judge::<S, K>(sink, options, topic, &first) else { return Ok(None) };
             // An old topic may begin with records of another kind.
             let last = records(settings, monitor, &next.tails()).await?;
+            fetch::<S, K>(sink, options, topic, &last, &mut patience).await?;
             Ok::<_, Failure>((next.is_new && all_bad::<S, K>(sink, options, &last).is_some()).then_some(bad))
         };
-        match tokio::time::timeout(READ_MAX, looked).await {
+        match tokio::time::timeout(most, looked).await {
             Ok(Ok(Some((count, bad)))) if options.bad_records_max.is_some() => {
                 refuse(settings, topic, count, &bad)?
             }
@@ -106,6 +112,26 @@ async fn records(
     logs: &[(TopicPartition, Ends)],
 ) -> Result<Vec<Part>, Failure> {
     monitor.first_records(&settings.group, logs, SAMPLED).await.map_err(starts::from_kafka)
+}
+
+/// Fetches the schemas that the sink looks up for these records, and takes the time from `patience`.
+async fn fetch<S: Store, K: Sink<S>>(
+    sink: &K,
+    options: &Options,
+    topic: &str,
+    parts: &[Part],
+    patience: &mut Duration,
+) -> Result<(), Failure> {
+    options.schemas.serve(parts);
+    if !options.schemas.has_registry() {
+        return Ok(());
+    }
+    let records: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
+    let ask = || drop((sink.account(topic, &records), all_bad::<S, K>(sink, options, parts)));
+    let began = Instant::now();
+    let fetched = tokio::time::timeout(*patience, options.schemas.answer(&records, ask)).await;
+    *patience = patience.saturating_sub(began.elapsed());
+    fetched.unwrap_or_else(|_| Err(Failure::new(Class::Timeout, "their schemas did not come in time")))
 }
 
 /// Tells what was seen; where all are bad, how many they are and the first of them.

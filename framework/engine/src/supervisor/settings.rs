@@ -9,6 +9,7 @@ use crate::error::Failure;
 use crate::inbox::Dedupe;
 use crate::kafka;
 use crate::position::StartPolicy;
+use crate::schemas::Schemas;
 use crate::topics::Topics;
 use crate::writer::BatchLimits;
 
@@ -180,6 +181,7 @@ pub(crate) struct Options {
     pub(crate) dedupe: Option<Dedupe>,
     pub(crate) start_group: Option<String>,
     pub(crate) mirror_offsets: bool,
+    pub(crate) schemas: Schemas,
 }
 
 impl Default for Options {
@@ -189,6 +191,7 @@ impl Default for Options {
             dedupe: None,
             start_group: None,
             mirror_offsets: false,
+            schemas: Schemas::default(),
         }
     }
 }

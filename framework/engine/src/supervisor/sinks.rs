@@ -10,6 +10,7 @@ use crate::config::BadRecordsMax;
 use crate::error::Failure;
 use crate::inbox::Dedupe;
 use crate::record::TopicPartition;
+use crate::schemas::Schemas;
 use crate::sink::Sink;
 use crate::store::Store;
 use crate::supervisor::live::LiveSink;
@@ -84,6 +85,12 @@ impl SinkTask {
     #[must_use]
     pub fn mirror_offsets(self, mirror_offsets: bool) -> Self {
         Self { options: Options { mirror_offsets, ..self.options }, ..self }
+    }
+
+    /// Where records get the schemas that they name; without this they have none.
+    #[must_use]
+    pub fn schemas(self, schemas: Schemas) -> Self {
+        Self { options: Options { schemas, ..self.options }, ..self }
     }
 
     /// The same within another task, which is given the sink, the switch that stops it, and the signal to stop.

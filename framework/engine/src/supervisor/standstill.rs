@@ -60,6 +60,8 @@ pub(crate) enum Cause {
     Topic,
     /// The database does not answer, or refuses us, or has no room.
     Database,
+    /// The schema registry does not give a schema that records name.
+    Registry,
     /// The target, or a table of ours, is not as it must be.
     Table,
     /// The partition's row cannot be claimed, or its place in the log not be checked.
@@ -73,7 +75,7 @@ pub(crate) enum Cause {
 }
 
 impl Cause {
-    pub(crate) const ALL: [Self; 11] = [
+    pub(crate) const ALL: [Self; 12] = [
         Self::Kafka,
         Self::Login,
         Self::Group,
@@ -85,6 +87,7 @@ impl Cause {
         Self::Stranger,
         Self::Ended,
         Self::Outbox,
+        Self::Registry,
     ];
 
     /// Label value of `oncesink_standstills`.
@@ -96,6 +99,7 @@ impl Cause {
             Self::Group => "group",
             Self::Topic => "topic",
             Self::Database => "database",
+            Self::Registry => "registry",
             Self::Table => "table",
             Self::Claim => "claim",
             Self::Stopped => "stopped",

@@ -9,6 +9,7 @@ use crate::batch::Batch;
 use crate::config::OnBadRecord;
 use crate::error::{Class, Failure, SinkError};
 use crate::inbox::Sifted;
+use crate::schemas::are_unfetched;
 use crate::sink::Sink;
 use crate::store::{Step, Store};
 use crate::writer::gate::Gate;
@@ -53,6 +54,9 @@ impl<K> Opened<K> {
         let encoded = catch_unwind(encoding).unwrap_or_else(|_| {
             Err(Failure::fatal(format!("the connector {:?} panicked while it encoded", K::KIND)).into())
         });
+        if are_unfetched(batch.parts()) {
+            return Err(Failure::new(Class::Transient, "a schema is not fetched yet").into());
+        }
         let verdict = match encoded {
             Ok(encoded) => {
                 batch.set_encoded(encoded);
@@ -121,6 +125,7 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
     ) -> (Outcome, Option<S::Session>) {
         match sink.encode::<S>(&mut self.batch) {
             Ok(()) => {}
+            Err(_) if are_unfetched(self.batch.parts()) => return (Outcome::Unfetched, Some(session)),
             Err(SinkError::Bad(records)) => return (Outcome::Bad(records), Some(session)),
             Err(SinkError::Failed(failure)) => return (Outcome::RolledBack(failure.context("encode")), None),
         }

@@ -10,6 +10,7 @@ mod buffered;
 mod gate;
 mod inbox;
 mod run;
+mod schema_wait;
 pub(crate) mod state;
 mod transaction;
 

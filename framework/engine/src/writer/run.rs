@@ -23,6 +23,7 @@ use crate::error::{BadRecord, Class, DataError, Failure, Reason};
 use crate::kafka::{ClaimNumber, DrainQueue, Item, RawRecord};
 use crate::metrics::emit::{self, Gap, TopicMeter};
 use crate::record::TopicPartition;
+use crate::schemas::{POLL_EVERY, Schemas, are_unfetched};
 use crate::sink::Sink;
 use crate::store::{Fence, Settled, Step, Store};
 use crate::writer::attempt::{Attempt, ConfigSource, Connection, Ended, Opened};
@@ -32,6 +33,7 @@ use crate::writer::batch_builder::{BatchBuilder, BatchLimits};
 use crate::writer::buffered::{Buffered, BufferedCounts};
 use crate::writer::gate::Gate;
 use crate::writer::inbox::Inbox;
+use crate::writer::schema_wait::{SchemaWait, Waited};
 use crate::writer::state::{BadDescription, Break, Effect, Event, Gone, Report, Taken, Verdict, WriterState};
 use crate::writer::transaction::{Outcome, Took};
 
@@ -70,6 +72,8 @@ pub(crate) enum WriterMessage {
     Ill(String),
     /// It commits again.
     Well,
+    /// Why it waits for schemas, for people; none when that is over.
+    Registry(Option<String>),
     /// What is in doubt is about to be settled: its rows will bear this token.
     Settles(Uuid),
     /// The sink cannot go on.
@@ -95,6 +99,7 @@ pub(crate) struct WriterSettings {
     pub(crate) tells_ends: bool,
     /// With `dedupe`.
     pub(crate) inbox: Option<Arc<Inbox>>,
+    pub(crate) schemas: Schemas,
 }
 
 /// The supervisor's end.
@@ -159,6 +164,7 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
         settle_token: None,
         doubtful: None,
         wake_at: None,
+        schema_wait: None,
         trouble: None,
         sick: String::new(),
         holdings,
@@ -231,6 +237,7 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     /// The books of the transaction in doubt, to be counted if it was applied.
     doubtful: Option<(Batch, Box<[TopicBooks]>)>,
     wake_at: Option<Instant>,
+    schema_wait: Option<SchemaWait>,
     /// Since when failures are waited out, and of which kinds they were.
     trouble: Option<(Instant, Vec<Trouble>)>,
     /// The last failure of an object's own.
@@ -338,8 +345,32 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     fn due(&mut self) {
         if self.wake_at.is_some_and(|at| at <= Instant::now()) {
             self.wake_at = None;
-            self.step(Event::BackedOff);
+            if self.waits_for_schemas() {
+                self.wake_at = Some(Instant::now() + POLL_EVERY);
+            } else {
+                self.step(Event::BackedOff);
+            }
         }
+    }
+
+    fn waits_for_schemas(&mut self) -> bool {
+        let Some(wait) = &mut self.schema_wait else { return false };
+        match wait.poll(&self.settings.schemas) {
+            Waited::GoesOn(None) => {}
+            Waited::GoesOn(reason) => self.say(WriterMessage::Registry(reason)),
+            Waited::Over => {
+                self.schema_wait = None;
+                self.say(WriterMessage::Registry(None));
+            }
+        }
+        self.schema_wait.is_some()
+    }
+
+    /// Closes the batch that was being gathered.
+    fn take_parts(&mut self, now: Instant) -> Vec<Part> {
+        let parts = self.gathering.take_parts(now);
+        self.settings.schemas.serve(&parts);
+        parts
     }
 
     /// Pops and dispatches; answers whether the queue may hold more.
@@ -435,7 +466,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         self.next = self.backlog.pop();
         let parts = match &self.next {
             Some(batch) => batch.parts().to_vec(),
-            None if self.gathering.due().is_some_and(|due| due <= now) => self.gathering.take_parts(now),
+            None if self.gathering.due().is_some_and(|due| due <= now) => self.take_parts(now),
             None => return,
         };
         self.holdings.begin(&parts);
@@ -448,7 +479,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Closes a full batch while its predecessors run.
     fn prepare(&mut self) {
         let first = self.backlog.front_mut().is_none();
-        self.backlog.push(Batch::new(self.gathering.take_parts(Instant::now())));
+        let parts = self.take_parts(Instant::now());
+        self.backlog.push(Batch::new(parts));
         if first {
             self.encode_ahead();
         }
@@ -522,6 +554,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         self.gathering.discard(place);
         self.backlog.discard(place);
         self.holdings.discard(place);
+        self.schema_wait.iter_mut().for_each(|wait| wait.discard(place));
     }
 
     fn start_attempt(&mut self, parts: Vec<Part>, steps: Vec<Step>, suspected: bool) {

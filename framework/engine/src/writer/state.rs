@@ -128,6 +128,12 @@ impl WriterState {
         self.phase == Phase::Idle
     }
 
+    /// The parts that run when the back-off is over, during one.
+    pub(crate) fn backing_off(&self) -> Option<Vec<Part>> {
+        let run = self.queue.front().filter(|_| self.phase == Phase::BackingOff)?;
+        Some(run.held.iter().map(|held| held.part.clone()).collect())
+    }
+
     /// Takes a record at `offset`, or not: answers the offset from which a slice that begins with it begins.
     pub(crate) fn take(&mut self, place: &TopicPartition, offset: i64) -> Taken {
         match self.intakes.get_mut(place) {

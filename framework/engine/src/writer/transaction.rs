@@ -11,6 +11,7 @@ use crate::config::OnBadRecord;
 use crate::error::{BadRecord, Class, CommitFailure, Failure, SinkError};
 use crate::inbox::{self, Sighting};
 use crate::record::TopicPartition;
+use crate::schemas::are_unfetched;
 use crate::sink::Sink;
 use crate::store::Store;
 use crate::writer::attempt::Attempt;
@@ -29,6 +30,8 @@ pub enum Outcome {
     Contended(Vec<TopicPartition>),
     /// Rolled back: one of the event ids is stored already.
     Seen,
+    /// Not begun, or rolled back: the sink looked up schemas that are not fetched yet.
+    Unfetched,
     /// Rolled back: these records are bad.
     Bad(Vec<BadRecord>),
     /// Rolled back: these are bad, and too large to be kept as dead letters.
@@ -153,6 +156,7 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         let began = Instant::now();
         self.note_ids(tx, ids).await?;
         let written = match self.call("write", sink.write(tx, &self.batch)).await.map_err(Stop::Dropped)? {
+            _ if are_unfetched(self.batch.parts()) => return Err(Stop::Write(Outcome::Unfetched)),
             Ok(written) => written,
             Err(SinkError::Bad(records)) => return Err(Stop::Write(Outcome::Bad(records))),
             Err(SinkError::Failed(failure)) => {

@@ -98,7 +98,7 @@ fn java_identity(class_path: &str) -> u64 {
     hasher.finish()
 }
 
-pub(super) fn run(mut command: Command) {
+pub(crate) fn run(mut command: Command) {
     let output =
         command.stdin(Stdio::null()).output().unwrap_or_else(|e| panic!("cannot run {command:?}: {e}"));
     assert!(

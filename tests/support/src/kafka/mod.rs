@@ -8,7 +8,7 @@ mod connect;
 mod fetches;
 mod group;
 mod iam;
-mod install;
+pub(crate) mod install;
 mod lasting;
 mod log;
 mod network;

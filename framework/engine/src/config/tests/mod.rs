@@ -238,3 +238,27 @@ fn librdkafka_judges_names_values_and_aliases() {
         assert!(error.starts_with(expected), "{error}");
     }
 }
+
+#[test]
+fn a_schema_registry_is_shown_without_secrets_and_its_mistakes_are_named() {
+    let with = |lines: &str| format!("{SIMPLE}\n[schema_registry]\n{lines}");
+    let variables = [("ONCESINK_SCHEMA_REGISTRY__TOKEN", "4711")];
+    let shown = resolved::resolved(&with("url = 'http://a,https://b/c'"), &variables).toml();
+    assert!(shown.contains("https://b/c") && shown.contains("token = \"***\""), "{shown}");
+    for (lines, says) in [
+        ("", "\"url\" is missing"),
+        ("url = 'registry:8081'", "expected URLs"),
+        ("url = 'http://r:port'", "expected URLs"),
+        ("url = 'http://r,'", "expected URLs"),
+        ("url = 'http://a:hunter2@r'", "write username and password"),
+        ("url = 'http://r'\ntokn = 'hunter2'", "\"token\""),
+        ("url = 'http://r'\npassword = 'hunter2'", "go together"),
+        ("url = 'http://r'\nusername = 'a'\npassword = '${env:NONE}'", "is not set"),
+        ("url = 'http://r'\nusername = 'a'\ntoken = 'hunter2'", "exclude"),
+        ("url = 'http://r'\nca = 'a'", "https://"),
+        ("url = 'https://r'\ncertificate = 'a'\nkey = '-----BEGIN hunter2'", "names of files"),
+    ] {
+        let said = load(&with(lines), &[]).unwrap_err().to_string();
+        assert!(said.contains(says) && !said.contains("hunter2") && said.lines().count() == 1, "{said}");
+    }
+}

@@ -2,7 +2,7 @@
 
 use super::*;
 
-fn resolved(text: &str, variables: &[(&str, &str)]) -> Resolved {
+pub(super) fn resolved(text: &str, variables: &[(&str, &str)]) -> Resolved {
     let known = Known { kafka: &Properties, kinds: KINDS };
     Resolved::parse(text, "oncesink.toml", &environment(variables), &known).unwrap()
 }

@@ -51,9 +51,7 @@ impl Call<'_> {
 
     fn agent(&self, uri: &Uri) -> Result<Agent, NoToken> {
         let tls = TlsConfig::builder().provider(TlsProvider::NativeTls).root_certs(authorities(self.ca)?);
-        // A proxy could read plain HTTP, and would ask the metadata of its own machine.
-        let proxy = Proxy::try_from_env().filter(|_| uri.scheme_str() == Some("https") && !is_local(uri));
-        let config = Agent::config_builder().tls_config(tls.build()).proxy(proxy).max_redirects(0);
+        let config = Agent::config_builder().tls_config(tls.build()).proxy(proxy_for(uri)).max_redirects(0);
         Ok(config.timeout_global(Some(TIMEOUT)).http_status_as_error(false).build().new_agent())
     }
 
@@ -88,6 +86,11 @@ pub(super) fn place(url: &str) -> &str {
 pub(super) fn encoded(pairs: &[(&str, &str)]) -> String {
     let pairs = pairs.iter().map(|(name, value)| format!("{name}={}", utf8_percent_encode(value, ESCAPED)));
     Vec::from_iter(pairs).join("&")
+}
+
+/// A proxy could read plain HTTP, and would ask the metadata of its own machine.
+pub(crate) fn proxy_for(uri: &Uri) -> Option<Proxy> {
+    Proxy::try_from_env().filter(|_| uri.scheme_str() == Some("https") && !is_local(uri))
 }
 
 fn is_local(uri: &Uri) -> bool {

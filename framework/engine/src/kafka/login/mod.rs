@@ -3,7 +3,7 @@
 //! Invariant: every client of the user's brokers is made by [`create`]. Must not: put a token or a secret into words.
 
 mod aws;
-mod http;
+pub(super) mod http;
 mod keeper;
 mod method;
 mod oidc;

@@ -43,24 +43,37 @@ impl Monitor {
 }
 
 impl LogReader {
-    /// Gives the records in order. The partition is assigned anew each time, so that an end of it is not one from before.
+    /// Gives the records in order.
     pub(crate) async fn read(
         &mut self,
         mut within: Interval,
         mut each: impl FnMut(&Record<'_>),
     ) -> Result<(), String> {
-        let mut list = TopicPartitionList::new();
-        list.add_partition_offset(&self.place.topic, self.place.partition, Offset::Offset(within.from))
-            .and_then(|()| self.client.assign(&list))
-            .map_err(|error| error.to_string())?;
-        while !within.is_empty() {
-            let (client, place) = (Arc::clone(&self.client), self.place.clone());
-            let read = tokio::task::spawn_blocking(move || piece(&client, place, within));
-            let part = read.await.map_err(|error| error.to_string())??;
+        self.begin(within.from)?;
+        while let Some(part) = self.next(&mut within).await? {
             part.records().for_each(|record| each(&record));
-            within.from = part.interval().to;
         }
-        self.client.unassign().map_err(|error| error.to_string())
+        Ok(())
+    }
+
+    /// The partition is assigned anew each time, so that an end of it is not one from before.
+    pub(crate) fn begin(&mut self, from: i64) -> Result<(), String> {
+        let mut list = TopicPartitionList::new();
+        list.add_partition_offset(&self.place.topic, self.place.partition, Offset::Offset(from))
+            .and_then(|()| self.client.assign(&list))
+            .map_err(|error| error.to_string())
+    }
+
+    /// Takes some records from the front of what is `left`.
+    pub(crate) async fn next(&mut self, left: &mut Interval) -> Result<Option<Part>, String> {
+        if left.is_empty() {
+            return self.client.unassign().map(|()| None).map_err(|error| error.to_string());
+        }
+        let (client, place, within) = (Arc::clone(&self.client), self.place.clone(), *left);
+        let read = tokio::task::spawn_blocking(move || piece(&client, place, within));
+        let part = read.await.map_err(|error| error.to_string())??;
+        left.from = part.interval().to;
+        Ok(Some(part))
     }
 }
 

@@ -40,6 +40,7 @@ impl<S: Store> Supervisor<S> {
             group: Arc::clone(&settings.group),
             policy: settings.on_bad_record,
             bad_records_max: options.bad_records_max,
+            schemas: options.schemas.clone(),
             inbox: options.dedupe.as_ref().map(|dedupe| writer::Inbox::new(dedupe, &settings.group)),
             told: Arc::default(),
             tells_ends: settings.until_end,

@@ -171,15 +171,15 @@ impl<S: Store> Supervisor<S> {
     }
 
     /// A writer cannot write, whatever it has, or can again. It has said so itself.
-    pub(super) fn ill(&mut self, writer: usize, reason: Option<&str>) {
+    pub(super) fn ill(&mut self, writer: usize, cause: Cause, reason: Option<&str>) {
         let (mut standstills, now) = (self.live.standstills(), Instant::now());
         for (place, _) in self.partitions.iter().filter(|(_, partition)| partition.writer() == Some(writer)) {
             match reason {
                 Some(reason) => {
-                    standstills.stands(place.into(), Cause::Database, "", reason, now);
+                    standstills.stands(place.into(), cause, "", reason, now);
                 }
                 None => {
-                    standstills.moves(&place.into(), Cause::Database, now);
+                    standstills.moves(&place.into(), cause, now);
                 }
             }
         }

@@ -35,9 +35,18 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 Event::InDoubt
             }
             Outcome::Bad(records) => self.bad(records, &batch),
+            Outcome::Unfetched => return self.wait_for_schemas(),
             outcome => self.event_of(outcome),
         };
         self.step(event);
+    }
+
+    /// For those of the parts that are still to be written.
+    fn wait_for_schemas(&mut self) {
+        self.step(Event::RolledBack { class: Class::Transient });
+        if let Some(parts) = self.state.backing_off() {
+            (self.schema_wait, self.wake_at) = (Some(SchemaWait::new(parts)), Some(Instant::now()));
+        }
     }
 
     pub(super) fn count_outcome(&mut self, outcome: &Outcome, batch: &Batch, took: &Took) {
@@ -50,6 +59,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 }
                 self.count_written(batch, books);
             }
+            Outcome::Unfetched => {}
             Outcome::InDoubt(..) => emit::transaction(&group, "in_doubt"),
             Outcome::Bad(records) => {
                 emit::transaction(&group, "rolled_back");
@@ -93,6 +103,9 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         for (topic, records) in topics.iter().filter(|(_, records)| records.len() >= RECORDS_MIN) {
             let account = AssertUnwindSafe(|| opened.sink.account(topic, records));
             let account = catch_unwind(account).ok().flatten().unwrap_or_default();
+            if are_unfetched(batch.parts()) {
+                return;
+            }
             for (name, text) in account.remarks() {
                 self.settings.told.remark(topic, &name, &text);
             }
@@ -146,6 +159,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             Outcome::Seen => self.rolled_back(crate::inbox::overtaken()),
             // Taken care of by the caller, which has the batch.
             Outcome::InDoubt(..) => Event::InDoubt,
+            Outcome::Unfetched => Event::RolledBack { class: Class::Transient },
             Outcome::RolledBack(failure) => self.rolled_back(failure),
         }
     }

@@ -9,6 +9,7 @@ use super::*;
 use crate::batch::{Batch, Part, SliceBuilder};
 use crate::dead_letter::DeadLetter;
 use crate::error::Reason;
+use crate::schemas::{Id, RegistrySettings, Schemas};
 use crate::store::{Claim, EventRow, Fence, Identity, LetterRoom, Row, Settled, Starts, Step, Wanted};
 use crate::writer::attempt::{Connection, Opened};
 use crate::writer::gate::Gate;
@@ -53,6 +54,8 @@ struct Script {
     withdrawn_in_write: bool,
     /// Whether the session is still there when it is asked.
     there: bool,
+    /// Whether the sink looks up a schema while it writes, and goes on without it.
+    looks_up: bool,
 }
 
 impl Script {
@@ -71,11 +74,16 @@ impl Script {
             gate: Arc::default(),
             withdrawn_in_write: false,
             there: true,
+            looks_up: false,
         }
     }
 
     async fn run(&self) -> Outcome {
         let batch = Batch::new((0..2).map(|partition| part(partition, self.bad)).collect());
+        // Nothing here fetches.
+        Schemas::registry(RegistrySettings::new("http://registry.invalid").unwrap())
+            .unwrap()
+            .serve(batch.parts());
         let steps: Vec<Step> = batch.parts().iter().map(step).collect();
         let attempt = self.attempt(batch, steps);
         let (outcome, session) = transaction(&attempt, self, (), &[], &mut Took::default()).await;
@@ -255,8 +263,11 @@ impl Sink<Script> for Script {
         topic.to_owned()
     }
 
-    async fn write(&self, (): &mut (), _: &Batch) -> Result<Written, SinkError> {
+    async fn write(&self, (): &mut (), batch: &Batch) -> Result<Written, SinkError> {
         self.calls.note("write");
+        if self.looks_up {
+            batch.records().for_each(|record| drop(record.schema(Id::Number(1))));
+        }
         if self.withdrawn_in_write {
             self.gate.withdraw();
         }
@@ -390,4 +401,11 @@ async fn a_session_that_its_server_closed_while_it_rested_is_replaced_before_the
             assert_eq!(told.calls.all(), ["rested", "connect"]);
         }
     }
+}
+
+#[tokio::test]
+async fn what_a_sink_wrote_without_its_schema_is_rolled_back() {
+    let script = Script { looks_up: true, ..Script::well() };
+    assert!(matches!(script.run().await, Outcome::Unfetched));
+    assert!(script.calls.all().ends_with(&["write", "rollback"]));
 }

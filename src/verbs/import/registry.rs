@@ -1,0 +1,99 @@
+//! The settings of converters that read by a schema registry.
+
+use std::collections::BTreeMap;
+
+use super::draft::Draft;
+use super::settings::Settings;
+
+const CONVERTERS: [&str; 3] = [
+    "io.confluent.connect.avro.AvroConverter",
+    "io.confluent.connect.protobuf.ProtobufConverter",
+    "io.confluent.connect.json.JsonSchemaConverter",
+];
+
+/// How settings begin that are for those who write, or that change no row.
+const NEEDLESS: [&str; 12] = [
+    "auto.register.",
+    "connect.meta.data",
+    "decimal.format",
+    "enhanced.",
+    "http.",
+    "key.subject.",
+    "max.",
+    "normalize.",
+    "retries.",
+    "schemas.",
+    "ssl.protocol",
+    "value.subject.",
+];
+
+/// The keys of `[schema_registry]`.
+type Keys = BTreeMap<&'static str, String>;
+
+pub(super) fn is_converter(class: &str) -> bool {
+    CONVERTERS.contains(&class)
+}
+
+/// `converter` is `key.converter` or `value.converter`.
+pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, converter: &str) {
+    let (prefix, mut keys) = (format!("{converter}."), Keys::new());
+    for key in settings.open(&prefix) {
+        let name = key.trim_start_matches(&prefix).trim_start_matches("schema.registry.");
+        setting(settings, &mut keys, &key, name);
+    }
+    if !keys.contains_key("url") {
+        settings.refuse(&format!("{prefix}schema.registry.url"), "is missing");
+    } else if !draft.registry.is_empty() && draft.registry != keys {
+        settings.refuse(converter, "keys and values must have the same registry and login");
+    }
+    settings.replace(converter, "its format is recognised; null stays null, whatever its default");
+    draft.registry = keys;
+}
+
+fn setting(settings: &mut Settings, keys: &mut Keys, key: &str, name: &str) {
+    let Some(value) = settings.get(key) else { return };
+    let is_pem = settings.get(&key.replace(".location", ".type")).is_some_and(|kind| kind == "PEM");
+    let taken: Vec<(&'static str, &str)> = match (name, value.as_str()) {
+        ("url", url) => vec![("url", url)],
+        ("bearer.auth.token", token) => vec![("token", token)],
+        ("basic.auth.user.info", both) => {
+            match login(both) {
+                Some((name, password)) => vec![("username", name), ("password", password)],
+                None => return settings.refuse(
+                    key,
+                    "expected NAME:PASSWORD; each may be a reference to a config provider, not both in one",
+                ),
+            }
+        }
+        ("ssl.truststore.location", file) if is_pem => vec![("ca", file)],
+        ("ssl.keystore.location", file) if is_pem => vec![("certificate", file), ("key", file)],
+        ("ssl.truststore.type" | "ssl.keystore.type", "PEM") => {
+            return settings.replace(key, "certificates are always PEM");
+        }
+        ("basic.auth.credentials.source", "USER_INFO")
+        | ("bearer.auth.credentials.source", "STATIC_TOKEN") => {
+            return settings.replace(key, "the login in [schema_registry]");
+        }
+        ("use.latest.version", "false") => {
+            return settings.replace(key, "a record is read by its own schema");
+        }
+        _ if NEEDLESS.iter().any(|begin| name.starts_with(begin)) => {
+            return settings.replace(key, "nothing: not needed");
+        }
+        _ if name.starts_with("ssl.") => {
+            return settings.refuse(key, "Java's stores are not read. Export PEM files, and name them in [schema_registry] afterwards: ca, certificate, key");
+        }
+        _ => return settings.refuse(key, "has no like in [schema_registry]"),
+    };
+    for (ours, value) in &taken {
+        keys.insert(ours, settings.secret(key, value, &format!("REGISTRY_{}", ours.to_uppercase())));
+    }
+    let names: Vec<&str> = taken.iter().map(|(ours, _)| *ours).collect();
+    settings.take(key, format!("{} in [schema_registry]", names.join(" and ")));
+}
+
+/// A reference has colons of its own.
+fn login(both: &str) -> Option<(&str, &str)> {
+    let colon = if both.starts_with("${") { both.find("}:")? + 1 } else { both.find(':')? };
+    Some((&both[..colon], &both[colon + 1..]))
+}

@@ -1,0 +1,55 @@
+//! The schemas of a case, in a registry that is started only for cases that have some.
+
+use std::collections::BTreeMap;
+
+use oncesink_test_support::registry::{Front, Registry};
+use serde::Deserialize;
+use serde_json::Value;
+use serde_json::value::RawValue;
+
+use super::case::Case;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Schema {
+    name: String,
+    subject: String,
+    #[serde(rename = "type")]
+    language: String,
+    /// Not parsed: the order of a JSON Schema's properties is that of the columns.
+    schema: Box<RawValue>,
+    #[serde(default)]
+    references: Vec<Value>,
+}
+
+/// By the names that the case has for its schemas.
+pub(super) type Numbers<'c> = BTreeMap<&'c str, u32>;
+
+/// Under subjects of the case's own; a second time changes nothing.
+pub(super) async fn register(case: &Case) -> Numbers<'_> {
+    let own = |subject: &str| format!("{}-{subject}", case.name);
+    let mut numbers = Numbers::new();
+    for Schema { name, subject, language, schema, references } in &case.schemas {
+        let text = match language.as_str() {
+            "PROTOBUF" => serde_json::from_str::<Vec<String>>(schema.get()).expect("lines").join("\n"),
+            _ => schema.get().to_owned(),
+        };
+        let mut references = references.clone();
+        for reference in &mut references {
+            reference["subject"] = own(reference["subject"].as_str().expect("a subject")).into();
+        }
+        numbers.insert(
+            name,
+            Registry::shared().await.register(&own(subject), language, &text, &references).await,
+        );
+    }
+    numbers
+}
+
+/// The lines of a configuration that these cases need.
+pub(super) async fn section(cases: &[&Case]) -> String {
+    if cases.iter().all(|case| case.schemas.is_empty()) {
+        return String::new();
+    }
+    format!("[schema_registry]\nurl = {:?}\n", Front::of(Registry::shared().await).url())
+}

@@ -1,0 +1,77 @@
+//! Records in Avro, and a real registry behind a front that fails in every way.
+
+mod outages;
+mod verbs;
+
+use std::ops::Range;
+
+use oncesink_test_support::kafka::Record;
+use oncesink_test_support::registry::{Front, Registry, framed};
+use oncesink_test_support::unique;
+use serde_json::json;
+
+use crate::harness::{PATIENCE, Rig};
+
+const PASSWORD: &str = "first-4711";
+
+/// A sink that keeps dead letters, so that a record which is called bad is missed among the rows.
+struct Stage {
+    rig: Rig,
+    front: Front,
+}
+
+impl Stage {
+    async fn new(registry: &Registry, partitions: i32) -> Self {
+        let mut stage = Self { rig: Rig::new("registry", partitions).await, front: Front::of(registry) };
+        stage.rig.kafka_lines = section(stage.front.url());
+        stage.rig.sink_lines = "writers = 1\non_bad_record = \"dead-letter\"\n".into();
+        stage
+    }
+
+    /// Three more records for each partition.
+    async fn send(&mut self, schema: u32) {
+        let next = self.rig.produced_each()[0];
+        let records =
+            (0..self.rig.partitions).flat_map(|partition| records(schema, partition, next..next + 3));
+        self.rig.kafka.produce(&self.rig.topic, Vec::from_iter(records)).await;
+        self.rig.add_produced(3);
+    }
+
+    async fn letters(&self) -> i64 {
+        self.rig.schema.count("oncesink_dead_letters").await
+    }
+
+    async fn verb(&self, line: &str) -> (i32, String) {
+        let (code, lines) = self.rig.command(&Vec::from_iter(line.split(' '))).run(PATIENCE).await;
+        (code, lines.iter().map(|line| format!("{}\n", line.text)).collect())
+    }
+
+    async fn says(&self, line: &str, succeeds: bool, words: &str) {
+        let (code, said) = self.verb(line).await;
+        assert!(
+            (code == 0) == succeeds && said.contains(words),
+            "{line}: {code}, without {words:?}:\n{said}"
+        );
+    }
+}
+
+fn section(url: &str) -> String {
+    format!("[schema_registry]\nurl = {url:?}\nusername = \"sink\"\npassword = {PASSWORD:?}\n")
+}
+
+async fn schema_named(registry: &Registry, name: &str) -> u32 {
+    let fields = json!([{ "name": "partition_id", "type": "int" }, { "name": "seq", "type": "long" }]);
+    registry
+        .register(name, "AVRO", &json!({ "type": "record", "name": name, "fields": fields }).to_string(), &[])
+        .await
+}
+
+/// One that no process has fetched.
+async fn new_schema(registry: &Registry) -> u32 {
+    schema_named(registry, &unique("row")).await
+}
+
+/// Avro writes a number below 64 as one byte, doubled.
+fn records(schema: u32, partition: i32, seqs: Range<i64>) -> impl Iterator<Item = Record> {
+    seqs.map(move |seq| Record::to(partition).value(framed(schema, &[2 * partition as u8, 2 * seq as u8])))
+}

@@ -1,0 +1,155 @@
+//! Whatever befalls the registry, records wait and none is bad.
+
+use std::time::{Duration, Instant};
+
+use oncesink_test_support::eventually;
+use oncesink_test_support::process::Process;
+use oncesink_test_support::registry::{Mood, Registry};
+use oncesink_test_support::scrape::Http;
+
+use super::{PASSWORD, Stage, new_schema, records, schema_named, section};
+use crate::harness::{Home, PATIENCE};
+
+impl Stage {
+    async fn logged(&self, process: &Process, words: &str) {
+        eventually(PATIENCE, || async {
+            assert_eq!(self.letters().await, 0, "{}", process.text());
+            process.text().contains(words).then_some(())
+        })
+        .await;
+    }
+
+    /// Waits until `/readyz`, the metric and `status` all tell it, or none does.
+    async fn shown(&self, http: &Http, words: &str, is_shown: bool) {
+        eventually(PATIENCE, || async {
+            let places = [
+                http.get("/readyz").await.1.contains(words),
+                http.scrape().await.sum("oncesink_standstills", &[("cause", "registry")]) > 0.0,
+                self.verb("status").await.1.contains(words),
+            ];
+            (places == [is_shown; 3]).then_some(())
+        })
+        .await;
+    }
+
+    async fn all_are_rows(&self) {
+        assert_eq!(self.letters().await, 0);
+        self.rig.all_once().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn records_wait_for_a_registry_that_is_away() {
+    let registry = Registry::shared().await;
+    let mut stage = Stage::new(registry, 2).await;
+    stage.front.play(Mood::Away);
+    stage.send(new_schema(registry).await).await;
+    let process = stage.rig.run();
+    stage.logged(&process, "HTTP 503").await;
+    stage.front.play(Mood::Login("sink:first-4711"));
+    stage.all_are_rows().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_standstill_is_told_in_four_places() {
+    let registry = Registry::shared().await;
+    let mut stage = Stage::new(registry, 2).await;
+    let process = stage.rig.run();
+    let http = Http::of(&process).await;
+    for (mood, words) in [
+        (Mood::Away, "is not available"),
+        (Mood::Login("sink:other"), "refuses the login"),
+        (Mood::Slow, "is slow to answer"),
+    ] {
+        stage.front.play(mood);
+        let before = process.text().matches(words).count();
+        stage.send(new_schema(registry).await).await;
+        stage.shown(&http, words, true).await;
+        stage.front.play(Mood::Well);
+        stage.all_are_rows().await;
+        stage.shown(&http, words, false).await;
+        assert_eq!(process.text().matches(words).count(), before + 1, "{}", process.text());
+    }
+    assert!(!process.text().contains(PASSWORD));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_follower_that_lacks_a_schema_for_three_seconds_makes_no_bad_record() {
+    let registry = Registry::shared().await;
+    let mut stage = Stage::new(registry, 1).await;
+    stage.send(new_schema(registry).await).await;
+    let process = stage.rig.run();
+    stage.all_are_rows().await;
+    let schema = new_schema(registry).await;
+    stage.front.play(Mood::Lacks(schema));
+    stage.send(schema).await;
+    tokio::join!(tokio::time::sleep(Duration::from_secs(3)), stage.logged(&process, "to catch up"));
+    stage.front.play(Mood::Well);
+    stage.all_are_rows().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_outage_of_two_minutes_and_a_restart_make_no_bad_record() {
+    let mut registry = Registry::start().await;
+    let mut stage = Stage::new(&registry, 2).await;
+    stage.rig.kafka_lines = section(registry.url());
+    let both = async |registry: &Registry| {
+        [schema_named(registry, "old").await, schema_named(registry, "new").await]
+    };
+    let [old, new] = both(&registry).await;
+    stage.send(old).await;
+    let process = stage.rig.run();
+    stage.all_are_rows().await;
+
+    registry.kill();
+    stage.send(old).await;
+    stage.all_are_rows().await;
+    stage.send(new).await;
+    stage.logged(&process, "does not answer").await;
+    tokio::time::sleep(Duration::from_secs(120)).await;
+
+    registry.restart().await;
+    stage.logged(&process, "has lost schemas").await;
+    // Empty for longer than a follower may lag.
+    tokio::time::sleep(Duration::from_secs(12)).await;
+    assert_eq!(both(&registry).await, [old, new]);
+    stage.all_are_rows().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_silent_registry_holds_up_neither_a_revoke_nor_a_stop() {
+    let registry = Registry::shared().await;
+    let mut stage = Stage::new(registry, 2).await;
+    stage.send(new_schema(registry).await).await;
+    let waiting = stage.rig.run();
+    stage.all_are_rows().await;
+    stage.front.play(Mood::Slow);
+    stage.send(new_schema(registry).await).await;
+    stage.logged(&waiting, "is slow to answer").await;
+
+    stage.rig.kafka_lines = section(registry.url());
+    let _other = stage.rig.run();
+    stage.rig.rows_reach(stage.rig.expected() - 3).await;
+    waiting.terminate();
+    assert_eq!(waiting.wait_exit(Duration::from_secs(5)).await, 0);
+    stage.all_are_rows().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_hundred_unknown_ids_do_not_cost_seconds_each() {
+    let registry = Registry::shared().await;
+    let mut stage = Stage::new(registry, 1).await;
+    stage.rig.sink_lines += "batch.rows = 1";
+    stage.send(new_schema(registry).await).await;
+    let unknown = (1_000_000..1_000_100).flat_map(|schema| records(schema, 0, 0..1));
+    stage.rig.kafka.produce(&stage.rig.topic, Vec::from_iter(unknown)).await;
+    stage.send(new_schema(registry).await).await;
+    let began = Instant::now();
+    stage.rig.run_until_end().await;
+    assert!(began.elapsed() < Duration::from_secs(60), "{:?}", began.elapsed());
+    stage.rig.each_once().await;
+    assert_eq!(
+        stage.rig.schema.texts("SELECT reason FROM oncesink_dead_letters").await,
+        ["unknown_schema"; 100]
+    );
+}

@@ -1,0 +1,83 @@
+//! Stands before a registry: answers GUIDs, asks for a login, and plays one that is away, slow or behind.
+
+use std::sync::{Arc, Condvar, Mutex};
+
+use uuid::Uuid;
+
+use super::{Registry, get};
+use crate::web::{self, Answer, Request};
+
+/// A schema's GUID is this with its number at the end.
+const GUIDS: u128 = 0x5c4e_3a00_0000_4000_8000_0000_0000_0000;
+
+/// How a front answers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Mood {
+    /// As the registry does.
+    Well,
+    /// 503.
+    Away,
+    /// Not before the mood changes.
+    Slow,
+    /// 401 without this `name:password`.
+    Login(&'static str),
+    /// 404 for the schema of this number.
+    Lacks(u32),
+}
+
+/// Serves until the process ends.
+#[derive(Debug)]
+pub struct Front {
+    url: String,
+    mood: Arc<(Mutex<Mood>, Condvar)>,
+}
+
+impl Front {
+    /// Begins well.
+    pub fn of(registry: &Registry) -> Self {
+        let mood = Arc::new((Mutex::new(Mood::Well), Condvar::new()));
+        let (behind, shared) = (registry.url().to_owned(), Arc::clone(&mood));
+        let url = web::serve(None, move |request| {
+            let (mood, changed) = &*shared;
+            let mood = *changed.wait_while(mood.lock().ok()?, |mood| *mood == Mood::Slow).ok()?;
+            answer(&behind, mood, request)
+        });
+        Self { url, mood }
+    }
+
+    /// For `schema_registry.url`.
+    pub fn url(&self) -> &str {
+        &self.url
+    }
+
+    /// From now on.
+    pub fn play(&self, mood: Mood) {
+        *self.mood.0.lock().expect("the mood") = mood;
+        self.mood.1.notify_all();
+    }
+}
+
+/// What `__value_schema_id` holds for the schema of this number; only a front knows it.
+pub fn guid_header(number: u32) -> Vec<u8> {
+    [&[1][..], &(GUIDS | u128::from(number)).to_be_bytes()].concat()
+}
+
+fn answer(behind: &str, mood: Mood, request: &Request) -> Answer {
+    let path = request.route.strip_prefix("GET ")?;
+    let path = match path.strip_prefix("/schemas/guids/") {
+        Some(guid) => {
+            let number = i32::try_from(Uuid::parse_str(guid).ok()?.as_u128() ^ GUIDS).unwrap_or(i32::MAX);
+            format!("/schemas/ids/{number}")
+        }
+        None => path.to_owned(),
+    };
+    let basic = |login: &str| format!("Basic {}", openssl::base64::encode_block(login.as_bytes()));
+    match mood {
+        Mood::Away => Some((503, String::new())),
+        Mood::Login(login) if request.get("authorization") != basic(login) => Some((401, String::new())),
+        Mood::Lacks(number) if path == format!("/schemas/ids/{number}") => {
+            get(&format!("{behind}/schemas/ids/{}", i32::MAX))
+        }
+        _ => get(&format!("{behind}{path}?{}", request.query)),
+    }
+}

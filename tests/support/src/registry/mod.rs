@@ -1,0 +1,142 @@
+//! A real schema registry, Apicurio, which keeps its schemas in memory; and a front for what it lacks.
+
+mod front;
+
+use std::fs::{self, File};
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+use std::sync::{Mutex, OnceLock};
+use std::time::{Duration, Instant};
+
+use nix::sys::signal::Signal;
+use serde_json::{Value, json};
+use tokio::task::spawn_blocking;
+
+pub use self::front::{Front, Mood, guid_header};
+use crate::child::Guarded;
+use crate::kafka::install::run;
+use crate::workdir::Workdir;
+use crate::{cache, ports};
+
+const VERSION: &str = "2.6.13.Final";
+const START_MAX: Duration = Duration::from_secs(300);
+
+/// Ends when it is dropped.
+#[derive(Debug)]
+pub struct Registry {
+    port: u16,
+    url: String,
+    child: Guarded,
+    _folder: Workdir,
+}
+
+impl Registry {
+    /// One for all tests of the process, started by the first who asks. They use subjects of their own.
+    pub async fn shared() -> &'static Self {
+        static SHARED: OnceLock<Registry> = OnceLock::new();
+        spawn_blocking(|| SHARED.get_or_init(|| Self::on(ports::free()))).await.expect("a registry")
+    }
+
+    /// One of a test's own.
+    pub async fn start() -> Self {
+        spawn_blocking(|| Self::on(ports::free())).await.expect("a registry")
+    }
+
+    /// `kill -9`.
+    pub fn kill(&self) {
+        self.child.kill();
+    }
+
+    /// At the same URL, and empty. Schemas that are registered in the same order get the same numbers.
+    pub async fn restart(&mut self) {
+        self.kill();
+        let port = self.port;
+        *self = spawn_blocking(move || Self::on(port)).await.expect("a registry");
+    }
+
+    /// For `schema_registry.url`.
+    pub fn url(&self) -> &str {
+        &self.url
+    }
+
+    /// Gives the schema's number. `language` is `AVRO`, `PROTOBUF` or `JSON`; a reference has `name`, `subject` and `version`.
+    pub async fn register(&self, subject: &str, language: &str, schema: &str, references: &[Value]) -> u32 {
+        // Two who make one subject at once are told of a conflict.
+        static ONE_BY_ONE: Mutex<()> = Mutex::new(());
+        let subject = subject.replace('/', "%2F");
+        let request = agent().post(format!("{}/subjects/{subject}/versions", self.url));
+        let body = json!({ "schemaType": language, "schema": schema, "references": references }).to_string();
+        let send = move || {
+            let _turn = ONE_BY_ONE.lock();
+            request
+                .content_type("application/vnd.schemaregistry.v1+json")
+                .send(body)?
+                .body_mut()
+                .read_to_string()
+        };
+        let answer = spawn_blocking(send).await.expect("a thread").expect("the registry's answer");
+        let number = serde_json::from_str::<Value>(&answer).ok().and_then(|answer| answer["id"].as_u64());
+        number.unwrap_or_else(|| panic!("registering {subject}: {answer}")) as u32
+    }
+
+    fn on(port: u16) -> Self {
+        let folder = Workdir::new("registry");
+        let log = folder.path().join("log");
+        let output = File::create(&log).expect("a log");
+        let mut java = Command::new("java");
+        java.args(["-Xmx192m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"]);
+        java.arg(format!("-Djava.io.tmpdir={}", folder.path().display()));
+        java.arg("-Dquarkus.http.host=127.0.0.1")
+            .arg(format!("-Dquarkus.http.port={port}"))
+            .arg("-jar")
+            .arg(jar());
+        java.current_dir(folder.path())
+            .stdin(Stdio::null())
+            .stderr(output.try_clone().expect("a log"))
+            .stdout(output);
+        let child = Guarded::spawn(java, Signal::SIGKILL).expect("running java");
+        let (url, began) = (format!("http://127.0.0.1:{port}/apis/ccompat/v7"), Instant::now());
+        while !matches!(get(&format!("{url}/subjects")), Some((200, _))) {
+            let may_come = child.ended().is_none() && began.elapsed() < START_MAX;
+            assert!(
+                may_come,
+                "the registry does not start:\n{}",
+                fs::read_to_string(&log).unwrap_or_default()
+            );
+            std::thread::sleep(Duration::from_millis(100));
+        }
+        Self { port, url, child, _folder: folder }
+    }
+}
+
+/// Bytes with their schema's number in front.
+pub fn framed(number: u32, bytes: &[u8]) -> Vec<u8> {
+    [&[0][..], &number.to_be_bytes(), bytes].concat()
+}
+
+/// Fetched from Maven Central, once. Later versions are not published there as a whole.
+fn jar() -> PathBuf {
+    let folder = cache::entry(&format!("apicurio-{VERSION}"), |place| {
+        fs::create_dir(place).expect("a folder in the cache");
+        let (mut maven, mut tar) = (Command::new("mvn"), Command::new("tar"));
+        maven.current_dir(place).args(["--batch-mode", "--quiet", "-DoutputDirectory=."]);
+        maven.arg("org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy");
+        maven.arg(format!("-Dartifact=io.apicurio:apicurio-registry-app:{VERSION}:tar.gz:all"));
+        run(maven);
+        let archive = place.join(format!("apicurio-registry-app-{VERSION}-all.tar.gz"));
+        tar.current_dir(place).arg("xzf").arg(&archive);
+        run(tar);
+        fs::remove_file(archive).expect("removing the archive");
+    });
+    folder.join(format!("apicurio-registry-app-{VERSION}-runner.jar"))
+}
+
+fn agent() -> ureq::Agent {
+    let config = ureq::Agent::config_builder().proxy(None).http_status_as_error(false);
+    config.timeout_global(Some(START_MAX)).build().new_agent()
+}
+
+fn get(url: &str) -> crate::web::Answer {
+    let mut answer = agent().get(url).call().ok()?;
+    Some((answer.status().as_u16(), answer.body_mut().read_to_string().ok()?))
+}
