@@ -69,7 +69,8 @@ pub(crate) fn are_unfetched(parts: &[Part]) -> bool {
 impl Record<'_> {
     /// Whether there is a registry for this record, or fixed schemas in its place.
     pub fn has_registry(&self) -> bool {
-        self.lookups.0.get().is_some_and(|schemas| !schemas.0.is_empty())
+        let served = self.lookups.served.get();
+        served.is_some_and(|(schemas, _)| schemas.has_registry() || !schemas.all_known().is_empty())
     }
 
     /// The schema that this record names. It takes a lock: a sink that counts nanoseconds keeps the last one.
