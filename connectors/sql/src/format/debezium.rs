@@ -131,3 +131,15 @@ pub(crate) fn is_unavailable(raw: &str) -> bool {
         _ => is_string(raw),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cloud_event_is_not_taken_for_a_flattened_row() {
+        let raw = r#"{"id":"1","specversion":"1.0","iodebeziumop":"d","data":{"before":{"id":1}}}"#;
+        let refusal = Event::read(&Document::new(Node { raw, schema: None }), None).unwrap_err();
+        assert!(refusal.1.contains("CloudEvents converter"));
+    }
+}

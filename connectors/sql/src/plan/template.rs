@@ -62,7 +62,7 @@ fn placeholder<'t>(word: &str, topic: &'t str) -> Result<&'t str, String> {
     if word == "topic" {
         return Ok(topic);
     }
-    if matches!(word.split('.').next(), Some("value" | "key" | "header" | "source")) {
+    if matches!(word.split_once('.'), Some(("value" | "key" | "header" | "source", _))) {
         return Err(format!(
             "${{{word}}} in table: a record cannot name its table, since tables are read and checked at the start; write a section for each table, and choose its records by when"
         ));
@@ -105,6 +105,7 @@ mod tests {
             ("a.b.c", "more than one dot"),
             ("", "names no table"),
             ("a.", "names no table"),
+            ("${value.kind}", "a record cannot name its table"),
             ("${key}", "unknown ${key}"),
             ("${topic[9]}", "has no part 9"),
             ("${topic[x]}", "unknown ${topic[x]}"),

@@ -135,8 +135,10 @@ fn compare(ours: &dyn Compiled, theirs: &MessageDescriptor, bytes: &[u8], is_who
             assert_eq!(Some(found), expected, "{}", hex::encode(bytes));
         }
         (Err(_), Err(_)) if !is_whole => {}
-        // In a map's entry, where the library drops it.
-        (Err(message), Ok(_)) if !is_whole && message.contains(known::UNKNOWN_NUMBER) => {}
+        // The library drops an unknown number in a map's entry, and does not look at the wire type of a map.
+        (Err(message), Ok(_))
+            if !is_whole
+                && [known::UNKNOWN_NUMBER, wire::OTHER_TYPE].iter().any(|flaw| message.contains(flaw)) => {}
         different => panic!("{}: {different:?}", hex::encode(bytes)),
     }
 }
