@@ -11,9 +11,9 @@ use crate::data;
 use crate::report::{Figure, least, median, span};
 use crate::transaction::{Bench, batch};
 
-const RECORDS: u64 = 10_000;
+pub(crate) const RECORDS: u64 = 10_000;
 /// Turns of each side in a round.
-const TURNS: usize = 20;
+pub(crate) const TURNS: usize = 20;
 
 /// What a program of one's own would read a record into.
 #[derive(Deserialize)]
@@ -68,7 +68,7 @@ fn parse(value: &str) {
 }
 
 /// Nanoseconds a record.
-fn nanos(work: impl FnOnce()) -> f64 {
+pub(crate) fn nanos(work: impl FnOnce()) -> f64 {
     let began = Instant::now();
     work();
     began.elapsed().as_nanos() as f64 / RECORDS as f64

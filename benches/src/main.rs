@@ -8,6 +8,7 @@ mod cost;
 mod data;
 mod encode;
 mod events;
+mod formats;
 mod insert;
 mod loads;
 mod pairs;
@@ -128,6 +129,15 @@ async fn measure(asked: &Asked) -> Vec<Figure> {
     }
     for pair in pairs::ASKED.iter().filter(|pair| asked.wants(pair.name)) {
         figures.push(pair.measure(kafka().await, &postgres, rows, asked.rounds()).await);
+    }
+    for format in &formats::ASKED {
+        if asked.wants(format.encode) {
+            figures.push(format.encode(&postgres, asked.rounds()).await);
+        }
+        if asked.wants(format.insert) {
+            // Short rows: fewer would be written within a few transactions.
+            figures.push(format.insert(kafka().await, &postgres, 3 * rows, asked.rounds()).await);
+        }
     }
     figures.extend(events::measure(asked, async || &**kafka().await, &postgres).await);
     cost::print_load();

@@ -144,7 +144,7 @@ impl Pair {
     }
 }
 
-fn told(runs: &[Run]) -> String {
+pub(crate) fn told(runs: &[Run]) -> String {
     let all = |of: fn(&Run) -> f64| runs.iter().map(of).collect::<Vec<_>>();
     format!(
         "{} records/s, CPU {:.2} µs a record",

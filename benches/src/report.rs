@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 /// All names, in the order in which they are measured.
-pub(crate) const NAMES: [&str; 22] = [
+pub(crate) const NAMES: [&str; 26] = [
     "encode",
     "copy_100_rows_guard",
     "guarantee_cost_10000",
@@ -19,6 +19,10 @@ pub(crate) const NAMES: [&str; 22] = [
     "mysql_sums",
     "sqlite_sums",
     "events_with_schema",
+    "avro_encode",
+    "avro_insert",
+    "protobuf_encode",
+    "protobuf_insert",
     "kafka_copy",
     "kafka_p99",
     "relay_backlog",

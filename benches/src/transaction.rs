@@ -28,10 +28,12 @@ pub(crate) struct Bench {
 
 impl Bench {
     pub(crate) async fn new(postgres: &PostgresServer, stem: &str) -> Self {
+        Self::with_columns(postgres, stem, data::COLUMNS).await
+    }
+
+    pub(crate) async fn with_columns(postgres: &PostgresServer, stem: &str, columns: &str) -> Self {
         let schema = postgres.schema(stem).await;
-        schema
-            .execute(&format!("CREATE TABLE orders ({}) WITH (autovacuum_enabled = off)", data::COLUMNS))
-            .await;
+        schema.execute(&format!("CREATE TABLE orders ({columns}) WITH (autovacuum_enabled = off)")).await;
         let store = Postgres::new(PostgresConfig::new(schema.url()), GROUP).expect("a store");
         store.apply(None).await.expect("migrating");
         let fence = claim(&store).await;

@@ -3,6 +3,7 @@
 //! A target is a function of bytes that panics where a promise does not hold; `scripts/fuzz` looks for such bytes, and the tests here run every target over what is kept in
 //! `corpus/`. A new one is a file beside these, a line in [`TARGETS`] and a folder of first inputs.
 
+mod avro;
 mod configuration;
 mod decoders;
 mod librdkafka;
@@ -11,8 +12,12 @@ mod librdkafka;
 pub type Target = fn(&[u8]);
 
 /// Every target by its name, which is that of its folder in `corpus/` too.
-pub const TARGETS: [(&str, Target); 3] =
-    [("configuration", configuration::run), ("decoders", decoders::run), ("librdkafka", librdkafka::run)];
+pub const TARGETS: [(&str, Target); 4] = [
+    ("avro", avro::run),
+    ("configuration", configuration::run),
+    ("decoders", decoders::run),
+    ("librdkafka", librdkafka::run),
+];
 
 /// Stands for what must not be told: where an input holds it as a secret, no message may.
 const SECRET: &str = "hunter2-is-secret";
@@ -36,6 +41,11 @@ mod tests {
             inputs += 1;
         }
         assert!(inputs > 10, "{inputs} inputs");
+    }
+
+    #[test]
+    fn avro_holds_for_the_corpus() {
+        replay("avro");
     }
 
     #[test]

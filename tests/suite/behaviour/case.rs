@@ -95,6 +95,8 @@ pub(crate) struct Case {
     /// `{"table":{...},"tables":{...}}`, as the file has it.
     pub(crate) keys: String,
     pub(crate) records: Vec<Rec>,
+    /// What its records name.
+    pub(crate) schemas: oncesink::schemas::Schemas,
     expected: Expected,
     differs: Vec<Differs>,
     /// Records that make the batch large: `{n}` becomes a number.

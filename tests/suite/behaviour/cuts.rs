@@ -58,8 +58,14 @@ pub(super) async fn written<W: World>(
         if large {
             records.extend(fillers(case));
         }
-        let mut writer =
-            Writer { world: &world, sink: &sink, session, bad: BTreeMap::new(), books: Books::default() };
+        let mut writer = Writer {
+            world: &world,
+            sink: &sink,
+            case,
+            session,
+            bad: BTreeMap::new(),
+            books: Books::default(),
+        };
         writer.write(&records).await;
         let Writer { books, bad: found, session: kept, .. } = writer;
         session = kept;
@@ -141,6 +147,7 @@ async fn open<W: World>(
 struct Writer<'w, W: World> {
     world: &'w W,
     sink: &'w W::Sink,
+    case: &'w Case,
     session: Option<<W::Store as Store>::Session>,
     bad: BTreeMap<Place, BadRecord>,
     books: Books,
@@ -180,6 +187,7 @@ impl<W: World> Writer<'_, W> {
 
     async fn attempt(&mut self, records: &[&Placed]) -> Result<Written, SinkError> {
         let mut batch = batch(records);
+        self.case.schemas.serve(batch.parts());
         batch.set_encoded(self.sink.encode(&batch)?);
         let store = self.world.store();
         let session = match self.session.take() {

@@ -156,7 +156,7 @@ fn few_bytes_ask_for_neither_much_time_nor_much_memory() {
         (json!(["null", "Top"]), "02".repeat(64) + "00", "more than 64 levels"),
         (json!("Top"), String::new(), "more than 64 levels"),
     ] {
-        let told = field(&of, &digits).map(drop).unwrap_err();
+        let told = field(&of, &digits).err().unwrap_or_default();
         assert!(told.starts_with("invalid_record: ") && told.contains(says), "{told}");
     }
     field(&json!(["null", "Top"]), &("02".repeat(63) + "00")).unwrap();

@@ -1,0 +1,205 @@
+//! Any bytes under any Avro schema, on each database: the same rows or the same bad records, whether they go the short way or through JSON.
+//!
+//! An input's first line is a schema, whose fields are named after the types of columns. The rest is a value.
+
+#[cfg(all(test, feature = "apache-avro"))]
+mod reference;
+
+use std::sync::Arc;
+
+use oncesink::plan::{Mappings, Section, Table};
+use oncesink::schemas::{Id, Language, Registered, Schemas};
+use oncesink::{Batch, Part, SinkError, SliceBuilder, TopicPartition};
+use serde_json::{Value, json};
+
+use crate::SECRET;
+
+const TOPIC: &str = "orders";
+
+pub(crate) fn run(input: &[u8]) {
+    let mut lines = input.splitn(2, |byte| *byte == b'\n');
+    let (Some(Ok(schema)), Some(value)) = (lines.next().map(str::from_utf8), lines.next()) else { return };
+    let (batch, ways) = (batch(&schemas(schema), value), ways(json!({"unknown_fields": "ignore"})));
+    let outcomes = [
+        ways.clone()
+            .map(|way| cells(oncesink_postgres::of_every_type(way, TOPIC).unwrap().mappings(), &batch)),
+        ways.clone().map(|way| cells(oncesink_mysql::of_every_type(way, TOPIC).unwrap().mappings(), &batch)),
+        ways.map(|way| cells(oncesink_sqlite::of_every_type(way, TOPIC).unwrap().mappings(), &batch)),
+    ];
+    // The keys of a map are names, which are told.
+    let may_tell = schema.contains(SECRET) || schema.contains("map");
+    for [short, long] in outcomes {
+        assert_eq!(short, long);
+        let told = short.err().unwrap_or_default();
+        assert!(told.len() < 4096 && (may_tell || !told.contains(SECRET)), "{told}");
+    }
+}
+
+/// A section, and the same with a `when`, which takes it off the short way.
+fn ways(short: Value) -> [Section; 2] {
+    let mut long = short.clone();
+    long["when"] = json!({"topic": TOPIC});
+    [short, long].map(|keys| serde_json::from_value(keys).unwrap())
+}
+
+fn schemas(text: &str) -> Schemas {
+    Schemas::fixed([(Id::Number(1), Registered::new(Language::Avro, text, Vec::new()))])
+}
+
+fn batch(schemas: &Schemas, value: &[u8]) -> Batch {
+    let mut slice = SliceBuilder::new(TopicPartition::new(TOPIC, 0), 0);
+    slice.push(0, None, None, None, Some(&[&[0, 0, 0, 0, 1], value].concat()), []);
+    let batch = Batch::new(vec![Part::whole(Arc::new(slice.build()))]);
+    schemas.serve(batch.parts());
+    batch
+}
+
+/// Those of all rows, or why the record is bad.
+fn cells<T: Table>(mappings: &Mappings<T>, batch: &Batch) -> Result<Vec<Option<Vec<u8>>>, String> {
+    let planned = mappings.encode(batch).map_err(|error| match error {
+        SinkError::Bad(bad) => bad[0].message.clone(),
+        SinkError::Failed(failure) => panic!("no record's fault: {failure}"),
+    })?;
+    assert_eq!(planned.written.total().total(), 1, "the record is accounted for once");
+    let groups = planned.targets.iter().flat_map(|(_, changes)| changes.groups());
+    let cells = groups.flat_map(|chosen| (0..chosen.len()).flat_map(move |nth| chosen.cells(nth)));
+    Ok(cells.map(|cell| cell.map(<[u8]>::to_vec)).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use oncesink::plan::Takes;
+
+    use super::*;
+
+    fn long(number: i64) -> Vec<u8> {
+        let (mut rest, mut bytes) = ((number << 1 ^ number >> 63) as u64, Vec::new());
+        while rest >= 0x80 {
+            bytes.push(rest as u8 | 0x80);
+            rest >>= 7;
+        }
+        [bytes, vec![rest as u8]].concat()
+    }
+
+    fn sized(bytes: &[u8]) -> Vec<u8> {
+        [&long(bytes.len() as i64), bytes].concat()
+    }
+
+    /// Each type with values at the edges of columns.
+    fn types() -> Vec<(Value, Vec<Vec<u8>>)> {
+        let powers = [0, 7, 15, 23, 31]
+            .map(|bits| 1 << bits)
+            .into_iter()
+            .chain([2, 4, 10, 12, 15, 18].map(|digits| 10_i64.pow(digits)));
+        let edges = powers.chain([86_400_000, 1_796_026_500_123_456, 9_223_372_036_825_200_000, i64::MAX]);
+        let numbers: Vec<i64> = edges.flat_map(|edge| [edge, edge - 1, -edge, -edge - 1]).collect();
+        let floats = [
+            0.0,
+            -0.0,
+            0.1,
+            -1.5,
+            1e-45,
+            5e-324,
+            33_554_450.0,
+            3.4e38,
+            f64::MAX,
+            f64::NAN,
+            f64::NEG_INFINITY,
+        ];
+        let texts = [
+            "",
+            "a",
+            "äöü",
+            "abcd",
+            "a\0",
+            "\"\\",
+            "12",
+            "NaN",
+            "null",
+            "2026-11-30",
+            "5B0A1E2C-77d0-4c39-9f1e-0c2a44b1d9e3",
+        ];
+        let longs: Vec<_> = numbers.iter().copied().map(long).collect();
+        let unscaled = numbers.iter().map(|number| i128::from(*number)).chain([1 << 63, i128::MIN]);
+        let unscaled: Vec<_> =
+            unscaled.map(|number| sized(&number.to_be_bytes())).chain([sized(&[]), sized(&[0x80])]).collect();
+        let mut types = vec![
+            (json!("long"), longs.clone()),
+            (json!(["null", "boolean"]), vec![vec![0], vec![2, 0], vec![2, 1]]),
+            (json!("float"), floats.map(|number| (number as f32).to_le_bytes().to_vec()).into()),
+            (json!("double"), floats.map(|number| number.to_le_bytes().to_vec()).into()),
+        ];
+        types.extend(
+            ["string", "bytes"].map(|of| (json!(of), texts.map(|text| sized(text.as_bytes())).into())),
+        );
+        types.extend([0, 1, 2, 7, 18].map(|scale| {
+            (json!({"type": "bytes", "logicalType": "decimal", "scale": scale}), unscaled.clone())
+        }));
+        types.extend(
+            ["date", "time-millis"].map(|word| (json!({"type": "int", "logicalType": word}), longs.clone())),
+        );
+        let times = [
+            "time-micros",
+            "timestamp-millis",
+            "timestamp-micros",
+            "timestamp-nanos",
+            "local-timestamp-micros",
+        ];
+        types.extend(times.map(|word| (json!({"type": "long", "logicalType": word}), longs.clone())));
+        types
+    }
+
+    fn agree<T: Table>(only_times: bool, [short, long]: [&Mappings<T>; 2]) {
+        let (types, mut rows) = (types(), 0);
+        // One array stands for all, and only times depend on the keys that differ.
+        let columns = short.targets()[0]
+            .table
+            .columns()
+            .iter()
+            .filter(|column| !column.name.ends_with("[]") || column.name == "bigint[]");
+        for column in columns.filter(|column| !only_times || column.takes == Takes::Time) {
+            for (of, values) in &types {
+                let schema =
+                    json!({"type": "record", "name": "R", "fields": [{"name": column.name, "type": of}]});
+                let schemas = schemas(&schema.to_string());
+                for value in values {
+                    let batch = batch(&schemas, value);
+                    // Only the way through JSON calls a record bad.
+                    let Ok(row) = cells(short, &batch) else { continue };
+                    assert_eq!(Ok(row), cells(long, &batch), "{schema} {value:x?}");
+                    rows += 1;
+                }
+            }
+        }
+        assert!(rows > 200, "{rows}");
+    }
+
+    #[test]
+    fn a_typed_value_is_written_as_its_json_is_into_every_type_of_column() {
+        for (only_times, keys) in
+            [(false, json!({})), (true, json!({"zone": "Europe/Berlin", "times": "epoch-ms"}))]
+        {
+            let ways = ways(keys);
+            agree(
+                only_times,
+                ways.clone()
+                    .map(|way| oncesink_postgres::of_every_type(way, TOPIC).unwrap())
+                    .each_ref()
+                    .map(|sink| sink.mappings()),
+            );
+            agree(
+                only_times,
+                ways.clone()
+                    .map(|way| oncesink_mysql::of_every_type(way, TOPIC).unwrap())
+                    .each_ref()
+                    .map(|sink| sink.mappings()),
+            );
+            agree(
+                only_times,
+                ways.map(|way| oncesink_sqlite::of_every_type(way, TOPIC).unwrap())
+                    .each_ref()
+                    .map(|sink| sink.mappings()),
+            );
+        }
+    }
+}
