@@ -77,7 +77,7 @@ fn scalar(rng: &mut StdRng, name: &str) -> (Value, Maker) {
             (json!({"type": "enum", "name": name, "symbols": ["A", "B"]}), |_| Avro::Enum(1, "B".to_owned()))
         }
         9 => (json!({"type": "bytes", "logicalType": "decimal", "precision": 12, "scale": 2}), |rng| {
-            Avro::Decimal((number(rng, 32) as i32).to_be_bytes().into())
+            Avro::Decimal(apache_avro::Decimal::new((number(rng, 32) as i32).to_be_bytes()).unwrap())
         }),
         10 => (json!({"type": "fixed", "name": name, "size": 16, "logicalType": "uuid"}), |rng| {
             Avro::Uuid(Uuid::from_bytes(rng.random()))
