@@ -104,7 +104,7 @@ pub use oncesink_engine::{
     Topics, Touches, Uuid, Written, check, command_hints, kafka, metrics, position, run,
 };
 #[doc(inline)]
-pub use oncesink_engine::{inbox, letters, schemas};
+pub use oncesink_engine::{inbox, letters, schemas, tables};
 #[doc(hidden)]
 pub use oncesink_sql::offsets;
 #[doc(inline)]

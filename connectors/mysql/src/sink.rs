@@ -3,6 +3,7 @@
 use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
 use oncesink_sql::plan::capability::Target;
+use oncesink_sql::plan::dry::Declarer;
 use oncesink_sql::plan::{Config, Mappings, RecordAt, Same, Section, TableName};
 use oncesink_sql::statement::Statement;
 use oncesink_sql::{Database, sink};
@@ -28,12 +29,17 @@ pub enum Mysql {}
 #[async_trait]
 impl Database for Mysql {
     const TARGET: Target = Target::Mysql;
+    const DECLARER: Declarer<Table> = catalog::declared::DECLARER;
     type Tx = Tx;
     type Table = Table;
     type Plan = Plan;
 
     async fn read(tx: &mut Tx, name: &TableName, section: &str, keys: &Section) -> Result<Table, SinkError> {
         catalog::read(tx, name, section, Needs::of(keys)).await
+    }
+
+    async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, SinkError> {
+        Ok(catalog::vacancy(tx, name).await?)
     }
 
     async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {

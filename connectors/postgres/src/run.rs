@@ -16,7 +16,7 @@ use crate::value;
 use crate::write::{failed, query};
 
 /// The text that runs a statement for all rows that were handed over, and answers for which of them it had to find a row and found none.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Loop(String);
 
 /// Lets the server check the statement and tell the types of its parameters.

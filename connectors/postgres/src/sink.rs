@@ -3,6 +3,7 @@
 use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
 use oncesink_sql::plan::capability::Target;
+use oncesink_sql::plan::dry::Declarer;
 use oncesink_sql::plan::{Config, Mappings, RecordAt, Section, TableName};
 use oncesink_sql::statement::Statement;
 use oncesink_sql::{Database, sink};
@@ -25,6 +26,7 @@ pub enum Postgres {}
 #[async_trait]
 impl Database for Postgres {
     const TARGET: Target = Target::Postgres;
+    const DECLARER: Declarer<Table> = catalog::declared::DECLARER;
     type Tx = Tx;
     type Table = Table;
     type Plan = Plan;
@@ -34,6 +36,10 @@ impl Database for Postgres {
         let key = if keys.key().is_empty() { &table.primary } else { keys.key() };
         catalog::check_identity(tx, &table, Needs::of(keys), key).await?;
         Ok(table)
+    }
+
+    async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, SinkError> {
+        Ok(catalog::vacancy(tx, name).await?)
     }
 
     async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {

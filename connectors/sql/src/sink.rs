@@ -8,16 +8,17 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use oncesink_engine::store::Store;
+use oncesink_engine::tables::{Foreseen, Managed};
 use oncesink_engine::{
     Account, Batch, Class, Encoded, Failure, Origin, Outlook, Preview, Reason, Record, Sink, SinkError,
     Statements, Touches, Written,
 };
 
 use crate::plan::capability::Target;
+use crate::plan::dry::Declarer;
 use crate::plan::keys::Way;
 use crate::plan::{
-    self, Changes, Config, Mapping, Mappings, Mode, RecordAt, Same, Section, Table, TableKeys, TableName,
-    Taker,
+    Changes, Config, Mappings, Mode, RecordAt, Same, Section, Table, TableKeys, TableName, Taker,
 };
 use crate::statement::Statement;
 
@@ -38,6 +39,8 @@ fn feeds((_, _, _, sink): &Feed, target: &str) -> bool {
 pub trait Database: Send + Sync + 'static {
     /// Which one it is.
     const TARGET: Target;
+    /// Its tables as they are before they are made.
+    const DECLARER: Declarer<Self::Table>;
     /// The transaction that rows and offsets share.
     type Tx: Send;
     /// A table as its catalog tells it.
@@ -52,6 +55,9 @@ pub trait Database: Send + Sync + 'static {
         section: &str,
         keys: &Section,
     ) -> Result<Self::Table, SinkError>;
+
+    /// The full name that a table would get, as its catalog will spell it; none where something has that name, or no table can.
+    async fn vacancy(tx: &mut Self::Tx, name: &TableName) -> Result<Option<TableName>, SinkError>;
 
     /// Prepares a statement of the file; the columns of the answer are its parameters.
     async fn prepare(tx: &mut Self::Tx, statement: Statement) -> Result<Self::Table, SinkError>;
@@ -80,7 +86,7 @@ pub trait Database: Send + Sync + 'static {
     ) -> Result<Written, SinkError>;
 }
 
-/// JSON objects as rows of the tables that their topics name. `C` says where they go: a [`Config`], as programs make it, or [`plan::Keys`], which has all that
+/// JSON objects as rows of the tables that their topics name. `C` says where they go: a [`Config`], as programs make it, or [`Keys`](crate::plan::Keys), which has all that
 /// a file says.
 #[derive(Debug)]
 pub struct TableSink<D: Database, C = Config> {
@@ -115,8 +121,12 @@ impl<D: Database, C> TableSink<D, C> {
     /// # Errors
     /// The server's, by class.
     pub async fn holds_rows(&self, tx: &mut D::Tx, topic: &str) -> Result<bool, SinkError> {
-        for mapping in
-            self.mappings.all_of(topic).unwrap_or_default().into_iter().filter(|mapping| mapping.doubles())
+        for mapping in self
+            .mappings
+            .all_of(topic)
+            .unwrap_or_default()
+            .into_iter()
+            .filter(|mapping| mapping.doubles() && mapping.absent.is_none())
         {
             // Of a statement no table is known, and the rows that are updated are there anyway: these go by whether anybody has written the topic here.
             let holds = if mapping.is_statement() || mapping.mode == Mode::Update {
@@ -139,7 +149,43 @@ impl<D: Database, C> TableSink<D, C> {
     /// # Errors
     /// All bad records of the batch.
     pub fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
-        Ok(Encoded::new(D::plan(&self.mappings, batch)?))
+        Ok(Encoded::new(self.plan(batch)?))
+    }
+
+    /// No record is bad while a table can still be made to fit it.
+    fn plan(&self, batch: &Batch) -> Result<D::Plan, SinkError> {
+        let plan = D::plan(&self.mappings, batch);
+        if matches!(plan, Err(SinkError::Bad(_)))
+            && let Some(Foreseen { alterations, .. }) =
+                self.mappings.foresee(&Vec::from_iter(batch.records()))?
+        {
+            return Err(Failure::new(
+                Class::StaleCatalog,
+                format!("the records need {}", alterations[0].line()),
+            )
+            .into());
+        }
+        plan
+    }
+
+    /// Deletes were passed over for want of a table, which somebody may have made and filled since.
+    async fn still_absent(&self, tx: &mut D::Tx, batch: &Batch) -> Result<(), SinkError> {
+        let topics: BTreeSet<&str> =
+            batch.parts().iter().map(|part| &*part.topic_partition().topic).collect();
+        for topic in topics {
+            for mapping in self.mappings.all_of(topic).unwrap_or_default() {
+                if let Some(name) = &mapping.absent
+                    && D::vacancy(tx, name).await?.is_none()
+                {
+                    return Err(Failure::new(
+                        Class::StaleCatalog,
+                        format!("table {} is there now", name.display()),
+                    )
+                    .into());
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Writes what [`TableSink::encode`] made of the batch, or encodes it first.
@@ -149,8 +195,9 @@ impl<D: Database, C> TableSink<D, C> {
     pub async fn write(&self, tx: &mut D::Tx, batch: &Batch) -> Result<Written, SinkError> {
         let plan = match batch.encoded::<D::Plan>() {
             Some(plan) => plan,
-            None => &D::plan(&self.mappings, batch)?,
+            None => &self.plan(batch)?,
         };
+        self.still_absent(tx, batch).await?;
         for (table, from) in D::truncates(plan) {
             self.may_truncate(tx, batch, &table.display(), from).await?;
         }
@@ -225,8 +272,13 @@ impl<D: Database, C: TableKeys> TableSink<D, C> {
                         passing => passing,
                     })?)
                 } else {
-                    let table = plan::expand(section.config.table.as_deref().unwrap_or("${topic}"), topic)
-                        .map_err(wrong)?;
+                    let table = section.table(topic).map_err(wrong)?;
+                    if section.creates
+                        && let Some(vacant) = D::vacancy(tx, &table).await?
+                    {
+                        sections.push(D::DECLARER.before(section, vacant).map_err(wrong)?);
+                        continue;
+                    }
                     let read = D::read(tx, &table, &name, &section).await?;
                     let known =
                         tables.iter().position(|known| D::is_same(known, &read)).unwrap_or_else(|| {
@@ -235,7 +287,7 @@ impl<D: Database, C: TableKeys> TableSink<D, C> {
                         });
                     Arc::clone(&tables[known])
                 };
-                sections.push(Taker::Write(Box::new(Mapping::of(section, table).map_err(wrong)?)));
+                sections.push(D::DECLARER.onto(section, table).map_err(wrong)?);
             }
             sink.mappings.add_sections(topic, sections);
         }
@@ -291,6 +343,18 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableKeys> Sink<S> for TableSink<D, C
 
     fn touches(&self, record: &Record<'_>) -> Touches {
         self.mappings.touches(record)
+    }
+
+    fn managed(&self, topic: &str) -> Vec<Managed> {
+        self.mappings.managed(topic)
+    }
+
+    fn foresee(&self, records: &[Record<'_>]) -> Result<Option<Foreseen<Self>>, Failure> {
+        let foreseen = self.mappings.foresee(records)?;
+        Ok(foreseen.map(|Foreseen { alterations, sink }| Foreseen {
+            alterations,
+            sink: Self { mappings: sink, ..*self },
+        }))
     }
 
     fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {

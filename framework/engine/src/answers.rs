@@ -18,6 +18,8 @@ pub struct Account {
     pub fields: Option<(usize, usize)>,
     /// The sections whose `when` fits none of the records.
     pub unmet: Vec<String>,
+    /// What to tell where the file asks for tables after a schema, and none of the records has one.
+    pub without_schema: Option<String>,
 }
 
 /// In how many records a place is there.
@@ -52,6 +54,7 @@ impl Account {
                 (key.clone(), format!("{key}: {met}"))
             })
             .collect();
+        remarks.extend(self.without_schema.clone().map(|text| ("schema".to_owned(), text)));
         if !self.unmet.is_empty() {
             let sections = names::list(self.unmet.iter().map(String::as_str));
             remarks.push(("when".to_owned(), format!("when: no record that was looked at fits {sections}; unless such records are rare, compare place and value with them")));

@@ -40,6 +40,7 @@ pub mod letters;
 pub mod relay;
 pub mod schemas;
 pub mod store;
+pub mod tables;
 
 mod writer;
 pub use writer::{BatchLimits, ConfigSource};

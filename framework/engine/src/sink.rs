@@ -9,6 +9,7 @@ use crate::batch::{Batch, Encoded};
 use crate::error::SinkError;
 use crate::record::Record;
 use crate::store::Store;
+use crate::tables::{Foreseen, Managed};
 
 /// Whose statements run in a sink's transactions, beside the framework's own: how closely a store has to watch over them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -119,6 +120,22 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     fn touches(&self, record: &Record<'_>) -> Touches {
         let _ = record;
         Touches::Unknown
+    }
+
+    /// The tables of a topic that it makes or extends. Where there are any and [`encode`](Sink::encode) fails, the framework asks
+    /// [`foresee`](Sink::foresee), has the store run the statements, and opens the sink again.
+    fn managed(&self, topic: &str) -> Vec<Managed> {
+        let _ = topic;
+        Vec::new()
+    }
+
+    /// What must be done to these tables before the records can be written; none where nothing must.
+    ///
+    /// # Errors
+    /// `SickObject` where a person has to do it.
+    fn foresee(&self, records: &[Record<'_>]) -> Result<Option<Foreseen<Self>>, crate::Failure> {
+        let _ = records;
+        Ok(None)
     }
 
     /// Turns the batch into whatever `write` needs, without the database.

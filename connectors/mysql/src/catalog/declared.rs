@@ -8,7 +8,17 @@ use super::{Kind, Table, Unique};
 use crate::value::Wire;
 
 /// This connector without a server.
-pub const DRY: &dyn Dry = &Declarer { target: Target::Mysql, table };
+pub const DRY: &dyn Dry = &DECLARER;
+
+pub(crate) const DECLARER: Declarer<Table> = Declarer { target: Target::Mysql, table, extended };
+
+fn extended(table: &Table, more: Table) -> Table {
+    let mut table = table.clone();
+    table.columns.extend(more.columns);
+    table.kinds.extend(more.kinds);
+    table.wires.extend(more.wires);
+    table
+}
 
 fn table(declared: &Declared) -> Table {
     let unique = declared.keys().map(|(name, columns)| Unique {

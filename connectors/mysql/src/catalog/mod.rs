@@ -21,7 +21,7 @@ pub(crate) use charset::Collation;
 pub(crate) use kind::{Bounds, Kind, Text};
 #[cfg(feature = "testing")]
 pub(crate) use kind::{Declared, NAMES};
-pub(crate) use read::{Needs, held_definition, read};
+pub(crate) use read::{Needs, held_definition, read, vacancy};
 pub(crate) use unique::Unique;
 
 use crate::quote;
@@ -40,7 +40,7 @@ pub fn folded_collations() -> impl Iterator<Item = &'static str> {
 }
 
 /// A table that rows can go to.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Table {
     pub(crate) schema: String,
     pub(crate) name: String,

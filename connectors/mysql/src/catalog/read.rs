@@ -96,6 +96,8 @@ impl Needs {
 struct Here {
     database: Option<String>,
     folds: bool,
+    /// New names are stored in small letters.
+    lowers: bool,
     account: String,
     zero: bool,
     /// Instants reach until 2106, as on MariaDB from 11.5 on.
@@ -215,6 +217,7 @@ async fn here(tx: &mut Tx) -> Result<Here, sqlx::Error> {
     Ok(Here {
         database: text(&row, "here")?,
         folds: row.try_get::<i64, _>("folds")? != 0,
+        lowers: row.try_get::<i64, _>("folds")? == 1,
         account: text(&row, "account")?.unwrap_or_default(),
         zero: row.try_get::<i64, _>("zero")? != 0,
         late,
@@ -250,6 +253,15 @@ async fn relation(
         }
     }
     Ok(None)
+}
+
+/// See [`oncesink_sql::Database::vacancy`].
+pub(crate) async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, sqlx::Error> {
+    let here = here(tx).await?;
+    let Some(schema) = name.schema.clone().or(here.database) else { return Ok(None) };
+    let stored = |name: &str| if here.lowers { name.to_lowercase() } else { name.to_owned() };
+    let is_vacant = relation(tx, &schema, &name.table, here.folds).await?.is_none();
+    Ok(is_vacant.then(|| TableName { schema: Some(stored(&schema)), table: stored(&name.table) }))
 }
 
 async fn missing(tx: &mut Tx, schema: &str, name: &TableName, section: &str) -> Result<Failure, sqlx::Error> {

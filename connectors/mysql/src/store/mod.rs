@@ -6,6 +6,7 @@
 mod config;
 pub use config::{MysqlConfig, Timeouts};
 
+mod managed;
 mod names;
 mod url;
 pub use url::check_url;
@@ -273,6 +274,10 @@ impl Store for Mysql {
 
     async fn dead_letters(&self, tx: &mut Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
         dead_letters::keep(tx, &self.group, letters).await
+    }
+
+    fn tables(&self) -> Option<Box<dyn oncesink_engine::tables::Tables + '_>> {
+        Some(Box::new(offsets::managed::SqlTables(self)))
     }
 
     fn seen_ids(&self) -> Option<Box<dyn SeenIds<Tx> + '_>> {

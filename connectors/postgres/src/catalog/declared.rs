@@ -8,7 +8,16 @@ use super::{Kind, NumericBounds, Table, Type};
 use crate::value;
 
 /// This connector without a server.
-pub const DRY: &dyn Dry = &Declarer { target: Target::Postgres, table };
+pub const DRY: &dyn Dry = &DECLARER;
+
+pub(crate) const DECLARER: Declarer<Table> = Declarer { target: Target::Postgres, table, extended };
+
+fn extended(table: &Table, more: Table) -> Table {
+    let mut table = table.clone();
+    table.columns.extend(more.columns);
+    table.types.extend(more.types);
+    table
+}
 
 fn table(declared: &Declared) -> Table {
     let mut table = Table {

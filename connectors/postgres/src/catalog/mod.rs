@@ -19,7 +19,7 @@ pub(crate) use identity::check_identity;
 #[cfg(feature = "testing")]
 pub(crate) use kind::BUILT_IN;
 pub(crate) use kind::{IntervalBounds, IntervalField, Kind, NumericBounds};
-pub(crate) use read::{FINGERPRINTS, Needs, Present, fingerprints, read};
+pub(crate) use read::{FINGERPRINTS, Needs, Present, fingerprints, read, vacancy};
 pub(crate) use types::{Type, Types};
 
 use crate::value;
@@ -38,7 +38,7 @@ pub fn column_types() -> impl Iterator<Item = (&'static str, plan::Takes)> {
 }
 
 /// A table that rows can go to.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Table {
     pub(crate) oid: Oid,
     pub(crate) schema: String,

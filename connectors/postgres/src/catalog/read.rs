@@ -215,6 +215,18 @@ pub(crate) async fn fingerprints(tx: &mut Tx, oids: &[Oid]) -> Result<Vec<Presen
     rows.iter().map(Present::of).collect()
 }
 
+/// See [`oncesink_sql::Database::vacancy`].
+pub(crate) async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, sqlx::Error> {
+    const VACANT: &str = "
+        SELECT COALESCE($1, current_schema()::text)
+         WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+                            WHERE c.relname = $2::text
+                              AND CASE WHEN $1::text IS NULL THEN pg_catalog.pg_table_is_visible(c.oid) ELSE n.nspname::text = $1 END)";
+    let asked = sqlx::query_scalar(VACANT).persistent(false).bind(&name.schema).bind(&name.table);
+    let schema: Option<String> = asked.fetch_optional(tx.sql()).await?.flatten();
+    Ok(schema.map(|schema| TableName { schema: Some(schema), table: name.table.clone() }))
+}
+
 async fn missing(tx: &mut Tx, name: &TableName, section: &str) -> Result<Failure, sqlx::Error> {
     let row = sqlx::query(SIMILAR).persistent(false).bind(&name.table).fetch_one(tx.sql()).await?;
     let (similar, path): (Option<String>, String) = (row.try_get(0)?, row.try_get(1)?);

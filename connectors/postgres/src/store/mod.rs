@@ -9,6 +9,7 @@ pub use config::{PostgresConfig, Timeouts};
 mod left_open;
 pub use left_open::left_open;
 
+mod managed;
 mod names;
 mod url;
 pub use url::check_url;
@@ -254,6 +255,10 @@ impl Store for Postgres {
 
     async fn dead_letters(&self, tx: &mut Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
         dead_letters::keep(tx, &self.group, letters).await
+    }
+
+    fn tables(&self) -> Option<Box<dyn oncesink_engine::tables::Tables + '_>> {
+        Some(Box::new(offsets::managed::SqlTables(self)))
     }
 
     fn seen_ids(&self) -> Option<Box<dyn SeenIds<Tx> + '_>> {

@@ -19,6 +19,7 @@ mod operator;
 pub mod seen;
 
 pub mod extra;
+pub mod managed;
 mod migrate;
 
 mod methods;

@@ -95,6 +95,7 @@ impl<T: Table> Mappings<T> {
         let mut account = Account::new(places, left);
         account.fields = Some((known.values().filter(|is_known| **is_known).count(), known.len()));
         account.unmet = unmet.collect();
+        account.without_schema = topic.without_schema(records);
         Some(account)
     }
 }
@@ -209,7 +210,7 @@ fn has(place: &str, there: &[String], wanted: Option<&String>) -> String {
 /// What paths leave of the objects that they lead into, where the file does not say what becomes of it.
 fn left_out<T: Table>(step: &Step<'_, '_, T>, out: &mut Vec<String>) {
     let mapping = step.mapping;
-    if mapping.deep || mapping.unknown == Unknown::Ignore {
+    if mapping.deep || mapping.absent.is_some() || mapping.unknown == Unknown::Ignore {
         return;
     }
     for (slot, used) in &mapping.parts_used {

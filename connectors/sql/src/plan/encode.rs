@@ -30,7 +30,7 @@ pub struct Target<T> {
 /// The mappings of a sink's topics.
 #[derive(Debug)]
 pub struct Mappings<T> {
-    by_topic: BTreeMap<String, Topic<T>>,
+    pub(super) by_topic: BTreeMap<String, Topic<T>>,
     targets: Vec<Target<T>>,
 }
 

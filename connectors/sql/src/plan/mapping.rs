@@ -60,6 +60,10 @@ pub struct Mapping<T> {
     pub(super) twins: Vec<(usize, usize)>,
     /// Columns that not every row may leave out or set to null.
     pub(super) guarded: Vec<usize>,
+    /// The name of its table, while that is still to be made.
+    pub(crate) absent: Option<super::TableName>,
+    /// Where it makes or extends its table.
+    pub(super) declarer: Option<super::dry::Declarer<T>>,
 }
 
 /// What becomes of a field without a column.
@@ -150,6 +154,8 @@ impl<T: Table> Mapping<T> {
             places: Vec::new(),
             deep: section.judges || config.unknown_fields != UnknownFields::Error,
             twins: Vec::new(),
+            absent: None,
+            declarer: None,
             guarded: (0..columns).filter(|index| guarded(&*table, *index)).collect(),
             table,
         };
@@ -203,7 +209,11 @@ impl<T: Table> Mapping<T> {
 
     /// The slots of which something may be left that is unknown like any other field, with what is asked for of them.
     pub(super) fn parted(&self) -> &[(usize, Used)] {
-        if self.deep && self.unknown != Unknown::Ignore { &self.parts_used } else { &[] }
+        if (self.deep || self.section.adds_columns) && self.unknown != Unknown::Ignore {
+            &self.parts_used
+        } else {
+            &[]
+        }
     }
 
     /// A bad record because of one column's value.

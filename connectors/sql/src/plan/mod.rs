@@ -51,6 +51,7 @@ pub use oncesink_engine::{Account, Met, Origin, Outlook, Preview};
 mod account;
 #[doc(hidden)]
 pub mod dry;
+mod make;
 mod origin;
 mod outlook;
 #[cfg(test)]

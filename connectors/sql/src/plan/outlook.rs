@@ -35,6 +35,9 @@ fn way<T: Table>(mapping: &Mapping<T>) -> String {
         return "a statement for each row".to_owned();
     }
     let mode = if mapping.replaces() { "replace" } else { mapping.mode.name() };
+    if mapping.absent.is_some() {
+        return format!("mode {mode}, into a table that is made with its first row");
+    }
     let columns = mapping.table.columns();
     let key: Vec<&str> = mapping
         .key

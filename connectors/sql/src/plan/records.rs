@@ -35,6 +35,9 @@ impl<'t, 'b, T: Table> Records<'t, 'b, T> {
             if step.action == Action::Nothing {
                 return Ok(());
             }
+            if step.mapping.absent.is_some() {
+                return step.without_table();
+            }
             let row = self.rows[step.section].get_or_insert_with(|| RowReader::new(step.mapping));
             let nth = step.element.or(step.input.nth);
             if let Err(bad) = row.read(step).and_then(|()| take(step, row)) {
@@ -44,7 +47,7 @@ impl<'t, 'b, T: Table> Records<'t, 'b, T> {
                     bad
                 };
                 bad.message.extend(nth.map(|nth| format!(" (in the row of index {nth})")));
-                return Err(bad);
+                return Err(step.with_room(row, bad));
             }
             if nth.is_some_and(|nth| nth > 0) {
                 // Key and headers are looked through for each of several values.

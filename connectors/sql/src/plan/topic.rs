@@ -398,6 +398,11 @@ impl<'i, 'b, T: Table> Input<'i, 'b, T> {
         Err(Box::new(mapping.unknown_field(self.record, &left, message)))
     }
 
+    /// Whether several sections write it.
+    pub(super) fn is_shared(&self) -> bool {
+        self.mappings().nth(1).is_some()
+    }
+
     pub(super) fn is_taken_by(&self, mapping: &Mapping<T>) -> bool {
         self.mappings().any(|(_, taker)| std::ptr::eq(taker, mapping))
     }
@@ -447,6 +452,7 @@ impl<T: Table> Step<'_, '_, T> {
         let own = &self.mapping.section;
         let takes = |(section, other): (usize, &Mapping<T>)| {
             section != self.section
+                && !(own.adds_columns && other.section.adds_columns)
                 && (&other.section.rows, other.section.is_debezium) == (&own.rows, own.is_debezium)
                 && (other.slot(field).is_some()
                     || (other.flattens(field) && !self.mapping.flattens(field))

@@ -7,7 +7,17 @@ use oncesink_sql::plan::dry::{Declared, Declarer, Dry};
 use super::{Kind, Table, Unique};
 
 /// This connector without a file.
-pub const DRY: &dyn Dry = &Declarer { target: Target::Sqlite, table };
+pub const DRY: &dyn Dry = &DECLARER;
+
+pub(crate) const DECLARER: Declarer<Table> = Declarer { target: Target::Sqlite, table, extended };
+
+fn extended(table: &Table, more: Table) -> Table {
+    let mut table = table.clone();
+    table.columns.extend(more.columns);
+    table.kinds.extend(more.kinds);
+    table.defaults.extend(more.defaults);
+    table
+}
 
 fn table(declared: &Declared) -> Table {
     let mut table = Table {

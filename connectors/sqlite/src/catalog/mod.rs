@@ -17,12 +17,12 @@ use oncesink_sql::value::{Fault, Form};
 #[cfg(feature = "testing")]
 pub(crate) use kind::NAMES;
 pub(crate) use kind::{Bounds, Kind};
-pub(crate) use read::{fingerprint, read, schema_version};
+pub(crate) use read::{fingerprint, read, schema_version, vacancy};
 
 use crate::value;
 
 /// A table that rows can go to.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Table {
     /// Exactly as the catalog spells it.
     pub(crate) name: String,

@@ -7,6 +7,7 @@ mod config;
 pub use config::{SqliteConfig, check_url};
 
 mod ffi;
+mod managed;
 mod names;
 
 mod session;
@@ -282,6 +283,10 @@ impl Store for Sqlite {
 
     async fn dead_letters(&self, tx: &mut Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
         dead_letters::keep(tx, &self.group, letters).await
+    }
+
+    fn tables(&self) -> Option<Box<dyn oncesink_engine::tables::Tables + '_>> {
+        Some(Box::new(offsets::managed::SqlTables(self)))
     }
 
     fn seen_ids(&self) -> Option<Box<dyn SeenIds<Tx> + '_>> {

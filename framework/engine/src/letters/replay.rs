@@ -21,6 +21,7 @@ use crate::schemas::Schemas;
 use crate::sink::Sink;
 use crate::store::Store;
 use crate::supervisor::SinkSettings;
+use crate::tables::{self, Rounds};
 use crate::writer::{ConfigSource, open_on};
 
 /// Letters of one transaction, at most: a sink waits for the partition's row meanwhile.
@@ -145,6 +146,9 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
             });
         }
         let batches = self.batches(&letters);
+        for offsets in &batches {
+            self.make_tables(&mut pass, offsets).await?;
+        }
         if !self.permissions.force {
             for offsets in &batches {
                 let part = self.records(place, offsets).await?;
@@ -174,13 +178,35 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         let is_read = self.settings.selection()?.select(&place.topic);
         let history = self.timed(self.letters.history(place)).await?;
         let Some(history) = history.filter(|_| is_read) else { return Ok(None) };
+        let sink = self.sink(place).await?;
+        let identity = self.settings.with_name(&sink.target(&place.topic));
+        let is_ours = history.sink.as_deref().is_none_or(|stored| stored == &*identity);
+        Ok(is_ours.then(|| Pass { place: place.clone(), sink, history, order: Order::default(), log: None }))
+    }
+
+    async fn sink(&mut self, place: &TopicPartition) -> Result<K, Failure> {
         let (session, topics) = (self.connect().await?, BTreeSet::from([place.topic.to_string()]));
         let (session, sink) =
             self.timed(open_on::<S, K>(self.store, session, (self.config)()?, &topics)).await?;
         self.session = Some(session);
-        let identity = self.settings.with_name(&sink.target(&place.topic));
-        let is_ours = history.sink.as_deref().is_none_or(|stored| stored == &*identity);
-        Ok(is_ours.then(|| Pass { place: place.clone(), sink, history, order: Order::default(), log: None }))
+        Ok(sink)
+    }
+
+    /// Makes and extends tables for these letters, where the sink does so. Before their order is judged, which goes by the table's key.
+    async fn make_tables(&mut self, pass: &mut Pass<K>, offsets: &[i64]) -> Result<(), Failure> {
+        if pass.sink.managed(&pass.place.topic).is_empty() {
+            return Ok(());
+        }
+        let (tables, part) = (tables::of(&**self.store)?, self.records(&pass.place, offsets).await?);
+        let (letters, mut rounds) = (Vec::from_iter(part.records()), Rounds::default());
+        loop {
+            let foreseen = self.schemas.answer(&letters, || pass.sink.foresee(&letters)).await??;
+            let needed = foreseen.map(|foreseen| foreseen.alterations).unwrap_or_default();
+            if self.timed(rounds.is_ready(&*tables, &pass.sink.managed(&pass.place.topic), needed)).await? {
+                return Ok(());
+            }
+            pass.sink = self.sink(&pass.place).await?;
+        }
     }
 
     /// The log from the first letter on that needs it, if it is still the one that was read.

@@ -102,7 +102,8 @@ impl Schemas {
         verdicts
     }
 
-    pub(crate) fn has_registry(&self) -> bool {
+    /// Whether there is a registry to ask.
+    pub fn has_registry(&self) -> bool {
         self.0.registry.is_some()
     }
 

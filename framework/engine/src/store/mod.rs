@@ -317,6 +317,11 @@ pub trait Store: Send + Sync + 'static {
         None
     }
 
+    /// What makes and extends tables for sinks that ask for it.
+    fn tables(&self) -> Option<Box<dyn crate::tables::Tables + '_>> {
+        None
+    }
+
     /// Fails when the transaction is not the one that [`begin`](Store::begin) opened or is aborted: an error swallowed by the connector, or a COMMIT of its own
     /// (`Fatal`). Checks deferred constraints.
     async fn guard(&self, tx: &mut Self::Tx) -> Result<(), Failure>;

@@ -27,7 +27,7 @@ const SCHEMAS_MAX: Duration = Duration::from_secs(8);
 /// Looks at the first records of each topic, and at its last ones before it speaks for all of them.
 ///
 /// # Errors
-/// Where nothing of a topic was read before, and all that was looked at would be set aside.
+/// Where nothing of a topic was read before, and all that was looked at would be set aside, or lacks the schema that the file counts on.
 pub(crate) async fn look<S: Store, K: Sink<S>>(
     settings: &SinkSettings,
     options: &Options,
@@ -39,7 +39,7 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
     let mut patience = if options.schemas.has_registry() { SCHEMAS_MAX } else { Duration::ZERO };
     for (topic, count) in partitions {
         let names_places = sink.account(topic, &[]).is_some_and(|account| !account.places.is_empty());
-        if !names_places && settings.on_bad_record == OnBadRecord::Stop {
+        if !names_places && settings.on_bad_record == OnBadRecord::Stop && sink.managed(topic).is_empty() {
             continue;
         }
         let places = (0..*count).map(|partition| TopicPartition::new(Arc::clone(topic), partition)).collect();
@@ -48,17 +48,34 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
             let next = next(settings, store, monitor, places).await?;
             let first = records(settings, monitor, &next.logs).await?;
             fetch::<S, K>(sink, options, topic, &first, &mut patience).await?;
-            let Some(bad) = judge::<S, K>(sink, options, topic, &first) else { return Ok(None) };
+            let foreseen = sink.foresee(&Vec::from_iter(first.iter().flat_map(Part::records)))?;
+            let bad = judge::<S, K>(
+                foreseen.as_ref().map_or(sink, |foreseen| &foreseen.sink),
+                options,
+                topic,
+                &first,
+            );
+            let plain = without_schema::<S, K>(sink, topic, &first);
+            if !next.is_new || (bad.is_none() && plain.is_none()) {
+                return Ok(None);
+            }
             // An old topic may begin with records of another kind.
             let last = records(settings, monitor, &next.tails()).await?;
             fetch::<S, K>(sink, options, topic, &last, &mut patience).await?;
-            Ok::<_, Failure>((next.is_new && all_bad::<S, K>(sink, options, &last).is_some()).then_some(bad))
+            if let Some(why) = plain.and(without_schema::<S, K>(sink, topic, &last)) {
+                return Ok(Some(Failure::fatal(format!("sinks.{}: topic {topic}: {why}", settings.name))));
+            }
+            let foreseen =
+                sink.foresee(&Vec::from_iter(first.iter().chain(&last).flat_map(Part::records)))?;
+            let sink = foreseen.as_ref().map_or(sink, |foreseen| &foreseen.sink);
+            let bad = bad.filter(|_| {
+                options.bad_records_max.is_some() && all_bad::<S, K>(sink, options, &last).is_some()
+            });
+            Ok::<_, Failure>(bad.and_then(|(count, bad)| refuse(settings, topic, count, &bad).err()))
         };
         match tokio::time::timeout(most, looked).await {
-            Ok(Ok(Some((count, bad)))) if options.bad_records_max.is_some() => {
-                refuse(settings, topic, count, &bad)?
-            }
-            Ok(Ok(_)) => {}
+            Ok(Ok(Some(refusal))) => return Err(refusal),
+            Ok(Ok(None)) => {}
             Ok(Err(failure)) => tracing::debug!("{topic}: no look at its first records: {failure}"),
             Err(_) => tracing::debug!("{topic}: its first records did not come in time"),
         }
@@ -155,6 +172,10 @@ fn judge<S: Store, K: Sink<S>>(
     let bad = all_bad::<S, K>(sink, options, first)?;
     tracing::warn!("{topic}: all of its next {} records are bad; first {bad}", records.len());
     Some((records.len(), bad))
+}
+
+fn without_schema<S: Store, K: Sink<S>>(sink: &K, topic: &str, parts: &[Part]) -> Option<String> {
+    sink.account(topic, &Vec::from_iter(parts.iter().flat_map(Part::records)))?.without_schema
 }
 
 /// Where bad records are set aside, all of the topic would be.

@@ -105,7 +105,8 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
             connected = self.connected(connection) => connected.map_err(Outcome::RolledBack),
             () = gate.withdrawn() => Err(Outcome::Withdrawn),
         };
-        let Connection { session, sink } = match connected {
+        let ready = async { self.with_tables(connected?).await };
+        let Connection { session, sink } = match ready.await {
             Ok(connection) => connection,
             Err(outcome) => return (self, None, outcome),
         };
@@ -138,12 +139,15 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         }
     }
 
-    fn topics(&self) -> BTreeSet<String> {
+    pub(super) fn topics(&self) -> BTreeSet<String> {
         self.batch.parts().iter().map(|part| part.topic_partition().topic.to_string()).collect()
     }
 
     /// The connection at hand, or a new one, with the sink opened for all topics of the batch.
-    async fn connected(&self, connection: Option<Connection<S, K>>) -> Result<Connection<S, K>, Failure> {
+    pub(super) async fn connected(
+        &self,
+        connection: Option<Connection<S, K>>,
+    ) -> Result<Connection<S, K>, Failure> {
         let mut wanted = self.topics();
         if let Some(connection) = connection
             && let Some(connection) = self.rested(connection).await

@@ -12,6 +12,7 @@ mod inbox;
 mod run;
 mod schema_wait;
 pub(crate) mod state;
+mod tables;
 mod transaction;
 
 pub use attempt::{Attempt, ConfigSource, Connection, Ended as EndedAttempt, open_on};

@@ -58,7 +58,19 @@ impl DeclaredType {
     }
 }
 
+impl DeclaredColumn {
+    /// Of a type as a statement has it.
+    pub(in crate::plan) fn new(name: &str, of: &str, target: Target) -> Self {
+        Self { name: name.to_owned(), of: super::ddl::type_of(of, target), ..Self::default() }
+    }
+}
+
 impl Declared {
+    /// Without columns.
+    pub(in crate::plan) fn named(name: &TableName) -> Self {
+        Self { schema: name.schema.clone(), name: name.table.clone(), ..Self::default() }
+    }
+
     /// One of its columns for the plan. Every grant is taken as given.
     pub fn column(&self, column: &DeclaredColumn, takes: Takes) -> Column {
         let not_null = column.not_null || self.primary.contains(&column.name);

@@ -17,7 +17,7 @@ pub use self::effects::Effect;
 pub use self::propose::{Proposal, Wish, toml_string};
 use super::capability::Target;
 use super::keys::Way;
-use super::{Keys, Mapping, Mappings, Section, Table, TableKeys, Taker, expand};
+use super::{Keys, Mappings, Section, Table, TableKeys, TableName, Taker};
 use crate::statement::Statement;
 
 /// A connector without its database. Errors are for people.
@@ -36,6 +36,9 @@ pub trait Dry {
 
     /// The table and the keys that records of one topic ask for.
     fn propose(&self, wish: &Wish<'_>, records: &[Record<'_>]) -> Result<Proposal, String>;
+
+    /// Name and CREATE TABLE of each table for which these records have rows: after their schema as `create` would, else after their values.
+    fn ddl(&self, keys: &Keys, topic: &str, records: &[Record<'_>]) -> Result<Vec<(String, String)>, String>;
 }
 
 /// What some records come to.
@@ -56,7 +59,17 @@ pub struct Declarer<T> {
     pub target: Target,
     /// The table as its catalog would tell it.
     pub table: fn(&Declared) -> T,
+    /// A table with the columns of another behind its own.
+    pub extended: fn(&T, T) -> T,
 }
+
+impl<T> Clone for Declarer<T> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<T> Copy for Declarer<T> {}
 
 impl<T: Table> Dry for Declarer<T> {
     fn target(&self) -> Target {
@@ -77,6 +90,9 @@ impl<T: Table> Dry for Declarer<T> {
         let unknown = takers.iter().filter_map(Taker::mapping).flat_map(effects::unknown).collect();
         let mut mappings = Mappings::default();
         mappings.add_sections(topic, takers);
+        if let Some(foreseen) = mappings.foresee(records).map_err(|failure| failure.message)? {
+            mappings = foreseen.sink;
+        }
         Ok(Trial {
             effects: records.iter().map(|record| mappings.effects(record)).collect(),
             account: mappings.account(topic, records).unwrap_or_default(),
@@ -87,9 +103,21 @@ impl<T: Table> Dry for Declarer<T> {
     fn propose(&self, wish: &Wish<'_>, records: &[Record<'_>]) -> Result<Proposal, String> {
         propose::propose(self, wish, records)
     }
+
+    fn ddl(&self, keys: &Keys, topic: &str, records: &[Record<'_>]) -> Result<Vec<(String, String)>, String> {
+        self.sampled(keys, topic, records)
+    }
 }
 
 impl<T: Table> Declarer<T> {
+    /// To try what a type takes.
+    pub(super) fn of_one_column(&self, of: &str) -> T {
+        (self.table)(&Declared {
+            columns: vec![DeclaredColumn::new("", of, self.target)],
+            ..Declared::default()
+        })
+    }
+
     fn taker(&self, section: Section, tables: &[Declared], topic: &str) -> Result<Taker<T>, String> {
         if section.way == Way::Skip {
             return Ok(Taker::Skip(section.when));
@@ -100,15 +128,19 @@ impl<T: Table> Declarer<T> {
                     .map_err(|error| sql.mistake(&format!("sql: {error}")))?;
                 &Declared::of_statement(&statement, &section, self.target)
             }
-            None => table_of(&section, tables, topic)?,
+            None => match section.table(topic)? {
+                name if section.creates && !tables.iter().any(|table| table.is(&name)) => {
+                    return self.before(section, name);
+                }
+                name => table_of(&name, tables)?,
+            },
         };
-        Ok(Taker::Write(Box::new(Mapping::of(section, Arc::new((self.table)(declared)))?)))
+        self.onto(section, Arc::new((self.table)(declared)))
     }
 }
 
-fn table_of<'t>(section: &Section, tables: &'t [Declared], topic: &str) -> Result<&'t Declared, String> {
-    let name = expand(section.config.table.as_deref().unwrap_or("${topic}"), topic)?;
-    match tables.iter().filter(|table| table.is(&name)).collect::<Vec<_>>()[..] {
+fn table_of<'t>(name: &TableName, tables: &'t [Declared]) -> Result<&'t Declared, String> {
+    match tables.iter().filter(|table| table.is(name)).collect::<Vec<_>>()[..] {
         [table] => table.unread.clone().map_or(Ok(table), Err),
         [] => Err(format!(
             "no CREATE TABLE declares {:?} (there is {})",

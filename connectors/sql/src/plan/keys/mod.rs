@@ -46,6 +46,13 @@ pub struct Keys {
     tables: BTreeMap<String, Sections>,
 }
 
+impl Keys {
+    /// Whether any section makes or extends its table.
+    pub fn manage_tables(&self) -> bool {
+        self.tables.values().chain([&self.table]).flat_map(|sections| &sections.0).any(Section::manages)
+    }
+}
+
 impl TableKeys for Keys {
     fn sections(&self, topic: &str) -> Vec<(String, Section)> {
         let (path, Sections(sections)) = match self.tables.get(topic) {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use oncesink_engine::config::Located;
 use serde::Deserialize;
+use serde::de::value::{Error, StrDeserializer};
 
 use super::format::Format;
 use super::{ColumnKeys, Place, When};
@@ -11,6 +12,7 @@ use crate::format::csv::Csv;
 use crate::format::text::Text;
 use crate::plan::config::{ColumnConfig, Delete, KeyFrom, Mode, TableConfig, UnknownFields, rules};
 use crate::plan::path::Path;
+use crate::plan::template::{TableName, expand};
 
 /// Where some records of a topic go, and how: a [`TableConfig`], and what a file can say beside it.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -37,6 +39,10 @@ pub struct Section {
     pub(crate) sql: Option<Located<String>>,
     /// An UPDATE of `sql` may find no row.
     pub(crate) may_miss: bool,
+    /// A table that is not there is made.
+    pub(crate) creates: bool,
+    /// `unknown_fields = "add"`; where no column can be added it is `"error"`.
+    pub(crate) adds_columns: bool,
 }
 
 /// The words of `mode`.
@@ -97,6 +103,28 @@ impl TryFrom<String> for Deletes {
     }
 }
 
+/// `unknown_fields`, with the word that [`UnknownFields`] does not have.
+#[derive(PartialEq, Deserialize)]
+#[serde(try_from = "String")]
+enum Unknown {
+    Add,
+    Other(UnknownFields),
+}
+
+impl TryFrom<String> for Unknown {
+    type Error = String;
+
+    fn try_from(word: String) -> Result<Self, String> {
+        match UnknownFields::deserialize(StrDeserializer::<Error>::new(&word)) {
+            Ok(other) => Ok(Self::Other(other)),
+            Err(_) if word == "add" => Ok(Self::Add),
+            Err(_) => Err(format!(
+                "unknown word {word:?}; known: \"error\", \"ignore\", \"add\", \"column:<json column>\""
+            )),
+        }
+    }
+}
+
 /// One section, key by key.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename = "TableConfig")]
@@ -109,7 +137,9 @@ struct Written {
     accept_unique_indexes: Vec<String>,
     key_from: Option<KeyFrom>,
     delete: Option<Located<Deletes>>,
-    unknown_fields: Option<UnknownFields>,
+    unknown_fields: Option<Unknown>,
+    #[serde(default)]
+    create: bool,
     zone: Option<String>,
     by_name: Option<bool>,
     #[serde(default)]
@@ -191,7 +221,20 @@ impl Written {
         let mut places =
             self.when.places().chain(self.columns.values().flat_map(|column| &column.value.from));
         let reads_op = places.any(|place| begins(place, &["op", "__op", "__deleted"]));
+        let adds_columns = self.unknown_fields == Some(Unknown::Add);
         let conflicts = [
+            (
+                (self.create || adds_columns) && (sql || way == Way::Skip),
+                "create and unknown_fields = \"add\" are for a table, which sql and mode = \"skip\" do not have; leave them out",
+            ),
+            (
+                (self.create || adds_columns) && matches!(self.format, Some(Format::Text | Format::Csv)),
+                "create and unknown_fields = \"add\" need a schema, which text and CSV do not have; leave them out, and let oncesink preview --ddl print a table",
+            ),
+            (
+                adds_columns && self.by_name == Some(false),
+                "unknown_fields = \"add\" names columns after fields, which by_name = false would not fill; leave one of them out",
+            ),
             (
                 debezium && by_key && chooses_by_row && (deletes || delete.is_none()),
                 "when on a field of before or after would miss the events that lack it, deletes among them; choose by the key or by value.source, or write delete = \"none\"",
@@ -294,7 +337,10 @@ impl TryFrom<Written> for Section {
                 ));
             }
         };
-        let judges = written.unknown_fields.is_some();
+        let (unknown_fields, judges, adds_columns) = match written.unknown_fields {
+            Some(Unknown::Other(word)) => (word, true, false),
+            add => (UnknownFields::Error, false, add.is_some()),
+        };
         let config = TableConfig {
             table: written.table,
             mode,
@@ -302,7 +348,7 @@ impl TryFrom<Written> for Section {
             accept_unique_indexes: written.accept_unique_indexes,
             key_from: written.key_from,
             delete,
-            unknown_fields: written.unknown_fields.unwrap_or_default(),
+            unknown_fields,
             zone: written.zone,
             by_name: written.by_name,
             columns: BTreeMap::new(),
@@ -328,6 +374,8 @@ impl TryFrom<Written> for Section {
             newer,
             sql,
             may_miss,
+            creates: written.create,
+            adds_columns,
         })
     }
 }
@@ -350,6 +398,16 @@ impl Section {
         by_key || self.way == Way::Replace || self.truncate == Some(Truncate::Apply)
     }
 
+    /// The name of its table for a topic.
+    pub(crate) fn table(&self, topic: &str) -> Result<TableName, String> {
+        expand(self.config.table.as_deref().unwrap_or("${topic}"), topic)
+    }
+
+    /// Whether it makes or extends its table.
+    pub(crate) fn manages(&self) -> bool {
+        self.creates || self.adds_columns
+    }
+
     /// Whether it says no more than a [`TableConfig`] can.
     pub(crate) fn is_plain(&self) -> bool {
         let more = [
@@ -363,6 +421,7 @@ impl Section {
             self.newer.is_some(),
             self.sql.is_some(),
             self.way == Way::Skip,
+            self.manages(),
         ];
         !more.contains(&true)
             && self.columns.values().all(|column| ColumnConfig::try_from(column.value.clone()).is_ok())
@@ -395,7 +454,7 @@ impl TryFrom<Section> for TableConfig {
         let columns = columns.collect::<Result<_, Self::Error>>()?;
         if !section.is_plain() {
             return Err(
-                "this connector takes none of format, rows, when, times, newer, sql, soft deletes and mode = \"skip\"; one that is opened with plan::Keys does",
+                "this connector takes none of format, rows, when, times, newer, sql, create, unknown_fields = \"add\", soft deletes and mode = \"skip\"; one that is opened with plan::Keys does",
             );
         }
         Ok(Self { columns, ..section.config })

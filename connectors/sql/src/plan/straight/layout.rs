@@ -50,6 +50,7 @@ pub(super) fn is_simple<T: Table>(mapping: &Mapping<T>) -> bool {
         && section.text.is_none()
         && mapping.flatten.is_none()
         && !mapping.replaces()
+        && mapping.absent.is_none()
         && !mapping.is_statement()
         && mapping.merge.version.is_none()
         && mapping.merge.sums.is_empty()

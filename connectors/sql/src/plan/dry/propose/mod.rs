@@ -11,15 +11,15 @@ use oncesink_engine::Record;
 use self::names::Names;
 pub use self::names::toml_string;
 use self::sample::{Field, Sample, fields};
-use self::types::Type;
 use super::Declarer;
 use crate::format::arena::Arena;
 use crate::format::document::Envelopes;
 use crate::format::key::Key;
 use crate::format::schema::Kind;
 use crate::plan::Table;
-use crate::plan::capability::Target;
 use crate::plan::convert::Writer;
+use crate::plan::make::sql::ending;
+use crate::plan::make::types::{KEY_CHARACTERS, Type};
 
 /// An object with more fields, or deeper down, stays one document: its names are likely to be data.
 const FIELDS_MAX: usize = 20;
@@ -124,7 +124,13 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
             self.notes.push("some records have no value, and delete nothing here. If they should, give the table a primary key, and write mode = \"upsert\" and delete = \"tombstone\"".to_owned());
         }
         self.place(if flat.len() > COLUMNS_MAX { top } else { flat });
-        if self.sample.has_envelopes { "JSON in Connect's envelope" } else { "JSON" }
+        if self.sample.is_registered {
+            "of a schema registry"
+        } else if self.sample.has_envelopes {
+            "JSON in Connect's envelope"
+        } else {
+            "JSON"
+        }
     }
 
     /// Objects stay whole in change events: an update must replace all of one.
@@ -255,9 +261,9 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
         let mut sql = format!("CREATE TABLE {} (\n", names::sql(table, target));
         for (nth, Column { name, of, remark, .. }) in (1..).zip(&self.columns) {
             let of = if self.primary.contains(name) {
-                of.name_in_key(target, self.primary.len())
+                of.name_in_key(target, KEY_CHARACTERS / self.primary.len())
             } else {
-                of.name(target).to_owned()
+                of.name(target)
             };
             let comma = if nth < self.columns.len() || !self.primary.is_empty() { "," } else { "" };
             let remark = remark.as_ref().map(|remark| format!("  -- {remark}")).unwrap_or_default();
@@ -267,7 +273,7 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
             let key: Vec<String> = self.primary.iter().map(|name| names::sql(name, target)).collect();
             sql += &format!("    PRIMARY KEY ({})\n", key.join(", "));
         }
-        sql + if target == Target::Mysql { ") ENGINE = InnoDB CHARACTER SET utf8mb4;\n" } else { ");\n" }
+        sql + ending(target)
     }
 }
 

@@ -5,8 +5,9 @@
 use std::collections::HashSet;
 
 use crate::format::json;
+use crate::plan::Path;
 use crate::plan::capability::Target;
-use crate::plan::{Path, quote};
+pub(super) use crate::plan::make::sql::identifier as sql;
 
 /// Of Postgres, which has the shortest.
 const BYTES_MAX: usize = 63;
@@ -58,10 +59,6 @@ pub(super) fn table(topic: &str, taken: &[String]) -> String {
         ["pg_", "sqlite_", "oncesink_", "kafka_offsets"].iter().any(|prefix| name.starts_with(prefix));
     let prefix = if is_reserved || !name.starts_with(char::is_alphabetic) { "topic_" } else { "" };
     Names::without(taken).like(&format!("{prefix}{name}"))
-}
-
-pub(super) fn sql(name: &str, target: Target) -> String {
-    if target == Target::Mysql { format!("`{}`", name.replace('`', "``")) } else { quote::identifier(name) }
 }
 
 /// A text as a string of TOML, whose escapes are those of JSON and one more.

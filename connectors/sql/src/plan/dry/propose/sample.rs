@@ -25,6 +25,7 @@ pub(super) struct Sample<'b> {
     sources: BTreeSet<[Option<&'b str>; 3]>,
     pub(super) is_debezium: bool,
     pub(super) has_envelopes: bool,
+    pub(super) is_registered: bool,
     pub(super) has_tombstones: bool,
 }
 
@@ -65,6 +66,7 @@ impl<'b> Sample<'b> {
             .transpose()?
             .map_or(Node { raw: "null", schema: None }, |value| value.node);
         self.has_envelopes |= record.framed_value() == Ok(None) && node.raw.len() < bytes.trim_ascii().len();
+        self.is_registered |= matches!(record.framed_value(), Ok(Some(_)));
         self.has_tombstones |= node.raw == "null";
         let nodes = match json::several(node.raw) {
             Some(several) => several.into_iter().map(|raw| Node { raw, schema: None }).collect(),

@@ -4,70 +4,27 @@
 
 use super::sample::Field;
 use crate::format::document::Node;
-use crate::format::schema::{Kind, Type as Of};
+use crate::format::schema::Kind;
 use crate::plan::capability::Target;
 use crate::plan::cell::RowCell;
 use crate::plan::convert::{Converter, Writer};
-use crate::plan::dry::{Declared, DeclaredColumn, Declarer, ddl};
+use crate::plan::dry::Declarer;
+use crate::plan::make::types::Type;
 use crate::plan::{Cell, Table};
 use crate::value::{self, Form, Unit};
 
-/// A type, in any database.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Type {
-    Integer,
-    Decimal,
-    WideDecimal,
-    Double,
-    Boolean,
-    Date,
-    Time,
-    Wall,
-    Instant,
-    Bytes,
-    Text,
-    Json,
-    /// Text that holds JSON as it came: it takes every value.
-    JsonText,
+impl<T: Table> Declarer<T> {
+    /// For a section that is written already, and has no `as` for it.
+    pub(in crate::plan) fn type_of(&self, values: &[Node<'_>], is_debezium: bool) -> Type {
+        let writer = if is_debezium { Writer::Debezium(None) } else { Writer::Anybody };
+        match choose(self, &Field { path: Vec::new(), values: values.to_vec() }, writer).0 {
+            Type::JsonText => Type::Json,
+            of => of,
+        }
+    }
 }
 
 impl Type {
-    pub(super) fn name(self, target: Target) -> &'static str {
-        let [postgres, mysql, sqlite] = match self {
-            Self::Integer => ["bigint", "bigint", "BIGINT"],
-            Self::Decimal => ["numeric", "decimal(38,9)", "NUMERIC"],
-            Self::WideDecimal => ["numeric", "decimal(65,30)", "NUMERIC"],
-            Self::Double => ["double precision", "double", "REAL"],
-            Self::Boolean => ["boolean", "boolean", "BOOLEAN"],
-            Self::Date => ["date", "date", "DATE"],
-            Self::Time => ["time", "time(6)", "TIME"],
-            Self::Wall => ["timestamp", "datetime(6)", "TIMESTAMP"],
-            // MySQL's timestamp ends in 2038.
-            Self::Instant => ["timestamptz", "datetime(6)", "TIMESTAMPTZ"],
-            Self::Bytes => ["bytea", "longblob", "BLOB"],
-            Self::Text | Self::JsonText => ["text", "longtext", "TEXT"],
-            Self::Json => ["jsonb", "json", "JSON"],
-        };
-        match target {
-            Target::Postgres => postgres,
-            Target::Mysql => mysql,
-            Target::Sqlite => sqlite,
-        }
-    }
-
-    /// In a primary key of so many columns. MySQL's indexes end at 3,072 bytes, and its usual collations take `a`, `A` and `a ` for one key; the one that
-    /// does not has another name on MariaDB, and each server reads its own comment.
-    pub(super) fn name_in_key(self, target: Target, columns: usize) -> String {
-        let length = 760 / columns;
-        match (self, target) {
-            (Self::Text, Target::Mysql) => format!(
-                "varchar({length}) /*!80017 COLLATE utf8mb4_0900_bin */ /*M! COLLATE utf8mb4_nopad_bin */"
-            ),
-            (Self::Bytes, Target::Mysql) => format!("varbinary({length})"),
-            _ => self.name(target).to_owned(),
-        }
-    }
-
     /// The types that are tried for such values, in their order.
     fn wider(self, target: Target) -> &'static [Self] {
         match self {
@@ -84,7 +41,7 @@ impl Type {
             Self::Wall => &[Self::Wall, Self::Text, Self::Integer],
             Self::Instant => &[Self::Instant, Self::Text, Self::Integer],
             Self::Bytes => &[Self::Bytes],
-            Self::Text => &[Self::Text],
+            _ => &[Self::Text],
         }
     }
 }
@@ -125,29 +82,28 @@ fn both(one: Type, other: Type) -> Type {
     }
 }
 
+/// As `create` would, but with room to spare; none for strings, which may turn out to be times.
 fn by_schema(node: &Node<'_>, writer: Writer<'_, '_>) -> Option<Type> {
     let schema = node.schema.as_ref()?;
-    Some(match schema.kind {
-        Kind::Plain | Kind::Float32 => match schema.of {
-            Of::Boolean => Type::Boolean,
-            Of::Int16 | Of::Int32 | Of::Int64 | Of::Uint32 | Of::Year => Type::Integer,
-            Of::Float32 | Of::Float64 => Type::Double,
-            _ => return None,
-        },
-        Kind::Bytes => Type::Bytes,
-        Kind::Decimal(..=9) => Type::Decimal,
-        Kind::Decimal(_) | Kind::VariableDecimal => Type::WideDecimal,
+    Some(match (Type::of(schema, !matches!(writer, Writer::Anybody)), &schema.kind) {
         // Columns of times end at microseconds: the count is kept.
-        Kind::TimeOfDay(Unit::Nanoseconds)
-        | Kind::Wall(Unit::Nanoseconds)
-        | Kind::Duration(_)
-        | Kind::Bits(_) => Type::Integer,
-        Kind::Day => Type::Date,
-        Kind::TimeOfDay(_) => Type::Time,
-        Kind::Instant(_) if matches!(writer, Writer::Anybody) => Type::Instant,
-        Kind::Wall(_) | Kind::Instant(_) => Type::Wall,
-        Kind::Unzoned => Type::Text,
-        Kind::Json | Kind::Document | Kind::Struct(_) | Kind::Array(_) | Kind::Map(..) => Type::Json,
+        (
+            _,
+            Kind::TimeOfDay(Unit::Nanoseconds)
+            | Kind::Wall(Unit::Nanoseconds)
+            | Kind::Instant(Unit::Nanoseconds)
+            | Kind::Bits(_),
+        ) => Type::Integer,
+        (Type::Int16 | Type::Int32 | Type::Integer | Type::Uint32 | Type::Year | Type::CountedSpan, _) => {
+            Type::Integer
+        }
+        (Type::Float | Type::Double, _) => Type::Double,
+        (Type::Uint64 | Type::Seconds | Type::Scaled(_, ..=9), _) => Type::Decimal,
+        (Type::Scaled(..) | Type::AnyDecimal, _) => Type::WideDecimal,
+        (Type::Boolean, _) => Type::Boolean,
+        (_, Kind::Plain) => return None,
+        (of, kind) if of > Type::JsonText || matches!(kind, Kind::Unzoned) => Type::Text,
+        (of, _) => of,
     })
 }
 
@@ -184,11 +140,7 @@ fn takes_all<T: Table>(
     field: &Field<'_>,
     writer: Writer<'_, '_>,
 ) -> bool {
-    let column = DeclaredColumn {
-        of: ddl::type_of(candidate.name(declarer.target), declarer.target),
-        ..DeclaredColumn::default()
-    };
-    let table = (declarer.table)(&Declared { columns: vec![column], ..Declared::default() });
+    let table = declarer.of_one_column(&candidate.name(declarer.target));
     let converter = Converter::new(&table, 0, Form::default(), None);
     field.present().all(|node| match converter.cell(node, writer) {
         RowCell::NonFinite(value) => table.non_finite(0, value).is_some(),
