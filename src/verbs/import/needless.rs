@@ -31,21 +31,7 @@ const NEEDLESS: [(&[&str], &str); 10] = [
     (&["predicates"], "no transform that is taken uses it"),
 ];
 
-/// Each with the values that ask for nothing.
-const CREATING: [(&str, &[&str]); 3] = [
-    ("auto.create", &["false"]),
-    ("auto.evolve", &["false"]),
-    ("schema.evolution", &["none", "validate-only"]),
-];
-
 pub(super) fn judge(settings: &mut Settings) {
-    for (key, idle) in CREATING {
-        if settings.get(key).is_none_or(|value| idle.contains(&value.to_lowercase().as_str())) {
-            settings.take(key, "tables must exist");
-        } else {
-            settings.replace(key, "by you: oncesink cannot create tables or columns yet. It waits for a missing table; a new field is a bad record");
-        }
-    }
     for (beginnings, says) in NEEDLESS {
         beginnings.iter().for_each(|begin| settings.replace_all(begin, says));
     }

@@ -36,6 +36,7 @@ pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, maker: Maker
     rows.deletes();
     rows.converters();
     rows.zone();
+    rows.evolution();
     rows.columns();
 }
 
@@ -203,6 +204,34 @@ Some(class) => self.settings.refuse(key, format!("{class}: it has no like here; 
             self.settings.refuse(key, "the connector moves times into this zone, and zone here only says where times without one are from, so new rows could be hours off. Import without it, and compare oncesink preview with old rows");
         }
         self.settings.take(key, self.draft.rows.set("zone", "UTC"));
+    }
+
+    fn evolution(&mut self) {
+        let (create, evolve) =
+            (self.named("schema.evolution", "auto.create"), self.named("schema.evolution", "auto.evolve"));
+        let [creates, adds] = match self.maker {
+            Maker::Debezium => {
+                [self.settings.word(create, &["none", "validate-only", "basic"]) == Some("basic"); 2]
+            }
+            _ => [create, evolve].map(|key| self.settings.flag(key) == Some(true)),
+        };
+        let mut lines = Vec::new();
+        if !self.chain.excludes {
+            lines.extend(creates.then(|| self.draft.rows.set("create", true)));
+            lines.extend(
+                (adds && !self.chain.is_closed).then(|| self.draft.rows.set("unknown_fields", "add")),
+            );
+        }
+        for key in [creates.then_some(create), adds.then_some(evolve)].into_iter().flatten() {
+            if lines.is_empty() {
+                self.settings.replace(key, "by you: fields that are left out would get columns too");
+            } else {
+                self.settings.take(key, lines.join(", "));
+            }
+        }
+        for key in ["auto.create", "auto.evolve", "schema.evolution"] {
+            self.settings.take(key, "nothing");
+        }
     }
 
     fn columns(self) {

@@ -91,7 +91,10 @@ fn settings_become_their_lines_and_secrets_are_not_printed() {
         let (text, verdicts) = imported(more).expect(more);
         assert!(text.contains(line) && !verdicts.contains("hunter2"), "{more}: {text}{verdicts}");
     }
-    assert!(imported("schema.evolution=basic").unwrap().1.contains("cannot create tables or columns yet"));
+    assert!(
+        imported("schema.evolution=basic").unwrap().0.contains("create = true\nunknown_fields = \"add\"")
+    );
+    assert!(!imported("schema.evolution=basic\nfield.exclude.list=card").unwrap().0.contains("create"));
 }
 
 #[test]

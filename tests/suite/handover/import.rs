@@ -87,6 +87,20 @@ const BOATS: &[(&str, &[Sent<'_>])] = &[(
     ],
 )];
 
+/// For connectors that make their tables: the same events with their schemas.
+async fn made(name: &str, table: &str) -> Vec<String> {
+    let id = r#"{"field":"id","type":"int32"}"#;
+    let after =
+        format!(r#"{{"field":"after","type":"struct","fields":[{id},{{"field":"name","type":"string"}}]}}"#);
+    let wrap = |fields: &str, payload: &str| match payload {
+        "" => String::new(),
+        _ => format!(r#"{{"schema":{{"type":"struct","fields":[{fields}]}},"payload":{payload}}}"#),
+    };
+    let events = Vec::from_iter(BOATS[0].1.iter().map(|(key, value)| (wrap(id, key), wrap(&after, value))));
+    let sent = Vec::from_iter(events.iter().map(|(key, value)| (key.as_str(), value.as_str())));
+    rows::<Schema>(name, "SELECT 1", &[(BOATS[0].0, &sent)], &format!("SELECT name FROM {table}")).await
+}
+
 async fn boats(name: &str, table: &str) -> Vec<String> {
     let create = format!("CREATE TABLE {table} (id integer PRIMARY KEY, name text)");
     rows::<Schema>(name, &create, BOATS, &format!("SELECT name FROM {table}")).await
@@ -94,7 +108,7 @@ async fn boats(name: &str, table: &str) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rows_of_debezium_upsert() {
-    assert_eq!(boats("debezium-upsert.properties", "shop_public_boats").await, ["Cy"]);
+    assert_eq!(made("debezium-upsert.properties", "shop_public_boats").await, ["Cy"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -116,7 +130,7 @@ async fn rows_of_debezium_insert() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rows_of_confluent_unwrapped() {
-    assert_eq!(boats("confluent-unwrapped.json", "boats_copy").await, ["Cy"]);
+    assert_eq!(made("confluent-unwrapped.json", "boats_copy").await, ["Cy"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
