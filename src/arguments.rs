@@ -235,6 +235,10 @@ pub(crate) struct Preview {
     /// Records of each topic
     #[arg(long, value_name = "RECORDS", default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..=10_000))]
     pub(crate) limit: u16,
+
+    /// Print a CREATE TABLE for each table instead, from the oldest and the newest records. Needs no database
+    #[arg(long, conflicts_with = "limit")]
+    pub(crate) ddl: bool,
 }
 
 #[derive(Debug, Args)]

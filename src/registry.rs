@@ -11,6 +11,7 @@ use oncesink::plan::{Account, Outlook, Preview};
 use oncesink::relay::{OutboxStore, Published};
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{Meaning, Moved, Preflight, Reset, StatusRow, VerbError};
+use oncesink::tables::{self, Alteration, Managed, Tables};
 use oncesink::{
     BadRecord, Checked, ConfigSource, Failure, Record, Sink, SinkError, SinkSettings, SinkTask,
     TopicPartition,
@@ -158,6 +159,10 @@ pub(crate) struct Previewed {
     pub(crate) becomes: Vec<Result<Vec<(String, Preview)>, BadRecord>>,
     /// In the same order: of each row the columns that are added to.
     pub(crate) sums: Vec<Vec<Vec<String>>>,
+    /// The tables that the sink makes or extends, as they are now.
+    pub(crate) managed: Vec<Managed>,
+    /// What it would do to them first; all of the above takes that as done.
+    pub(crate) alterations: Vec<Alteration>,
 }
 
 struct Typed<S, K>(PhantomData<fn() -> (S, K)>);
@@ -291,6 +296,10 @@ impl<S: Operated, K: Sink<S>> Typed<S, K> {
         topic: &str,
         sampled: &Sampled<'_>,
     ) -> Result<Previewed, SinkError> {
+        let (managed, foreseen) = (opened.managed(topic), opened.foresee(&sampled.records)?);
+        let (opened, alterations) = foreseen
+            .as_ref()
+            .map_or((opened, Vec::new()), |foreseen| (&foreseen.sink, foreseen.alterations.clone()));
         let fields: Vec<&str> = sampled.fields.iter().map(String::as_str).collect();
         let previews = |record| match sink.dedupe.as_ref().and_then(|dedupe| dedupe.refuses(record)) {
             Some(bad) => Err(bad.into()),
@@ -305,6 +314,8 @@ impl<S: Operated, K: Sink<S>> Typed<S, K> {
             Err(failed) => Err(failed),
         });
         Ok(Previewed {
+            managed,
+            alterations,
             target: opened.target(topic),
             outlook: opened.outlook(topic, &fields),
             account: opened.account(topic, &sampled.records).unwrap_or_default(),
@@ -328,6 +339,7 @@ pub(crate) trait AnyStore: Send + Sync {
     async fn migration_text(&self) -> Result<String, VerbError>;
     async fn status(&self, group: &str) -> Result<Vec<StatusRow>, VerbError>;
     fn letters(&self) -> Result<Box<dyn Letters + '_>, VerbError>;
+    fn tables(&self) -> Result<Box<dyn Tables + '_>, Failure>;
     async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError>;
     async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, VerbError>;
     async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, VerbError>;
@@ -375,6 +387,10 @@ impl<S: Operated> AnyStore for Erased<S> {
 
     async fn status(&self, group: &str) -> Result<Vec<StatusRow>, VerbError> {
         self.0.status(group).await
+    }
+
+    fn tables(&self) -> Result<Box<dyn Tables + '_>, Failure> {
+        tables::of(&self.0)
     }
 
     fn letters(&self) -> Result<Box<dyn Letters + '_>, VerbError> {

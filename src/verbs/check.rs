@@ -379,11 +379,15 @@ async fn mapping(context: &Context, sink: &SinkSection, topic: &str) -> Option<F
     let records = sample::in_turn(&parts, SAMPLED);
     let (fields, previewed) = match sample::previewed(context, sink, topic, records.clone()).await {
         Ok(previewed) => previewed,
-        Err(SinkError::Failed(failure)) if failure.class == Class::Transient => {
+        Err(SinkError::Failed(failure)) if matches!(failure.class, Class::Transient | Class::SickObject) => {
             return Some(Finding::new("mapping", topic, Err(failure.to_string())));
         }
         // A connector that cannot show what a record becomes.
         Err(_) => return None,
+    };
+    let statements = match super::tables::verdict(context, sink, topic, &previewed).await {
+        Ok(statements) => statements,
+        Err(why) => return Some(Finding::new("mapping", topic, Err(why))),
     };
     let outlook = previewed.outlook?;
     let schemas = Vec::from_iter(schemas_used(sink, &records));
@@ -427,7 +431,7 @@ async fn mapping(context: &Context, sink: &SinkSection, topic: &str) -> Option<F
     let takes_none =
         !previewed.account.unmet.is_empty() && previewed.becomes.iter().flatten().all(Vec::is_empty);
     let is_wrong = takes_none || bad.len() == sampled || previewed.account.places.iter().any(Met::is_missing);
-    let said = [remarks, schemas, vec![said]].concat().join("; ");
+    let said = [remarks, schemas, vec![said], statements].concat().join("; ");
     Some(
         Finding::new("mapping", place, if is_wrong { Err(said) } else { Ok(said) })
             .warning_if(!bad.is_empty()),

@@ -64,6 +64,12 @@ pub(crate) async fn run(context: &Context, migrate: &Migrate) -> Result<Exit, Fa
             results.push(json!({ "database": database, "relay": sink.name, "done": done }));
         }
     }
+    for sink in context.config.sinks.iter().filter(|_| migrate.print) {
+        if let Some(text) = super::tables::migration_text(context, sink).await {
+            results.push(json!({ "database": sink.target.shown(), "sink": sink.name, "sql": text }));
+            lines.push(text);
+        }
+    }
     if without == results.len() {
         return Err(Failed::refused(lines.join("\n")));
     }

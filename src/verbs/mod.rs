@@ -20,6 +20,7 @@ pub(crate) mod run;
 pub(crate) mod sample;
 pub(crate) mod skip;
 pub(crate) mod status;
+mod tables;
 pub(crate) mod test;
 pub(crate) mod transactions;
 

@@ -74,6 +74,9 @@ pub(crate) async fn run(context: &Context, arguments: &arguments::Preview) -> Re
         Some(name) => vec![place::sink(Some(name), &context.config)?],
         None => context.config.sinks.iter().collect(),
     };
+    if arguments.ddl {
+        return super::tables::preview(context, sinks).await;
+    }
     let kafka = &context.config.kafka;
     let monitor = cluster::monitor(kafka)?;
     let limit = usize::from(arguments.limit);

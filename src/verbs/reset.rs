@@ -44,6 +44,10 @@ pub(crate) async fn run(context: &Context, reset: &Reset) -> Result<Exit, Failed
         let moves = answer(sink, moves).map_err(|failed| after(&lines, failed))?;
         lines.extend(moves.iter().map(|moved| format!("{}: {}", sink.name, moved_line(moved))));
         rows.extend(moves.iter().map(MovedRow::from));
+        if place.partition.is_none() {
+            let forgotten = super::tables::forget_dropped(context, sink, &place.topic).await;
+            lines.extend(forgotten.map_err(|failed| after(&lines, failed))?);
+        }
     }
     context.output.print(&json!({ "sink": sink.name, "reset": rows }), &lines.join("\n"))?;
     Ok(Exit::Done)

@@ -34,6 +34,10 @@ pub(crate) struct Init {
     #[arg(long, value_name = "URL", default_value = "sqlite:oncesink.db")]
     target: String,
 
+    /// The schema registry, for topics in Avro, Protobuf or JSON Schema. A login comes from ONCESINK_SCHEMA_REGISTRY__USERNAME and __PASSWORD
+    #[arg(long, value_name = "URL")]
+    registry: Option<String>,
+
     /// Also create the tables, those of the offsets too. Without it the database is not contacted
     #[arg(long)]
     create: bool,
@@ -126,11 +130,16 @@ fn configuration(init: &Init, target: &str, topics: &[Topic]) -> String {
     let listed: Vec<String> = topics.iter().map(|topic| toml_string(&topic.name)).collect();
     let listed = if listed.is_empty() { "\"^.*\"".to_owned() } else { listed.join(", ") };
     let brokers = toml_string(&init.brokers);
+    let registry: String = init
+        .registry
+        .iter()
+        .map(|url| format!("\n[schema_registry]\nurl = {}\n", toml_string(url)))
+        .collect();
     let mut text = format!(
         "# Written by `oncesink init`. `oncesink config --resolved` shows all keys that are in force.
 [kafka]
 brokers = {brokers}
-
+{registry}
 [sinks.{name}]
 topics = [{listed}]
 target = {target}

@@ -9,10 +9,9 @@ use oncesink::{Part, Record, Topics};
 use serde_json::{Value, json};
 
 use crate::exit::Failed;
+use crate::verbs::tables::SAMPLED;
 use crate::verbs::{cluster, sample};
 
-/// Records from each end of a topic.
-const SAMPLED: usize = 500;
 /// Of more topics nobody means all.
 const UNNAMED_MAX: usize = 20;
 
@@ -60,7 +59,18 @@ pub(super) async fn look(config: &Config, asked: &[String]) -> Result<(Vec<Topic
         let records: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
         let proposal = match records.len() {
             0 => Err("it has no record to learn from; send one first".to_owned()),
-            _ => dry.propose(&Wish { topic: &name, taken: &taken, ledger: None }, &records),
+            _ if !sink.schemas.has_registry()
+                && records.iter().any(|record| matches!(record.framed_value(), Ok(Some(_)))) =>
+            {
+                Err("its records name schemas of a registry; add --registry URL".to_owned())
+            }
+            _ => {
+                let propose = || dry.propose(&Wish { topic: &name, taken: &taken, ledger: None }, &records);
+                sink.schemas
+                    .answer(&records, propose)
+                    .await
+                    .map_err(|failure| Failed::preflight(failure.to_string()))?
+            }
         };
         match proposal {
             Ok(proposal) => {

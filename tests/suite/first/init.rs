@@ -180,7 +180,7 @@ async fn bad_input_is_named_and_leaves_no_file() {
         (cluster(&[("orders", &[ONE]), ("empty", &[]), ("avro", &["\0\0\0\0\x07x"])]), Folder::new());
     for (words, code, says) in [
         ("orders empty", 3, "topic empty: it has no record"),
-        ("avro", 3, "the id of a schema (7)"),
+        ("avro", 3, "add --registry URL"),
         ("orders '^x'", 3, "no topic matches ^x"),
         ("'a b'", 2, "a b"),
         ("--target shop.db", 2, "--target: write a URL like postgres://"),

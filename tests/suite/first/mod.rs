@@ -19,12 +19,12 @@ impl Folder {
     }
 
     /// With the password of a URL, if it has one.
-    fn with_password_of(url: &str) -> Self {
+    pub(crate) fn with_password_of(url: &str) -> Self {
         let password = url.split_once('@').and_then(|(user, _)| user.splitn(3, ':').nth(2));
         Self(Self::new().0, password.unwrap_or_default().to_owned())
     }
 
-    fn write(&self, name: &str, content: impl AsRef<[u8]>) -> &Self {
+    pub(crate) fn write(&self, name: &str, content: impl AsRef<[u8]>) -> &Self {
         fs::write(self.0.path().join(name), content).expect(name);
         self
     }

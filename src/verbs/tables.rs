@@ -1,0 +1,178 @@
+//! What the verbs say and do about tables that are still to be made or extended.
+//!
+//! Must not: make or alter one.
+
+use oncesink::config::SinkSection;
+use oncesink::plan::Keys;
+use oncesink::tables::{Alteration, none_dropped};
+use oncesink::{Part, Record, command_hints};
+use serde::Serialize;
+
+use super::{Context, at, cluster, sample};
+use crate::exit::{Exit, Failed};
+use crate::registry::Previewed;
+
+/// Records from each end of a topic.
+pub(super) const SAMPLED: usize = 500;
+
+/// Statements for one table.
+#[derive(Serialize)]
+struct Ddl {
+    sink: String,
+    topic: String,
+    table: String,
+    sql: String,
+}
+
+/// The oldest and the newest records of each topic of a sink.
+async fn samples(context: &Context, sink: &SinkSection) -> Result<Vec<(String, Vec<Part>)>, Failed> {
+    let kafka = &context.config.kafka;
+    let (monitor, mut samples) = (cluster::monitor(kafka)?, Vec::new());
+    for topic in cluster::topics(&monitor, sink).await.map_err(|error| cluster::at(kafka, &error))? {
+        let parts = sample::both_ends(&monitor, kafka, sink, &topic, SAMPLED).await?;
+        samples.push((topic.to_string(), parts.unwrap_or_default()));
+    }
+    Ok(samples)
+}
+
+fn comment(text: &str) -> String {
+    format!("-- {}\n", text.replace(char::is_control, " "))
+}
+
+/// `preview --ddl`. Of topics that share a table the first one speaks.
+pub(super) async fn preview(context: &Context, mut sinks: Vec<&SinkSection>) -> Result<Exit, Failed> {
+    if sinks.iter().any(|sink| crate::dry::of(sink).is_ok()) {
+        sinks.retain(|sink| crate::dry::of(sink).is_ok());
+    }
+    let (mut all, mut text) = (Vec::<Ddl>::new(), String::new());
+    for sink in sinks {
+        let (dry, keys) = (crate::dry::of(sink)?, sink.sink_config::<Keys>()?);
+        for (topic, parts) in samples(context, sink).await? {
+            let records: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
+            let tables = sink.schemas.answer(&records, || dry.ddl(&keys, &topic, &records)).await;
+            let tables = tables.unwrap_or_else(|failure| Err(failure.to_string()));
+            let tables =
+                tables.map_err(|why| Failed::preflight(format!("{}: topic {topic}: {why}", sink.name)))?;
+            let rows = if tables.is_empty() { ", none with a row to learn from" } else { "" };
+            text += &comment(&format!("{}: {} of {topic}{rows}", sink.name, sample::counted(records.len())));
+            for (table, sql) in tables {
+                match all.iter().find(|known| known.sink == sink.name && known.table == table) {
+                    Some(known) if known.sql == sql => {}
+                    Some(_) => text.extend(
+                        ["These would have it otherwise:"].into_iter().chain(sql.lines()).map(comment),
+                    ),
+                    None => {
+                        text += &sql;
+                        all.push(Ddl { sink: sink.name.clone(), topic: topic.clone(), table, sql });
+                    }
+                }
+            }
+        }
+    }
+    context.output.print(&all, &text)?;
+    Ok(Exit::Done)
+}
+
+/// For `migrate --print`: what the sink would run; none for one that makes nothing. Our own tables are printed even where Kafka is not there yet.
+pub(super) async fn migration_text(context: &Context, sink: &SinkSection) -> Option<String> {
+    crate::dry::of(sink).ok()?;
+    sink.sink_config::<Keys>().ok().filter(Keys::manage_tables)?;
+    let text = foreseen(context, sink).await.unwrap_or_else(|failed| {
+        let ddl = command_hints::command("preview --ddl");
+        comment(&format!("cannot be told now ({ddl} needs no database): {}", failed.message))
+    });
+    Some(
+        comment(&format!(
+            "{}: what it runs by itself, as far as its oldest and newest records tell",
+            sink.name
+        )) + &text,
+    )
+}
+
+async fn foreseen(context: &Context, sink: &SinkSection) -> Result<String, Failed> {
+    let (mut told, mut text) = (Vec::<Alteration>::new(), String::new());
+    for (topic, parts) in samples(context, sink).await? {
+        let previewed = previewed(context, sink, &topic, &parts).await?;
+        if previewed.alterations.is_empty() {
+            let why = previewed.account.without_schema.unwrap_or_else(|| "nothing".to_owned());
+            text += &comment(&format!("{topic}: {why}"));
+        }
+        for alteration in previewed.alterations {
+            if !told
+                .iter()
+                .any(|one| *one == alteration || (alteration.creates && one.table == alteration.table))
+            {
+                text += &alteration.sql;
+                told.push(alteration);
+            }
+        }
+    }
+    Ok(text)
+}
+
+async fn previewed(
+    context: &Context,
+    sink: &SinkSection,
+    topic: &str,
+    parts: &[Part],
+) -> Result<Previewed, Failed> {
+    let previewed =
+        sample::previewed(context, sink, topic, parts.iter().flat_map(Part::records).collect()).await;
+    previewed.map(|(_, previewed)| previewed).map_err(|error| Failed::preflight(format!("{topic}: {error}")))
+}
+
+/// For `check`: a remark for each statement that a run would begin with, or why it could not.
+pub(super) async fn verdict(
+    context: &Context,
+    sink: &SinkSection,
+    topic: &str,
+    first: &Previewed,
+) -> Result<Vec<String>, String> {
+    if first.managed.is_empty() {
+        return Ok(Vec::new());
+    }
+    // A new schema, or the first one, shows in the newest records.
+    let (kafka, sampled) = (&context.config.kafka, super::check::SAMPLED);
+    let both_ends = async {
+        let parts = sample::both_ends(&cluster::monitor(kafka)?, kafka, sink, topic, sampled).await?;
+        previewed(context, sink, topic, &parts.unwrap_or_default()).await
+    };
+    let previewed = both_ends.await.map_err(|failed| failed.message)?;
+    let store = context.store(sink).map_err(|failed| failed.message)?;
+    let tables = store.tables().map_err(|failure| failure.message)?;
+    // What is wrong with our own tables has its own finding.
+    none_dropped(&previewed.managed, &tables.in_use().await.unwrap_or_default())
+        .map_err(|failure| failure.message)?;
+    let mut remarks = Vec::new();
+    for alteration in &previewed.alterations {
+        if let Some(why) =
+            tables.forbids(alteration).await.unwrap_or_else(|failure| Some(failure.to_string()))
+        {
+            return Err(alteration.refused(why).message);
+        }
+        remarks.push(format!("will run {}", alteration.line().trim_end_matches(';')));
+    }
+    previewed.account.without_schema.map_or(Ok(remarks), Err)
+}
+
+/// After a `reset` of a whole topic its tables that are gone may be made anew; a line for each.
+pub(super) async fn forget_dropped(
+    context: &Context,
+    sink: &SinkSection,
+    topic: &str,
+) -> Result<Vec<String>, Failed> {
+    let store = context.store(sink)?;
+    let Ok(tables) = store.tables() else { return Ok(Vec::new()) };
+    let mut in_use = tables.in_use().await.map_err(|failure| at(sink, failure))?;
+    in_use.retain(|(of, _)| of == topic);
+    if in_use.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut gone = previewed(context, sink, topic, &[]).await?.managed;
+    gone.retain(|one| !one.exists && in_use.iter().any(|(_, table)| *table == one.table));
+    tables.note(&gone).await.map_err(|failure| at(sink, failure))?;
+    Ok(gone
+        .iter()
+        .map(|one| format!("{}: table {} is gone, and will be made anew", sink.name, one.table))
+        .collect())
+}
