@@ -36,3 +36,4 @@ mod secrets;
 mod secured;
 mod sqlite;
 mod startup;
+mod tables;

@@ -1,0 +1,55 @@
+//! Many that want the same table, and the same column, at the same moment.
+
+use oncesink_test_support::eventually_within;
+
+use super::*;
+use crate::harness::on_all;
+
+on_all!(ten_instances_make_one_table_and_one_column_under_load);
+crate::harness::on_pooler!(ten_instances_make_one_table_and_one_column_under_load);
+
+const PARTITIONS: i32 = 10;
+const STEP: i64 = 20;
+
+async fn ten_instances_make_one_table_and_one_column_under_load<H: Home>() {
+    let mut rig = Rig::<H>::of("crowd", PARTITIONS).await;
+    rig.schema.execute(&format!("DROP TABLE \"{}\"", rig.topic)).await;
+    rig.sink_lines = format!("writers = 1\non_bad_record = 'skip'\ntable = {{ {BOTH} }}");
+    let sinks: Vec<Process> = (0..PARTITIONS).map(|_| rig.run()).collect();
+    // A file of SQLite takes one process, and refuses the others.
+    let wanted = if H::KIND == "sqlite" { 1 } else { i64::from(PARTITIONS) };
+    let owners = || rig.schema.number("SELECT count(DISTINCT owner) FROM kafka_offsets");
+    eventually_within(PATIENCE, owners, |owners| *owners == wanted).await;
+
+    let mut fields = vec![("partition_id", json!("int32")), ("seq", json!("int64"))];
+    for round in 0..40 {
+        if round == 20 {
+            passed(&rig, 1).await;
+            fields.push(("twice", json!("int64")));
+        }
+        let record = |partition, seq: i64| {
+            let mut payload = json!({ "partition_id": partition, "seq": seq });
+            if round >= 20 {
+                payload["twice"] = json!(2 * seq);
+            }
+            Record::to(partition).value(envelope(&fields, payload))
+        };
+        let records = (round * STEP..(round + 1) * STEP)
+            .flat_map(|seq| (0..PARTITIONS).map(move |partition| (partition, seq)));
+        rig.kafka
+            .produce(&rig.topic, Vec::from_iter(records.map(|(partition, seq)| record(partition, seq))))
+            .await;
+        rig.add_produced(STEP);
+    }
+    passed(&rig, rig.expected()).await;
+    rig.each_once().await;
+    assert_eq!(columns(&rig, &rig.topic).await, "partition_id seq twice");
+    assert_eq!(rig.schema.count(&format!("{} WHERE twice = 2 * seq", rig.topic)).await, rig.expected() / 2);
+    let log: String = sinks.iter().map(Process::text).collect();
+    assert_eq!(
+        [log.matches("ran CREATE TABLE").count(), log.matches("ran ALTER TABLE").count()],
+        [1, 1],
+        "{log}"
+    );
+    assert!(!log.contains("already exists") && !log.contains("is gone"), "{log}");
+}

@@ -1,0 +1,107 @@
+//! Tables that make themselves: `create`, `unknown_fields = "add"`, and the verbs that show their statements.
+
+mod crowd;
+mod dropped;
+mod refusals;
+mod registered;
+mod shapes;
+mod verbs;
+
+use oncesink_test_support::kafka::Record;
+use oncesink_test_support::process::Process;
+use serde_json::{Value, json};
+
+use crate::harness::{Home, PATIENCE, Rig};
+
+const BOTH: &str = "create = true, unknown_fields = 'add'";
+
+/// With one section of these keys, for the table `made`.
+async fn rig<H: Home>(keys: &str) -> Rig<H> {
+    let mut rig = Rig::of("tables", 1).await;
+    rig.sink_lines = section(keys);
+    rig
+}
+
+fn section(keys: &str) -> String {
+    format!("table = {{ table = 'made', {keys} }}")
+}
+
+/// A struct of Connect; a type is its word, or a schema.
+fn structure(fields: &[(&str, Value)]) -> Value {
+    let field = |(name, of): &(&str, Value)| {
+        let mut field = if of.is_string() { json!({ "type": of }) } else { of.clone() };
+        field["field"] = json!(name);
+        field
+    };
+    json!({ "type": "struct", "fields": Vec::from_iter(fields.iter().map(field)) })
+}
+
+fn envelope(fields: &[(&str, Value)], payload: Value) -> String {
+    json!({ "schema": structure(fields), "payload": payload }).to_string()
+}
+
+/// A record of an `id` and these fields of text, each of which says `x`.
+fn typed(id: i32, texts: &[&str]) -> Record {
+    let (mut fields, mut payload) = (vec![("id", json!("int32"))], json!({ "id": id }));
+    for name in texts {
+        fields.push((name, json!("string")));
+        payload[name] = json!("x");
+    }
+    tombstone(id).value(envelope(&fields, payload))
+}
+
+fn tombstone(id: i32) -> Record {
+    Record::to(0).key(envelope(&[("id", json!("int32"))], json!({ "id": id })))
+}
+
+/// All that a verb says, which must end so and say this.
+async fn says<H: Home>(rig: &Rig<H>, line: &str, code: i32, words: &str) -> String {
+    let process = rig.command(&Vec::from_iter(line.split(' '))).start();
+    let (ended, said) = (process.wait_exit(PATIENCE).await, process.text());
+    assert!(ended == code && said.contains(words), "{line}: {ended}, not {code} with {words:?}:\n{said}");
+    said
+}
+
+async fn logs(sink: &Process, words: &'static str) {
+    sink.wait_for_line(move |line| line.text.contains(words), PATIENCE).await;
+}
+
+/// The names of a table's columns in their order; nothing where it is not there.
+async fn columns<H: Home>(rig: &Rig<H>, table: &str) -> String {
+    let question = match H::KIND {
+        "sqlite" => format!("SELECT name FROM pragma_table_info('{table}')"),
+        kind => format!(
+            "SELECT concat(column_name) FROM information_schema.columns WHERE table_name = '{table}' AND table_schema = {} ORDER BY ordinal_position",
+            if kind == "mysql" { "DATABASE()" } else { "current_schema()" }
+        ),
+    };
+    rig.schema.texts(&question).await.join(" ")
+}
+
+/// Nulls are left out.
+async fn rows<H: Home>(rig: &Rig<H>, table: &str, columns: &str) -> String {
+    let mut rows = rig.schema.texts(&format!("SELECT concat_ws('|', {columns}) FROM {table}")).await;
+    rows.sort();
+    rows.join(" ")
+}
+
+/// Waits until so many records are passed.
+async fn passed<H: Home>(rig: &Rig<H>, records: i64) {
+    let stored = || rig.schema.number("SELECT COALESCE(sum(last_offset), 0) FROM kafka_offsets");
+    oncesink_test_support::eventually_within(PATIENCE, stored, |stored| *stored >= records).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_example_of_the_manual_gives_its_rows() {
+    let page = oncesink_test_support::documents::Page::read("docs/tables.md");
+    let rig =
+        rig::<crate::harness::Sqlite>(&Vec::from_iter(page.blocks("toml")[0].lines().skip(1)).join(", "))
+            .await;
+    let records = page.blocks("records boats")[0]
+        .lines()
+        .map(|line| Record::to(0).value(line.trim_start_matches("-  ")));
+    rig.kafka.produce(&rig.topic, Vec::from_iter(records)).await;
+    rig.run_until_end().await;
+    let found = rig.schema.texts("SELECT trim(concat(id, ' | ', name)) FROM made").await;
+    assert_eq!(found.join("\n"), page.blocks("rows boats")[0].trim());
+}
