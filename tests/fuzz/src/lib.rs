@@ -3,20 +3,24 @@
 //! A target is a function of bytes that panics where a promise does not hold; `scripts/fuzz` looks for such bytes, and the tests here run every target over what is kept in
 //! `corpus/`. A new one is a file beside these, a line in [`TARGETS`] and a folder of first inputs.
 
-mod avro;
 mod configuration;
 mod decoders;
 mod librdkafka;
+mod registered;
+
+use oncesink::schemas::Language;
 
 /// Runs over an input; panics where a promise does not hold.
 pub type Target = fn(&[u8]);
 
 /// Every target by its name, which is that of its folder in `corpus/` too.
-pub const TARGETS: [(&str, Target); 4] = [
-    ("avro", avro::run),
+pub const TARGETS: [(&str, Target); 6] = [
+    ("avro", |input| registered::run(Language::Avro, input)),
     ("configuration", configuration::run),
     ("decoders", decoders::run),
+    ("json-schema", |input| registered::run(Language::Json, input)),
     ("librdkafka", librdkafka::run),
+    ("protobuf", |input| registered::run(Language::Protobuf, input)),
 ];
 
 /// Stands for what must not be told: where an input holds it as a secret, no message may.
@@ -61,5 +65,15 @@ mod tests {
     #[test]
     fn librdkafka_holds_for_the_corpus() {
         replay("librdkafka");
+    }
+
+    #[test]
+    fn json_schema_holds_for_the_corpus() {
+        replay("json-schema");
+    }
+
+    #[test]
+    fn protobuf_holds_for_the_corpus() {
+        replay("protobuf");
     }
 }

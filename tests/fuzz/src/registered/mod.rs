@@ -1,4 +1,4 @@
-//! Any bytes under any Avro schema, on each database: the same rows or the same bad records, whether they go the short way or through JSON.
+//! Any bytes under any schema of a registry, on each database: the same rows or the same bad records, whether they go the short way or through JSON.
 //!
 //! An input's first line is a schema, whose fields are named after the types of columns. The rest is a value.
 
@@ -16,18 +16,21 @@ use crate::SECRET;
 
 const TOPIC: &str = "orders";
 
-pub(crate) fn run(input: &[u8]) {
+pub(crate) fn run(language: Language, input: &[u8]) {
     let mut lines = input.splitn(2, |byte| *byte == b'\n');
     let (Some(Ok(schema)), Some(value)) = (lines.next().map(str::from_utf8), lines.next()) else { return };
-    let (batch, ways) = (batch(&schemas(schema), value), ways(json!({"unknown_fields": "ignore"})));
+    let (batch, ways) = (batch(&schemas(language, schema), value), ways(json!({"unknown_fields": "ignore"})));
     let outcomes = [
         ways.clone()
             .map(|way| cells(oncesink_postgres::of_every_type(way, TOPIC).unwrap().mappings(), &batch)),
         ways.clone().map(|way| cells(oncesink_mysql::of_every_type(way, TOPIC).unwrap().mappings(), &batch)),
         ways.map(|way| cells(oncesink_sqlite::of_every_type(way, TOPIC).unwrap().mappings(), &batch)),
     ];
-    // The keys of a map are names, which are told.
-    let may_tell = schema.contains(SECRET) || schema.contains("map");
+    // The keys of a map or an object are names, which are told.
+    let is_name =
+        String::from_utf8_lossy(value).split_once(SECRET).is_some_and(|(_, behind)| behind.contains(':'));
+    let may_tell = [SECRET, "map", "struct"].iter().any(|word| schema.contains(word))
+        || (language == Language::Json && is_name);
     for [short, long] in outcomes {
         assert_eq!(short, long);
         let told = short.err().unwrap_or_default();
@@ -42,8 +45,8 @@ fn ways(short: Value) -> [Section; 2] {
     [short, long].map(|keys| serde_json::from_value(keys).unwrap())
 }
 
-fn schemas(text: &str) -> Schemas {
-    Schemas::fixed([(Id::Number(1), Registered::new(Language::Avro, text, Vec::new()))])
+fn schemas(language: Language, text: &str) -> Schemas {
+    Schemas::fixed([(Id::Number(1), Registered::new(language, text, Vec::new()))])
 }
 
 fn batch(schemas: &Schemas, value: &[u8]) -> Batch {
@@ -161,7 +164,7 @@ mod tests {
             for (of, values) in &types {
                 let schema =
                     json!({"type": "record", "name": "R", "fields": [{"name": column.name, "type": of}]});
-                let schemas = schemas(&schema.to_string());
+                let schemas = schemas(Language::Avro, &schema.to_string());
                 for value in values {
                     let batch = batch(&schemas, value);
                     // Only the way through JSON calls a record bad.

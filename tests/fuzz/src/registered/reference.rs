@@ -10,7 +10,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 
-use super::{TOPIC, batch, cells, schemas, ways};
+use super::{Language, TOPIC, batch, cells, schemas, ways};
 
 type Maker = Box<dyn Fn(&mut StdRng) -> Avro>;
 
@@ -139,7 +139,7 @@ fn what_the_reference_writes_is_read_the_same_and_damage_is_refused_or_read_as_i
         let (of, make) = member(rng, 3);
         let text =
             json!({"type": "record", "name": "R", "fields": [{"name": "json", "type": of}]}).to_string();
-        let (schema, schemas) = (Schema::parse_str(&text).unwrap(), schemas(&text));
+        let (schema, schemas) = (Schema::parse_str(&text).unwrap(), schemas(Language::Avro, &text));
         let ours = |bytes: &[u8]| {
             let [short, long] = sinks.each_ref().map(|sink| cells(sink.mappings(), &batch(&schemas, bytes)));
             assert_eq!(short, long, "seed {seed}");
