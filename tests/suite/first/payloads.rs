@@ -16,7 +16,10 @@ async fn init_has_a_table_for_every_format<H: Home>() {
     let (kafka, home) = (Servers::shared().await.kafka(), H::make("init").await);
     let (folder, stem) = (Folder::with_password_of(home.url()), unique("p"));
     let (mut topics, mut records) = (BTreeMap::new(), Vec::new());
-    for case in case::chosen().iter().filter(|case| case.schemas.is_empty()) {
+    // Only a file can say that values are text or CSV.
+    let is_text =
+        |case: &Case| ["csv", "plain-text", "plain-bytes"].iter().any(|name| case.name.starts_with(name));
+    for case in case::chosen().iter().filter(|case| case.schemas.is_empty() && !is_text(case)) {
         for (sent, record) in case.records.iter().zip(case.produced().await) {
             let topic = format!("{stem}-{}-{}", case.name, sent.topic.replace('.', "-"));
             let partitions = topics.entry(topic.clone()).or_insert(1);
