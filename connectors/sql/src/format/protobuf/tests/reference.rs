@@ -147,6 +147,25 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(ProptestConfig::default().cases / 4))]
 
     #[test]
+    fn a_damaged_schema_is_refused_or_read(seed: u64) {
+        let random = &mut StdRng::seed_from_u64(seed);
+        let text = schema(random);
+        let mut descriptor = protox::file::File::from_source("a", &text).unwrap().file_descriptor_proto().clone();
+        descriptor.source_code_info = None;
+        let [text, descriptor] = [text.into_bytes(), descriptor.encode_to_vec()].map(|mut bytes| {
+            let [at, from] = [0; 2].map(|_| random.random_range(0..bytes.len()));
+            bytes[at] = bytes[from];
+            bytes
+        });
+        for text in [String::from_utf8(text).unwrap(), BASE64_STANDARD.encode(descriptor)] {
+            match compile(&Registered::new(Language::Protobuf, text, Vec::new())) {
+                Ok(schema) => drop([read(&*schema, ""), read(&*schema, "0a00 1200")]),
+                Err(message) => assert!(message.len() < 1000),
+            }
+        }
+    }
+
+    #[test]
     fn any_bytes_are_read_as_the_library_reads_them(seed: u64) {
         let random = &mut StdRng::seed_from_u64(seed);
         let (text, mut pool) = (schema(random), DescriptorPool::new());
