@@ -121,18 +121,25 @@ impl Csv {
             let cure = other.map(|other| format!("; delimiter = {other:?} would fit")).unwrap_or_default();
             return Err(format!("has {found} of the {wanted} values of fields{cure}"));
         }
-        let is_name = |value: &str| self.fields.iter().any(|name| name.eq_ignore_ascii_case(value.trim()));
-        if !skips
-            && wanted > 1
-            && line[0] != line[1]
-            && line.iter().all(|value| value.as_deref().is_some_and(is_name))
-        {
-            let first = &self.fields[0];
-            return Err(format!(
-                "is a header. If fields has its order, pass over it by a first section with mode = \"skip\" and when = {{ \"value.{first}\" = \"{first}\" }}"
-            ));
+        self.no_header(&line, skips).map(|()| line)
+    }
+
+    /// Columns of text would take a header for a row, and behind one in another order take each other's values.
+    fn no_header(&self, line: &Line<'_>, skips: bool) -> Result<(), String> {
+        let is = |value: &Option<Cow<'_, str>>, name: &String| {
+            value.as_ref().is_some_and(|value| name.eq_ignore_ascii_case(value.trim()))
+        };
+        if line.len() == 1 || !self.fields.iter().all(|name| line.iter().any(|value| is(value, name))) {
+            return Ok(());
         }
-        Ok(line)
+        let first = &self.fields[0];
+        match line.iter().zip(&self.fields).all(|(value, name)| is(value, name)) {
+            true if skips => Ok(()),
+            true => Err(format!(
+                "is a header; pass over it by a first section with mode = \"skip\" and when = {{ \"value.{first}\" = \"{first}\" }}, spelled as in the header"
+            )),
+            false => Err("is a header in another order than fields; write them in its order".to_owned()),
+        }
     }
 
     fn object(&self, line: &Line<'_>, out: &mut Output) {
@@ -177,7 +184,8 @@ mod tests {
             ("1,\"a", "a quote that is not closed in value 2"),
             ("1,\"a\\\"b\"", "behind the closing quote of value 2"),
             ("1, \"a\"", "a blank before the opening quote in value 2"),
-            ("Note,ID\na,1", "is a header"),
+            ("ID, Note\n1,a", "is a header; pass over it"),
+            ("note,id\na,1", "is a header in another order"),
         ] {
             let message = read(text, ",").unwrap_err();
             assert!(

@@ -57,7 +57,7 @@ fn complete<'b>(
         let (field, start) = (&message.fields[nth], out.len());
         match (field.count, take(&mut compound, nth)) {
             (Count::Optional, []) => {}
-            (Count::Implicit, []) => *value = field.zero(),
+            (Count::Implicit, []) if matches!(field.of, Of::Scalar(_)) => *value = field.zero(),
             (_, items) => {
                 Walk::new(messages, out, 1).field(field, items).ok()?;
                 *value = Value::Json(start, out.len());

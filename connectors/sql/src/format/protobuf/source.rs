@@ -60,7 +60,7 @@ fn unread(error: &Error) -> String {
     if error.is_file_not_found() {
         return format!("lacks a reference: {words:.300}; register it with one of that name");
     }
-    format!("is neither proto2 nor proto3: {with_line:.300}")
+    format!("is neither proto2 nor proto3: {:.300}", if error.is_io() { words } else { with_line })
 }
 
 struct Files {
@@ -76,6 +76,13 @@ impl FileResolver for Files {
             (_, Some(text)) => (File::from_source(name, text.trim_start_matches('\u{feff}'))?.into(), true),
             (_, None) => (GoogleFileResolver::new().open_file(name)?.into(), false),
         };
+        // The library panics over any other.
+        if !matches!(file.syntax.as_deref(), None | Some("proto2" | "proto3")) {
+            return Err(Error::new(std::io::Error::other(format!(
+                "{name} has the syntax {:?}",
+                file.syntax()
+            ))));
+        }
         file.name = Some(name.to_owned());
         self.notes.borrow_mut().take_from(&mut file, is_text);
         Ok(file.into())

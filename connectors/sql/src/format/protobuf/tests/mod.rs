@@ -45,7 +45,7 @@ fn both_ways(schema: &dyn Compiled, bytes: &[u8]) -> (Result<String, String>, bo
         out.value(value);
         let (start, end) =
             if let Value::Json(start, end) = value { (start, end) } else { (before, out.len()) };
-        format!("{name:?}:{}", out.between(start, end).unwrap())
+        format!("{}:{}", json!(name), out.between(start, end).unwrap())
     });
     assert_eq!(Ok(format!("{{{}}}", members.collect::<Vec<_>>().join(","))), json);
     (json, true)
@@ -221,6 +221,8 @@ fn a_schema_may_be_a_descriptor_in_base64() {
     );
     let schema = compile(&Registered::new(Language::Protobuf, text, Vec::new())).unwrap();
     assert_eq!(read(&*schema, "0a00"), json!({"m": {"0": false}}).to_string());
+    let of_an_edition = Registered::new(Language::Protobuf, "YghlZGl0aW9ucw==", Vec::new());
+    assert!(compile(&of_an_edition).err().unwrap().ends_with("has the syntax \"editions\""));
 }
 
 #[test]
