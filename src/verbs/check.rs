@@ -254,7 +254,7 @@ async fn renamed(context: &Context, sink: &SinkSection, targets: &[(Arc<str>, St
         let (topic, target) = targets.iter().find(|(topic, _)| *topic == row.place.topic)?;
         let here = format!("{}: {target}", sink.name);
         let there = row.sink.filter(|there| *there != here)?;
-        let reset = command_hints::command(&format!("reset {} {topic} --to stored --reason \"...\"", sink.name));
+        let reset = command_hints::command(format!("reset {} {topic} --to stored --reason \"...\"", sink.name));
         Some(format!(
             "the offset of {} belongs to {there:?}, here it is {here:?}. A second sink needs a group of its own. After a rename, to go on: {reset}",
             row.place

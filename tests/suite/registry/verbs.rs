@@ -1,6 +1,7 @@
 //! The verbs that hand records to a sink fetch their schemas too.
 
-use oncesink_test_support::registry::{Mood, Registry};
+use oncesink_test_support::kafka::Record;
+use oncesink_test_support::registry::{Mood, Registry, framed};
 
 use super::{Stage, new_schema, records, section};
 use crate::first::Folder;
@@ -70,4 +71,22 @@ async fn init_asks_the_registry_and_test_says_that_it_does_not() {
     folder
         .says(&format!("{record}; oncesink test --records records --whole --print"), 2, "asks no registry")
         .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn init_goes_by_the_schemas_of_key_and_value() {
+    let registry = Registry::shared().await;
+    let (rig, folder) = (Stage::new(registry, 1).await.rig, Folder::new());
+    let note = r#"{"type":"record","name":"Note","fields":[{"name":"note","type":"string"}]}"#;
+    let key = framed(registry.register("note-key", "AVRO", "\"long\"", &[]).await, &[0xa0, 0x9c, 0x01]);
+    let value = framed(registry.register("note-value", "AVRO", note, &[]).await, b"\x142026-01-01");
+    rig.kafka.produce(&rig.topic, [Record::to(0).key(key).value(value)]).await;
+    let init = format!(
+        "oncesink init {} --brokers {} --create --registry {}",
+        rig.topic,
+        rig.brokers,
+        registry.url()
+    );
+    folder.says(&format!("{init} && cat oncesink.sql"), 0, "\"note\" TEXT").await;
+    folder.says("oncesink preview", 0, "kafka_key = 10000").await;
 }

@@ -55,7 +55,9 @@ pub(super) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
     if !sink::is_name(name) {
         problems.add(
             &at,
-            format!("{name:?} is no name for a relay: small letters, digits and _ only, a letter first"),
+            format!(
+                "{name:?} is no name for a relay: small letters, digits and _ only, a letter first, no __"
+            ),
         );
         return None;
     }

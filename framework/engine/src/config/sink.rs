@@ -182,7 +182,7 @@ pub(crate) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
     if !is_name(name) {
         problems.add(
             &node.at,
-            format!("{name:?} is no name for a sink: small letters, digits and _ only, a letter first, so that ONCESINK_SINKS__... can address it"),
+            format!("{name:?} is no name for a sink: small letters, digits and _ only, a letter first, no __, so that ONCESINK_SINKS__... can address it"),
         );
     }
     let mut section = Section::of(node, problems);

@@ -63,7 +63,7 @@ impl<'s> Given<'s> {
                 None => field,
             };
             let (of, is_array) = typed.ok_or_else(|| {
-                format!("no schema tells the type of column {}; name a field that it has, or make the table yourself", names::field(name))
+                format!("no schema tells the type of column {}; name a field that it has, write columns.<column> = \"key\" for a key of plain text, or make the table yourself", names::field(name))
             })?;
             layout.columns.push(NewColumn { name: name.clone(), of, is_array });
         }

@@ -212,20 +212,21 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
     }
 
     fn beside_the_value(&mut self, records: &[Record<'_>]) {
-        let keys: Vec<&[u8]> = records.iter().filter_map(Record::key).collect();
+        let keys: Vec<&Record<'_>> = records.iter().filter(|record| record.key().is_some()).collect();
         if self.primary.is_empty() && !keys.is_empty() {
             let arena = Arena::default();
             let mut envelopes = Envelopes::new(true, &arena);
             let read: Option<Vec<Key<'_>>> = keys
                 .iter()
-                .map(|key| Key::read(key, &mut envelopes).ok().filter(|_| !key.contains(&0)))
+                .map(|record| Key::of(record, &mut envelopes).ok())
+                .map(|key| key.filter(|key| !matches!(key, Key::Text(text) if text.contains('\0'))))
                 .collect();
             let is_struct = |key: &Key<'_>| {
                 key.members().is_some() && key.at(&[]).is_some_and(|node| node.schema.is_some())
             };
             match read.map(|keys| if keys.iter().any(is_struct) { Type::JsonText } else { Type::Text }) {
                 Some(of) => drop(self.beside("kafka_key", of, Some("key"), false)),
-                None => self.notes.push("the keys are no text, and are not written; columns.<column> = { from = \"key\", as = \"big-endian\" } reads a number".to_owned()),
+                None => self.notes.push("the keys are no text, and are not written; columns.<column> = { from = \"key\", as = \"big-endian\" } reads a number of Java's LongSerializer or IntegerSerializer".to_owned()),
             }
         }
         if records.iter().any(|record| record.headers().iter().next().is_some()) {

@@ -82,7 +82,7 @@ fn both(one: Type, other: Type) -> Type {
     }
 }
 
-/// As `create` would, but with room to spare; none for strings, which may turn out to be times.
+/// As `create` would, but with room to spare; none for times in strings, whose digits only the values show.
 fn by_schema(node: &Node<'_>, writer: Writer<'_, '_>) -> Option<Type> {
     let schema = node.schema.as_ref()?;
     Some(match (Type::of(schema, !matches!(writer, Writer::Anybody)), &schema.kind) {
@@ -101,6 +101,7 @@ fn by_schema(node: &Node<'_>, writer: Writer<'_, '_>) -> Option<Type> {
         (Type::Uint64 | Type::Seconds | Type::Scaled(_, ..=9), _) => Type::Decimal,
         (Type::Scaled(..) | Type::AnyDecimal, _) => Type::WideDecimal,
         (Type::Boolean, _) => Type::Boolean,
+        (Type::Text, _) => Type::Text,
         (_, Kind::Plain) => return None,
         (of, kind) if of > Type::JsonText || matches!(kind, Kind::Unzoned) => Type::Text,
         (of, _) => of,
