@@ -82,6 +82,8 @@ pub(crate) fn run(test: &Test, path: &Path, known: &Known<'_>, output: Output) -
 }
 
 fn try_all(sink: &SinkSection, tables: &[Declared], parts: &[Part]) -> Result<Tried, Failed> {
+    // Fetches nothing, and shows which records would need it.
+    sink.schemas.serve(parts);
     let all: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
     let (mut tried, mut outcomes) = (Tried::default(), Vec::new());
     for topic in all.iter().map(Record::topic).collect::<BTreeSet<_>>() {
