@@ -32,6 +32,7 @@ pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, maker: Maker
     let mut rows = Rows { settings, draft, chain, maker, by_key, reads_key: false };
     rows.format(has_events);
     rows.fields();
+    rows.flatten();
     rows.key();
     rows.deletes();
     rows.converters();
@@ -80,6 +81,15 @@ impl Rows<'_> {
             self.chain.include(&[self.settings.list(include), key].concat());
             self.settings.take(include, "columns, with by_name = false");
         }
+    }
+
+    fn flatten(&mut self) {
+        let Some(delimiter) = &self.chain.flatten else { return };
+        // A name in such a list may stand for an object, or for a field within one.
+        if self.chain.is_closed || !self.chain.gone.is_empty() {
+            self.settings.refuse("transforms", "Flatten is not carried over where fields are listed or renamed; name them in columns afterwards");
+        }
+        self.draft.rows.set("flatten", delimiter.as_str());
     }
 
     fn key(&mut self) {
@@ -191,11 +201,28 @@ impl Rows<'_> {
                 Some(class) if is_key && (is_number(class) || class.ends_with(".StringConverter")) => {
                     self.settings.take(key, "a bare key")
                 }
+Some(class) if class.ends_with(".StringConverter") => self.text(key),
 Some(class) if registry::is_converter(class) => registry::translate(self.settings, self.draft, key),
-Some(class) => self.settings.refuse(key, format!("{class}: it has no like here; these have: JsonConverter, and Confluent's for Avro, Protobuf and JSON Schema")),
+Some(class) => self.settings.refuse(key, format!("{class}: it has no like here; these have: JsonConverter, StringConverter, and Confluent's for Avro, Protobuf and JSON Schema")),
 }
             self.settings.replace_all(key, &format!("see {key}"));
         }
+    }
+
+    fn text(&mut self, key: &str) {
+        const COLUMN: &str = "string.output.value.column.name";
+        if self.maker != Maker::Confluent || self.chain.is_flat {
+            return self.settings.refuse(
+                key,
+                "strings are carried over only from Confluent's sink, without transforms of the value",
+            );
+        }
+        let Some(column) = self.settings.get(COLUMN) else {
+            return self.settings.refuse(COLUMN, "is missing; name the column that has the strings");
+        };
+        self.chain.add(&column, "from", "value");
+        self.settings.take(COLUMN, "the column of the whole value");
+        self.settings.take(key, self.draft.rows.set("format", "text"));
     }
 
     fn zone(&mut self) {

@@ -22,6 +22,8 @@ fn what_has_no_like_is_refused_by_name() {
             ":6: transforms.m.type: org.apache.kafka.connect.transforms.MaskField$Value",
         ),
         ("transforms=m\ntransforms.m.type=com.acme.Enrich", "com.acme.Enrich: it has no like"),
+        ("transforms=f\ntransforms.f.type=@Flatten$Value\nfield.include.list=a.b", "Flatten is not"),
+        ("value.converter=a.StringConverter", "only from Confluent's"),
         ("transforms=m", "without a type"),
         ("transforms=m\ntransforms.m.type=@RegexRouter\ntransforms.m.predicate=p", "predicates are not"),
         ("transforms=m\ntransforms.m.type=@InsertField$Value\ntransforms.m.odd=1", "transforms.m.odd"),
@@ -85,6 +87,11 @@ fn settings_become_their_lines_and_secrets_are_not_printed() {
             "mysql://u@db/shop?ssl-mode=VERIFY_CA\"",
         ),
         ("connection.url=jdbc:mariadb://db/shop?user=u&sslMode=verify-full", "ssl-mode=VERIFY_IDENTITY"),
+        ("transforms=f\ntransforms.f.type=@Flatten$Value", "flatten = \".\""),
+        (
+            "connector.class=io.confluent.connect.jdbc.JdbcSinkConnector\nvalue.converter=a.StringConverter\nstring.output.value.column.name=line",
+            "format = \"text\"\nzone = \"UTC\"\ncolumns.line = \"value\"",
+        ),
         ("connection.url=jdbc:sqlite:shop.db", "url = \"sqlite:shop.db\""),
         (jaas, "sasl.username = \"app\"\nsasl.password = \"hunter2\""),
     ] {

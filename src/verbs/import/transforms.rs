@@ -29,6 +29,8 @@ pub(super) struct Chain {
     /// No field but those of `columns` is written.
     pub(super) is_closed: bool,
     pub(super) excludes: bool,
+    /// What joins the names of nested fields.
+    pub(super) flatten: Option<String>,
     /// The key is made of these fields of the value.
     pub(super) value_key: Vec<String>,
     /// The key is this field of the key.
@@ -107,6 +109,11 @@ impl Chain {
         if name.ends_with("$Value") && !self.value_key.is_empty() {
             return Err("it is not carried over behind ValueToKey; put it in front".to_owned());
         }
+        if name.ends_with("$Value") && self.flatten.is_some() {
+            return Err(
+                "it is not carried over behind Flatten; name nested fields in columns afterwards".to_owned()
+            );
+        }
         let like = match name {
             "RegexRouter" => return self.route(options),
             "ExtractField$Key" if self.key_field.is_none() => {
@@ -123,7 +130,10 @@ impl Chain {
                 (self.value_key, self.key_field) = (options.list("fields"), None);
                 Ok("key_from = \"value\"")
             }
-            "Flatten$Value" => Err("it has no like here; name nested fields, as in columns.customer_id = \"value.customer.id\"".to_owned()),
+            "Flatten$Value" => {
+                self.flatten = Some(options.get("delimiter").unwrap_or_else(|| ".".to_owned()));
+                Ok("flatten")
+            }
             "Cast$Value" => Err("it has no like here; a column's type says how its field is read, and what does not fit is a bad record".to_owned()),
             _ => Err("it has no like here; columns, when, sql or a connector of your own may do its job".to_owned()),
         };
