@@ -242,15 +242,25 @@ Some(class) => self.settings.refuse(key, format!("{class}: it has no like here; 
             }
             _ => [create, evolve].map(|key| self.settings.flag(key) == Some(true)),
         };
+        let is_text =
+            self.settings.get("value.converter").is_some_and(|class| class.ends_with(".StringConverter"));
+        if adds && self.chain.is_closed && !self.chain.excludes {
+            self.settings.replace(
+                evolve,
+                "by you: with a list of fields, no column is added to a table that is there",
+            );
+        }
         let mut lines = Vec::new();
-        if !self.chain.excludes {
+        if !self.chain.excludes && !is_text {
             lines.extend(creates.then(|| self.draft.rows.set("create", true)));
             lines.extend(
                 (adds && !self.chain.is_closed).then(|| self.draft.rows.set("unknown_fields", "add")),
             );
         }
         for key in [creates.then_some(create), adds.then_some(evolve)].into_iter().flatten() {
-            if lines.is_empty() {
+            if is_text {
+                self.settings.replace(key, "by you: strings have no schema");
+            } else if lines.is_empty() {
                 self.settings.replace(key, "by you: fields that are left out would get columns too");
             } else {
                 self.settings.take(key, lines.join(", "));

@@ -102,6 +102,9 @@ fn settings_become_their_lines_and_secrets_are_not_printed() {
         imported("schema.evolution=basic").unwrap().0.contains("create = true\nunknown_fields = \"add\"")
     );
     assert!(!imported("schema.evolution=basic\nfield.exclude.list=card").unwrap().0.contains("create"));
+    assert!(
+        imported("schema.evolution=basic\nfield.include.list=id").unwrap().1.contains("no column is added")
+    );
 }
 
 #[test]
