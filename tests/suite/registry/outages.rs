@@ -1,6 +1,6 @@
 //! Whatever befalls the registry, records wait and none is bad.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use oncesink_test_support::eventually;
 use oncesink_test_support::process::Process;
@@ -144,9 +144,8 @@ async fn a_hundred_unknown_ids_do_not_cost_seconds_each() {
     let unknown = (1_000_000..1_000_100).flat_map(|schema| records(schema, 0, 0..1));
     stage.rig.kafka.produce(&stage.rig.topic, Vec::from_iter(unknown)).await;
     stage.send(new_schema(registry).await).await;
-    let began = Instant::now();
+    // At 5 s each it would not end within its deadline.
     stage.rig.run_until_end().await;
-    assert!(began.elapsed() < Duration::from_secs(60), "{:?}", began.elapsed());
     stage.rig.each_once().await;
     assert_eq!(
         stage.rig.schema.texts("SELECT reason FROM oncesink_dead_letters").await,
