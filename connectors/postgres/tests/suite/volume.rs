@@ -13,7 +13,7 @@ async fn opening_a_table_reads_no_catalog_from_end_to_end() {
     let mut tx = Fixture::new("crowded", tables).await.begin().await;
     let read = "SELECT sum(seq_tup_read)::bigint FROM pg_stat_xact_sys_tables WHERE relname IN ('pg_class', 'pg_type', 'pg_constraint')";
     let before: i64 = sqlx::query_scalar(read).fetch_one(tx.sql()).await.unwrap();
-    let config = serde_json::from_str(r#"{"table":{"mode":"upsert","key":["id"]}}"#).unwrap();
+    let config = serde_json::from_str(r#"{"table":{"mode":"upsert","key":["id"],"delete":"none"}}"#).unwrap();
     oncesink_postgres::Tables::open(&config, &["t".to_owned()], &mut tx).await.unwrap();
     assert_eq!(sqlx::query_scalar::<_, i64>(read).fetch_one(tx.sql()).await.unwrap(), before);
 }
