@@ -15,7 +15,7 @@ use crate::batch::{Part, SliceBuilder};
 use crate::kafka::ffi::RawRecord;
 use crate::kafka::{ClientError, ErrorCode};
 use crate::position::Interval;
-use crate::record::{Record, TopicPartition};
+use crate::record::TopicPartition;
 
 /// How long the next record may take to come.
 const SILENCE_MAX: Duration = Duration::from_secs(30);
@@ -43,19 +43,6 @@ impl Monitor {
 }
 
 impl LogReader {
-    /// Gives the records in order.
-    pub(crate) async fn read(
-        &mut self,
-        mut within: Interval,
-        mut each: impl FnMut(&Record<'_>),
-    ) -> Result<(), String> {
-        self.begin(within.from)?;
-        while let Some(part) = self.next(&mut within).await? {
-            part.records().for_each(|record| each(&record));
-        }
-        Ok(())
-    }
-
     /// The partition is assigned anew each time, so that an end of it is not one from before.
     pub(crate) fn begin(&mut self, from: i64) -> Result<(), String> {
         let mut list = TopicPartitionList::new();

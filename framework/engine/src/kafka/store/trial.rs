@@ -102,14 +102,19 @@ impl Trial {
     }
 
     /// What is committed in one of the outputs.
-    pub async fn read(&self, topic: &str, each: impl FnMut(&Record<'_>)) -> Result<(), Failure> {
+    pub async fn read(&self, topic: &str, mut each: impl FnMut(&Record<'_>)) -> Result<(), Failure> {
         let from = self.outputs.get(topic).copied().unwrap_or_default();
-        let within = Interval { from, to: self.ends(topic).await?.last_stable };
+        let mut within = Interval { from, to: self.ends(topic).await?.last_stable };
         if within.is_empty() {
             return Ok(());
         }
         let reader = self.looking.0.monitor.log_reader(&self.settings.group, &TopicPartition::new(topic, 0));
-        reader.map_err(failed)?.read(within, each).await.map_err(failed)
+        let mut reader = reader.map_err(failed)?;
+        reader.begin(within.from).map_err(failed)?;
+        while let Some(part) = reader.next(&mut within).await.map_err(failed)? {
+            part.records().for_each(|record| each(&record));
+        }
+        Ok(())
     }
 
     /// Once all is decided there, unless a transaction is kept open on purpose.
