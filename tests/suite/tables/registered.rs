@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use oncesink_test_support::registry::Registry;
+use oncesink_test_support::registry::{Front, Registry};
 use oncesink_test_support::{Servers, unique};
 
 use crate::first::Folder;
@@ -35,7 +35,8 @@ async fn init_and_create_have_a_table_for_every_schema<H: Home>() {
         home.url()
     );
     folder.says(&init, 3, "add --registry URL").await;
-    let said = folder.says(&format!("{init} --registry {}", Registry::shared().await.url()), 0, "").await;
+    let said =
+        folder.says(&format!("{init} --registry {}", Front::of(Registry::shared().await).url()), 0, "").await;
     assert_eq!(said.matches("-> table").count(), topics.len(), "{said}");
     folder.says("oncesink run --until-end", 0, "").await;
 
