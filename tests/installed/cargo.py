@@ -1,5 +1,6 @@
 """`cargo install --git` finds the program without being told its package."""
 
+import shutil
 import unittest
 from pathlib import Path
 
@@ -11,6 +12,9 @@ class Cargo(unittest.TestCase):
         home = folder(self)
         # Not the folder of this tree's builds: cargo would take those of the checkout for them.
         quick = ["--debug", "--target-dir", TARGET / "installed"]
+        # Cargo does not see that a checkout of its own has changed, and would keep what it built of an earlier commit.
+        for built in (TARGET / "installed/debug/.fingerprint").glob("oncesink*"):
+            shutil.rmtree(built)
         printed("cargo", "install", "--locked", "--git", Path.cwd().as_uri(), "--root", home, *quick, timeout=1800)
         program = home / "bin/oncesink"
         self.assertEqual(list(program.parent.iterdir()), [program])
