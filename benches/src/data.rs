@@ -18,3 +18,28 @@ pub(crate) fn order(n: u64) -> String {
         n % 3,
     )
 }
+
+/// Records, and the columns of their table.
+#[derive(Clone, Copy)]
+pub(crate) struct Orders {
+    pub(crate) columns: &'static str,
+    pub(crate) record: fn(u64) -> String,
+    pub(crate) partitions: i32,
+}
+
+pub(crate) const NESTED: Orders = Orders { columns: COLUMNS, record: order, partitions: 6 };
+
+/// Without an object within, which a JDBC sink does not take.
+pub(crate) const FLAT: Orders = Orders {
+    columns: "order_id text, customer_id bigint, amount numeric(12,2), status text, note text, created_at timestamptz",
+    record: flat,
+    partitions: 4,
+};
+
+/// The n-th of these, about 187 bytes.
+fn flat(n: u64) -> String {
+    let order = order(n);
+    let (front, rest) = order.split_once("\"payload\"").expect("a payload");
+    let (_, back) = rest.rsplit_once("},").expect("its end");
+    format!("{front}\"note\":\"parcel {n:08}, to be left at the back door\",{back}")
+}

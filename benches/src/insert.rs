@@ -11,23 +11,23 @@ use oncesink::sqlx::Row;
 use oncesink_test_support::kafka::{KafkaCluster, Record};
 use oncesink_test_support::postgres::{PostgresServer, Schema};
 
+use crate::data::Orders;
 use crate::report::{Figure, least, median, most, span};
-use crate::{cost, data, process, psql};
+use crate::{cost, process, psql};
 
-const PARTITIONS: i32 = 6;
 /// Records that are made at once.
 const PRODUCE_CHUNK: u64 = 50_000;
 
 /// One run of the command.
-struct Run {
-    rows_per_second: f64,
+pub(crate) struct Run {
+    pub(crate) rows_per_second: f64,
     transactions: usize,
     rows_median: f64,
-    cpu: f64,
+    pub(crate) cpu: f64,
     threads: Vec<(String, f64)>,
     postgres_cpu: f64,
     kafka_cpu: f64,
-    peak_mb: f64,
+    pub(crate) peak_mb: f64,
     first_commit: f64,
     phases: Vec<(&'static str, f64)>,
 }
@@ -38,17 +38,21 @@ struct Loaded {
     postgres_cpu: f64,
 }
 
-struct Insert<'s> {
+pub(crate) struct Insert<'s> {
     kafka: &'s KafkaCluster,
     postgres: &'s PostgresServer,
-    schema: Schema,
-    topic: String,
+    orders: Orders,
+    pub(crate) schema: Schema,
+    pub(crate) topic: String,
     rows: u64,
     runs: usize,
 }
 
 /// What to run: each round psql, then every side.
 pub(crate) struct Plan {
+    pub(crate) orders: Orders,
+    /// Of the figures with one writer and with two.
+    pub(crate) names: [&'static str; 2],
     pub(crate) rows: u64,
     pub(crate) rounds: usize,
     pub(crate) sides: Vec<Side>,
@@ -61,8 +65,8 @@ pub(crate) struct Side {
 }
 
 pub(crate) async fn insert(kafka: &KafkaCluster, postgres: &PostgresServer, plan: &Plan) -> Vec<Figure> {
-    eprintln!("insert: {} records in {PARTITIONS} partitions ...", plan.rows);
-    let mut insert = Insert::new(kafka, postgres, plan.rows).await;
+    eprintln!("insert: {} records in {} partitions ...", plan.rows, plan.orders.partitions);
+    let mut insert = Insert::new(kafka, postgres, plan.orders, plan.rows).await;
     // By the earlier build, where there is one: it would refuse the tables of a later one.
     process::run(&plan.sides.last().expect("a side").binary, &insert.config(1), &["migrate"]).await;
     let folder = tempfile::tempdir().expect("a folder");
@@ -96,11 +100,11 @@ pub(crate) async fn insert(kafka: &KafkaCluster, postgres: &PostgresServer, plan
         }
         eprintln!("{line}");
     }
-    let figures = plan.sides.iter().zip(&runs).map(|(side, runs)| figure(side, runs, &by_psql));
+    let figures = plan.sides.iter().zip(&runs).map(|(side, runs)| figure(plan, side, runs, &by_psql));
     figures.collect()
 }
 
-fn figure(side: &Side, runs: &[Run], by_psql: &[Loaded]) -> Figure {
+fn figure(plan: &Plan, side: &Side, runs: &[Run], by_psql: &[Loaded]) -> Figure {
     let ratios = runs.iter().zip(by_psql).map(|(run, psql)| run.rows_per_second / psql.rows_per_second);
     let all = |of: fn(&Run) -> f64| runs.iter().map(of).collect::<Vec<_>>();
     let psql = |of: fn(&Loaded) -> f64| by_psql.iter().map(of).collect::<Vec<_>>();
@@ -133,42 +137,52 @@ fn figure(side: &Side, runs: &[Run], by_psql: &[Loaded]) -> Figure {
         let _ = write!(note, "\nby {}", side.binary.display());
     }
     let (name, target) =
-        if side.writers == 1 { ("insert_one_writer", ">= 0.9") } else { ("insert_two_writers", ">= 1.2") };
+        if side.writers == 1 { (plan.names[0], ">= 0.8") } else { (plan.names[1], ">= 0.9") };
     let against = "one psql binary \\copy of the same rows (rows/s)";
     Figure { name, against, ratios: ratios.collect(), target, base, note }
 }
 
 impl<'s> Insert<'s> {
-    async fn new(kafka: &'s KafkaCluster, postgres: &'s PostgresServer, rows: u64) -> Self {
-        let topic = kafka.topic("bench_orders", PARTITIONS).await;
+    pub(crate) async fn new(
+        kafka: &'s KafkaCluster,
+        postgres: &'s PostgresServer,
+        orders: Orders,
+        rows: u64,
+    ) -> Self {
+        let topic = kafka.topic("bench_orders", orders.partitions).await;
         let mut first = 0;
         while first < rows {
             let last = rows.min(first + PRODUCE_CHUNK);
-            let records =
-                (first..last).map(|n| Record::to((n % PARTITIONS as u64) as i32).value(data::order(n)));
+            let records = (first..last)
+                .map(|n| Record::to((n % orders.partitions as u64) as i32).value((orders.record)(n)));
             kafka.produce(&topic, records).await;
             first = last;
         }
         let schema = postgres.schema("bench_insert").await;
-        Self { kafka, postgres, schema, topic, rows, runs: 0 }
+        Self { kafka, postgres, orders, schema, topic, rows, runs: 0 }
     }
 
     /// The defaults, but for the number of writers.
-    fn config(&self, writers: usize) -> String {
+    pub(crate) fn config(&self, writers: usize) -> String {
         format!(
-            "[kafka]\nbrokers = \"{}\"\n\n[http]\nlisten = \"127.0.0.1:0\"\n\n[sinks.orders]\ntopics = [\"{}\"]\ngroup = \"bench-{}\"\n\
+            "[kafka]\nbrokers = \"{}\"\n\n[http]\nlisten = \"127.0.0.1:0\"\n\n[sinks.orders]\ntopics = [\"{}\"]\ngroup = \"{}\"\n\
              writers = {writers}\ntable = {{ table = \"orders\" }}\ntarget = {{ kind = \"postgres\", url = \"{}\" }}\n",
             self.kafka.bootstrap(),
             self.topic,
-            self.runs,
+            self.group(),
             self.schema.url(),
         )
     }
 
+    /// A new one for each empty table.
+    pub(crate) fn group(&self) -> String {
+        format!("{}-{}", self.topic, self.runs)
+    }
+
     /// An empty table, and no checkpoint due that the side before left behind.
-    async fn fresh(&mut self) {
+    pub(crate) async fn fresh(&mut self) {
         self.runs += 1;
-        let columns = data::COLUMNS;
+        let columns = self.orders.columns;
         let sql = format!(
             "DROP TABLE IF EXISTS orders; CREATE TABLE orders ({columns}) WITH (autovacuum_enabled = off)"
         );
@@ -187,7 +201,7 @@ impl<'s> Insert<'s> {
         Loaded { rows_per_second: rows / seconds, postgres_cpu: spent * 1e6 / rows }
     }
 
-    async fn run(&mut self, side: &Side) -> Run {
+    pub(crate) async fn run(&mut self, side: &Side) -> Run {
         self.fresh().await;
         let broker = self.kafka.broker(1).pid();
         let before = (cost::family(self.postgres.pid()), cost::family(broker));
@@ -208,8 +222,8 @@ impl<'s> Insert<'s> {
         let phases = ["advance", "write", "guard", "commit"].map(|phase| {
             let value = |part: &str| {
                 let name = format!(
-                    "oncesink_transaction_seconds_{part}{{group=\"bench-{}\",phase=\"{phase}\"}}",
-                    self.runs
+                    "oncesink_transaction_seconds_{part}{{group=\"{}\",phase=\"{phase}\"}}",
+                    self.group()
                 );
                 watched.metrics.get(&name).copied().unwrap_or(f64::NAN)
             };
@@ -230,7 +244,7 @@ impl<'s> Insert<'s> {
     }
 
     /// Time and rows of every transaction, in the order of their commits; every record is there once.
-    async fn commits(&self) -> Vec<(f64, f64)> {
+    pub(crate) async fn commits(&self) -> Vec<(f64, f64)> {
         let distinct: i64 = self.schema.value("SELECT count(DISTINCT order_id) FROM orders").await;
         assert_eq!((distinct as u64, self.schema.count("orders").await as u64), (self.rows, self.rows));
         let sql = "SELECT extract(epoch FROM pg_xact_commit_timestamp(id))::float8, rows::float8

@@ -1,4 +1,4 @@
-//! `oncesink-bench [--quick] [--json FILE] [--base BINARY] [NAME...]`: every figure is a ratio to what one would do by hand, and both sides were measured in this run.
+//! `oncesink-bench [--quick] [--peers] [--json FILE] [--base BINARY] [NAME...]`: every figure is a ratio to what one would do by hand, and both sides were measured in this run.
 //!
 //! Invariant: the sides take turns (A B A B ...), a round gives one ratio, the median of the rounds is the figure. Must not: compare with a number of
 //! another run; absolute figures are printed for people, beside their ratio.
@@ -10,8 +10,11 @@ mod encode;
 mod events;
 mod formats;
 mod insert;
+mod keyed;
+mod latency;
 mod loads;
 mod pairs;
+mod peers;
 mod process;
 mod psql;
 mod report;
@@ -42,13 +45,14 @@ impl Asked {
         while let Some(argument) = arguments.next() {
             match argument.as_str() {
                 "--quick" => asked.quick = true,
+                "--peers" => asked.names.push(peers::NAME.to_owned()),
                 "--json" => asked.json = Some(arguments.next().ok_or("--json needs a file")?),
                 "--base" => asked.base = Some(arguments.next().ok_or("--base needs a binary")?.into()),
                 name if report::NAMES.contains(&name) => asked.names.push(name.to_owned()),
                 other => {
                     let names = report::NAMES.join(" ");
                     return Err(format!(
-                        "unknown: {other}\nusage: scripts/bench [--quick] [--json FILE] [--base BINARY] [NAME...]\nnames: {names}"
+                        "unknown: {other}\nusage: scripts/bench [--quick] [--peers] [--json FILE] [--base BINARY] [NAME...]\nnames: {names}"
                     ));
                 }
             }
@@ -58,6 +62,11 @@ impl Asked {
 
     fn wants(&self, name: &str) -> bool {
         self.names.is_empty() || self.names.iter().any(|wanted| wanted == name)
+    }
+
+    /// This build of the command, and the earlier one.
+    fn builds(&self) -> impl Iterator<Item = PathBuf> {
+        [process::built()].into_iter().chain(self.base.clone())
     }
 
     /// Rounds; each gives one ratio.
@@ -111,14 +120,28 @@ async fn measure(asked: &Asked) -> Vec<Figure> {
     let kafka = OnceCell::new();
     let kafka = async || kafka.get_or_init(|| KafkaCluster::start(KafkaOptions::one().heap_mb(256))).await;
     let rows = if asked.quick { 200_000 } else { 400_000 };
-    let (one, two) = (asked.wants("insert_one_writer"), asked.wants("insert_two_writers"));
-    if one || two {
-        let mut plan = insert::Plan { rows, rounds: asked.rounds(), sides: Vec::new() };
-        for writers in [one.then_some(1), two.then_some(2)].into_iter().flatten() {
-            plan.sides.push(insert::Side { writers, binary: process::built() });
-            plan.sides.extend(asked.base.clone().map(|binary| insert::Side { writers, binary }));
+    for (orders, names) in [
+        (data::NESTED, ["insert_one_writer", "insert_two_writers"]),
+        (data::FLAT, ["flat_one_writer", "flat_two_writers"]),
+    ] {
+        let mut plan =
+            insert::Plan { orders, names, rows: rows * 5 / 2, rounds: asked.rounds(), sides: Vec::new() };
+        for (writers, _) in (1..).zip(names).filter(|(_, name)| asked.wants(name)) {
+            plan.sides.extend(asked.builds().map(|binary| insert::Side { writers, binary }));
         }
-        figures.extend(insert::insert(kafka().await, &postgres, &plan).await);
+        if !plan.sides.is_empty() {
+            figures.extend(insert::insert(kafka().await, &postgres, &plan).await);
+        }
+    }
+    // Only when named: it has Maven fetch the peer.
+    if asked.names.iter().any(|name| name == peers::NAME) {
+        figures.push(peers::measure(kafka().await, &postgres, rows * 5 / 2).await);
+    }
+    for rate in latency::ASKED.iter().filter(|rate| rate.figures.iter().any(|(name, _)| asked.wants(name))) {
+        figures.extend(rate.measure(kafka().await, &postgres, asked).await);
+    }
+    for change in keyed::ASKED.iter().filter(|change| asked.wants(change.name)) {
+        figures.push(change.measure(kafka().await, &postgres, rows, asked.rounds()).await);
     }
     let loads: Vec<_> = loads::ASKED.iter().filter(|load| asked.wants(load.name)).collect();
     if !loads.is_empty() {

@@ -10,7 +10,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::cost::{self, Sample};
 
-const PATIENCE: Duration = Duration::from_secs(300);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(300);
 const SAMPLE_EVERY: Duration = Duration::from_millis(20);
 /// In samples: a scrape costs the process something.
 const SCRAPE_EVERY: usize = 25;
@@ -35,7 +35,12 @@ fn command(binary: &Path, config: &str, args: &[&str]) -> Launch {
 
 /// Starts the built command, which runs until the value is dropped.
 pub(crate) async fn start(config: &str) -> Process {
-    let process = command(&built(), config, &["run"]).start();
+    start_build(&built(), config).await
+}
+
+/// The same with any build.
+pub(crate) async fn start_build(binary: &Path, config: &str) -> Process {
+    let process = command(binary, config, &["run"]).start();
     Http::of(&process).await;
     process
 }

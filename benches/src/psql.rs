@@ -18,15 +18,26 @@ pub(crate) fn read(url: &str, table: &str) -> f64 {
     seconds(&run(url, &format!("\\copy {table} TO '/dev/null'")))
 }
 
+/// The seconds that these commands take together, in one session.
+pub(crate) fn script(url: &str, commands: &[&str]) -> f64 {
+    seconds(&run_all(url, commands))
+}
+
 fn seconds(said: &str) -> f64 {
-    let time = said.lines().find_map(|line| line.strip_prefix("Time: ")).expect("psql tells the time");
-    let milliseconds = time.split(' ').next().expect("a number in front of the unit");
-    milliseconds.parse::<f64>().expect("a number of milliseconds") / 1000.0
+    let times = said.lines().filter_map(|line| line.strip_prefix("Time: ")?.split(' ').next());
+    let seconds = times.map(|time| time.parse::<f64>().expect("a number of milliseconds") / 1000.0);
+    seconds.reduce(|sum, more| sum + more).expect("psql tells the time")
 }
 
 fn run(url: &str, command: &str) -> String {
+    run_all(url, &[command])
+}
+
+fn run_all(url: &str, commands: &[&str]) -> String {
     let output = Command::new("psql")
-        .args(["--no-psqlrc", "--set=ON_ERROR_STOP=1", "-c", "\\timing on", "-c", command, url])
+        .args(["--no-psqlrc", "--set=ON_ERROR_STOP=1", "-c", "\\timing on"])
+        .args(commands.iter().flat_map(|command| ["-c", command]))
+        .arg(url)
         .env("LC_ALL", "C")
         .stdin(Stdio::null())
         .output()

@@ -3,13 +3,23 @@
 use serde::Serialize;
 
 /// All names, in the order in which they are measured.
-pub(crate) const NAMES: [&str; 26] = [
+pub(crate) const NAMES: [&str; 36] = [
     "encode",
     "copy_100_rows_guard",
     "guarantee_cost_10000",
     "guarantee_cost_1000",
     "insert_one_writer",
     "insert_two_writers",
+    "flat_one_writer",
+    "flat_two_writers",
+    "peers",
+    "p50_at_1000",
+    "p99_at_1000",
+    "p50_at_20000",
+    "p99_at_20000",
+    "upsert_new",
+    "upsert_existing",
+    "delete",
     "mysql_insert",
     "mysql_upsert_new",
     "mysql_two_writers",

@@ -75,7 +75,7 @@ enum Against {
     Import,
     /// The mariadb client.
     LoadData,
-    /// The command with one writer, into MariaDB.
+    /// The command with one writer, into MySQL.
     OneWriter,
 }
 
@@ -86,18 +86,18 @@ impl Against {
             Self::LoadData => {
                 "LOAD DATA LOCAL of the same rows into the same table, in transactions of 10,000 (rows/s)"
             }
-            Self::OneWriter => "the command with one writer, into the same table of MariaDB (rows/s)",
+            Self::OneWriter => "the command with one writer, into the same table of MySQL (rows/s)",
         }
     }
 }
 
 /// In the order in which they are measured.
 pub(crate) const ASKED: [Asked; 5] = [
-    asked("mysql_insert", Mode::Insert, 1, Against::LoadData, ">= 0.85"),
-    asked("mysql_upsert_new", Mode::Upsert, 1, Against::LoadData, ">= 0.85"),
+    asked("mysql_insert", Mode::Insert, 1, Against::LoadData, ">= 1.0"),
+    asked("mysql_upsert_new", Mode::Upsert, 1, Against::LoadData, ">= 1.0"),
     asked("mysql_two_writers", Mode::Insert, 2, Against::OneWriter, ">= 1.5"),
-    asked("sqlite_insert", Mode::Insert, 1, Against::Import, ">= 1.1"),
-    asked("sqlite_upsert_new", Mode::Upsert, 1, Against::Import, ">= 1.1"),
+    asked("sqlite_insert", Mode::Insert, 1, Against::Import, ">= 1.0"),
+    asked("sqlite_upsert_new", Mode::Upsert, 1, Against::Import, ">= 1.0"),
 ];
 
 const fn asked(

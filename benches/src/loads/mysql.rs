@@ -1,4 +1,4 @@
-//! MariaDB, and its client's `LOAD DATA LOCAL`: pieces of as many rows as a batch of the command has, each in a transaction with an UPDATE of an offset.
+//! MySQL, and a client's `LOAD DATA LOCAL`: pieces of as many rows as a batch of the command has, each in a transaction with an UPDATE of an offset.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};

@@ -10,6 +10,10 @@ use super::{Kafka, install};
 use crate::process::{Launch, Process};
 use crate::{cache, ports};
 
+const JDBC: &str = include_str!("../../connect-jdbc/pom.xml");
+/// A JVM that starts soon and takes little.
+const MODEST: &[&str] = &["-Xmx768m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
+
 /// A worker. Dropping it kills it.
 #[derive(Debug)]
 pub struct Connect {
@@ -21,16 +25,29 @@ pub struct Connect {
 impl Connect {
     /// Starts it with the properties of each connector, and waits for nothing. Keys and values are JSON. Files that connectors name go with the worker.
     pub fn start(kafka: &Kafka, connectors: &[String]) -> Self {
-        Self::of(kafka, "connect", include_str!("../../connect/pom.xml"), "", connectors)
+        Self::of(kafka, "connect", include_str!("../../connect/pom.xml"), MODEST, "", connectors)
     }
 
     /// The same with sinks, which commit their offsets only when they are stopped.
     pub fn with_jdbc_sinks(kafka: &Kafka, connectors: &[String]) -> Self {
         let more = "offset.flush.interval.ms=3600000\nconsumer.session.timeout.ms=15000";
-        Self::of(kafka, "connect-jdbc", include_str!("../../connect-jdbc/pom.xml"), more, connectors)
+        Self::of(kafka, "connect-jdbc", JDBC, MODEST, more, connectors)
     }
 
-    fn of(kafka: &Kafka, folder: &str, jars: &str, more: &str, connectors: &[String]) -> Self {
+    /// With sinks, the heap that Connect's own script gives, the best compiler and the collector for throughput.
+    pub fn at_its_best(kafka: &Kafka, connectors: &[String]) -> Self {
+        let jvm = ["-Xms256m", "-Xmx2g", "-XX:+UseParallelGC"];
+        Self::of(kafka, "connect-jdbc", JDBC, &jvm, "consumer.session.timeout.ms=10000", connectors)
+    }
+
+    /// Of Connect and of the sink, for people.
+    pub fn jdbc_versions() -> String {
+        let [kafka, debezium] = ["<kafka.version>", "<debezium.version>"]
+            .map(|tag| JDBC.split_once(tag).and_then(|(_, rest)| rest.split('<').next()).expect("a version"));
+        format!("Connect {kafka}, Debezium {debezium}")
+    }
+
+    fn of(kafka: &Kafka, folder: &str, jars: &str, jvm: &[&str], more: &str, connectors: &[String]) -> Self {
         let port = ports::free();
         let mut pom = DefaultHasher::new();
         jars.hash(&mut pom);
@@ -52,7 +69,8 @@ impl Connect {
             kafka.bootstrap(),
         );
         let mut launch = Launch::new("java")
-            .args(["-Xmx768m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:+ExitOnOutOfMemoryError"])
+            .args(jvm.iter().copied())
+            .arg("-XX:+ExitOnOutOfMemoryError")
             .args(["-cp", &install::class_path(&jars), "org.apache.kafka.connect.cli.ConnectStandalone"]);
         for (number, properties) in [&worker].into_iter().chain(connectors).enumerate() {
             let name = format!("{number}.properties");
@@ -69,6 +87,16 @@ impl Connect {
         let mut answer = String::new();
         stream.read_to_string(&mut answer).await.expect("an answer");
         assert!(answer.split(' ').nth(1).is_some_and(|status| status.starts_with('2')), "{answer}");
+    }
+
+    /// Of its JVM.
+    pub fn pid(&self) -> u32 {
+        self.process.pid()
+    }
+
+    /// Ends it without a word.
+    pub fn kill9(self) {
+        self.process.kill9();
     }
 
     /// The errors that it has logged.

@@ -240,4 +240,35 @@ impl Kafka {
         };
         tokio::task::spawn_blocking(work).await.expect("filling a topic");
     }
+
+    /// So many records a second, partition after partition, by a producer that lingers a millisecond. Each is made when it is due.
+    pub async fn produce_steadily(
+        &self,
+        topic: &str,
+        partitions: i32,
+        count: u64,
+        a_second: u64,
+        value: fn(u64) -> String,
+    ) {
+        let (mut config, topic) = (self.client_config(), topic.to_owned());
+        config.set("linger.ms", "1");
+        let work = move || {
+            let producer: BaseProducer<Counted> =
+                config.create_with_context(Counted::default()).expect("making a producer");
+            producer.client().fetch_metadata(Some(&topic), DEADLINE).expect("its leaders");
+            let begin = std::time::Instant::now();
+            for (n, partition) in (0..count).zip((0..partitions).cycle()) {
+                std::thread::sleep(
+                    Duration::from_millis(n * 1000 / a_second).saturating_sub(begin.elapsed()),
+                );
+                let value = value(n);
+                let record = BaseRecord::<str, str>::to(&topic).partition(partition).payload(&value);
+                producer.send(record).expect("a broker that keeps up");
+                producer.poll(Duration::ZERO);
+            }
+            producer.flush(DEADLINE).expect("flushing the producer");
+            assert_eq!(producer.context().0.load(Ordering::Relaxed), count, "records written");
+        };
+        tokio::task::spawn_blocking(work).await.expect("producing");
+    }
 }

@@ -1,0 +1,103 @@
+//! A steady flow of orders with the default settings, and how long each takes from its producer to its row, by Postgres' commit times.
+
+use std::path::Path;
+
+use oncesink_test_support::eventually;
+use oncesink_test_support::kafka::{Kafka, KafkaCluster};
+use oncesink_test_support::postgres::{PostgresServer, Schema};
+
+use crate::data::FLAT;
+use crate::report::{Figure, median};
+use crate::{Asked, cost, process};
+
+/// Of a round.
+const SECONDS: u64 = 5;
+
+/// Records a second, with name and target of the median and of the 99th percentile.
+pub(crate) struct Rate {
+    a_second: u64,
+    pub(crate) figures: [(&'static str, &'static str); 2],
+}
+
+pub(crate) const ASKED: [Rate; 2] = [
+    Rate { a_second: 1_000, figures: [("p50_at_1000", "<= 7"), ("p99_at_1000", "<= 20")] },
+    Rate { a_second: 20_000, figures: [("p50_at_20000", "<= 20"), ("p99_at_20000", "<= 60")] },
+];
+
+struct Round {
+    milliseconds: Vec<f64>,
+    transactions_a_second: f64,
+    /// Of sink, Postgres and Kafka.
+    cores: [f64; 3],
+}
+
+impl Rate {
+    pub(crate) async fn measure(
+        &self,
+        kafka: &KafkaCluster,
+        postgres: &PostgresServer,
+        asked: &Asked,
+    ) -> Vec<Figure> {
+        eprintln!("latency at {} records a second ...", self.a_second);
+        // A broker compiles its code while it is first used.
+        self.round(kafka, postgres, &process::built()).await;
+        let mut sides: Vec<_> = asked.builds().map(|binary| (binary, Vec::new())).collect();
+        for _ in 0..asked.rounds() {
+            for (binary, rounds) in &mut sides {
+                rounds.push(self.round(kafka, postgres, binary).await);
+            }
+        }
+        sides.iter().flat_map(|(binary, rounds)| [0, 1].map(|nth| self.figure(nth, binary, rounds))).collect()
+    }
+
+    fn figure(&self, nth: usize, binary: &Path, rounds: &[Round]) -> Figure {
+        let all = |of: &dyn Fn(&Round) -> f64| rounds.iter().map(of).collect::<Vec<_>>();
+        let [sink, postgres, kafka] = [0, 1, 2].map(|who| median(&all(&|round| round.cores[who])));
+        let ((name, target), base) = (self.figures[nth], binary != process::built());
+        let note = format!(
+            "{:.0} transactions a second; cores: sink {sink:.2}, postgres {postgres:.2}, kafka {kafka:.2}{}",
+            median(&all(&|round| round.transactions_a_second)),
+            if base { " (base)" } else { "" }
+        );
+        let against = "a millisecond (from the producer to the commit)";
+        Figure { name, against, ratios: all(&|round| round.milliseconds[nth]), target, base, note }
+    }
+
+    async fn round(&self, kafka: &KafkaCluster, postgres: &PostgresServer, binary: &Path) -> Round {
+        let (topic, schema) =
+            (kafka.topic("bench_latency", FLAT.partitions).await, postgres.schema("bench").await);
+        schema.execute(&format!("CREATE TABLE orders (sent float8, {})", FLAT.columns)).await;
+        let config = format!(
+            "[kafka]\nbrokers = {:?}\n[http]\nlisten = \"127.0.0.1:0\"\n[sinks.orders]\ntopics = [{topic:?}]\ngroup = {topic:?}\n\
+             target = {{ kind = \"postgres\", url = {:?} }}\ntable = {{ table = \"orders\" }}\n",
+            kafka.bootstrap(),
+            schema.url()
+        );
+        process::run(binary, &config, &["migrate"]).await;
+        let sink = process::start_build(binary, &config).await;
+        self.offer(kafka, &topic, &schema, self.a_second / 10).await;
+        let cpu = || [sink.pid(), postgres.pid(), kafka.broker(1).pid()].map(cost::family);
+        let before = cpu();
+        self.offer(kafka, &topic, &schema, self.a_second * SECONDS).await;
+        let after = cpu();
+        let took = "SELECT unnest(percentile_cont(ARRAY[0.5, 0.99])
+            WITHIN GROUP (ORDER BY 1000 * (extract(epoch FROM pg_xact_commit_timestamp(xmin))::float8 - sent))) FROM orders";
+        let transactions: i64 = schema.value("SELECT count(DISTINCT xmin::text) FROM orders").await;
+        Round {
+            milliseconds: schema.column(took).await,
+            transactions_a_second: transactions as f64 / SECONDS as f64,
+            cores: [0, 1, 2].map(|who| (after[who] - before[who]) / SECONDS as f64),
+        }
+    }
+
+    /// Into an empty table, until all are there.
+    async fn offer(&self, kafka: &Kafka, topic: &str, schema: &Schema, records: u64) {
+        schema.execute("TRUNCATE orders").await;
+        let record = |n| format!("{{\"sent\":{:.6},{}", cost::now(), &(FLAT.record)(n)[1..]);
+        kafka.produce_steadily(topic, FLAT.partitions, records, self.a_second, record).await;
+        eventually(process::PATIENCE, async || {
+            (schema.count("orders").await as u64 == records).then_some(())
+        })
+        .await;
+    }
+}

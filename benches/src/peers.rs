@@ -1,0 +1,167 @@
+//! Beside Kafka Connect with Debezium's JDBC sink at its best: the same records into the same table, and what each leaves behind after a `kill -9`.
+//!
+//! Connect is given the schema once, not with each record. It is timed over the second half of its rows, when its JVM has compiled what it needs.
+
+use std::time::Duration;
+
+use oncesink_test_support::eventually;
+use oncesink_test_support::kafka::{Connect, KafkaCluster, installed_version};
+use oncesink_test_support::postgres::{PostgresServer, address};
+use serde_json::json;
+
+use crate::cost;
+use crate::data::FLAT;
+use crate::insert::{Insert, Side};
+use crate::process::{self, PATIENCE};
+use crate::report::{Figure, median, span};
+
+pub(crate) const NAME: &str = "peers";
+const ROUNDS: usize = 3;
+/// Tasks there, writers here.
+const WRITERS: usize = 2;
+
+struct Peers<'s> {
+    kafka: &'s KafkaCluster,
+    insert: Insert<'s>,
+    rows: u64,
+}
+
+/// Rows a second, microseconds of CPU a row, and MB.
+type Measured = [f64; 3];
+
+pub(crate) async fn measure(kafka: &KafkaCluster, postgres: &PostgresServer, rows: u64) -> Figure {
+    eprintln!("peers: {rows} records in {} partitions ...", FLAT.partitions);
+    let mut peers = Peers { kafka, insert: Insert::new(kafka, postgres, FLAT, rows).await, rows };
+    process::run(&process::built(), &peers.insert.config(WRITERS), &["migrate"]).await;
+    // First, so that the servers are warm behind it.
+    let (we_leave, they_leave) = (peers.kill_ours().await, peers.kill_theirs().await);
+    let (mut ours, mut theirs) = (Vec::new(), Vec::new());
+    for _ in 0..ROUNDS {
+        theirs.push(peers.theirs().await);
+        let run = peers.insert.run(&Side { writers: WRITERS, binary: process::built() }).await;
+        ours.push([run.rows_per_second, run.cpu, run.peak_mb]);
+    }
+    let version =
+        std::process::Command::new(process::built()).arg("-V").output().expect("its version").stdout;
+    let note = format!(
+        "{}: {}; after kill -9 {we_leave}\n{}: {} (CPU with its start); after kill -9 {they_leave}\nKafka {}, Postgres {}",
+        String::from_utf8_lossy(&version).trim(),
+        told(&ours),
+        Connect::jdbc_versions(),
+        told(&theirs),
+        installed_version(),
+        postgres.version().await
+    );
+    let ratios = ours.iter().zip(&theirs).map(|([ours, ..], [theirs, ..])| ours / theirs).collect();
+    let against = "Kafka Connect with Debezium's JDBC sink: UNNEST, batches of 5,000, two tasks (rows/s)";
+    Figure { name: NAME, against, ratios, target: ">= 9", base: false, note }
+}
+
+fn told(runs: &[Measured]) -> String {
+    let [speed, cpu, memory] = [0, 1, 2].map(|nth| runs.iter().map(|run| run[nth]).collect::<Vec<_>>());
+    format!("{} rows/s, {:.0} MB, {:.1} µs a row", span(&speed), median(&memory), median(&cpu))
+}
+
+impl Peers<'_> {
+    fn connect(&self) -> Connect {
+        let fields = json!([
+            { "field": "order_id", "type": "string" },
+            { "field": "customer_id", "type": "int64" },
+            { "field": "amount", "type": "bytes", "name": "org.apache.kafka.connect.data.Decimal", "parameters": { "scale": "2" } },
+            { "field": "status", "type": "string" },
+            { "field": "note", "type": "string" },
+            { "field": "created_at", "type": "string", "name": "io.debezium.time.ZonedTimestamp" },
+        ]);
+        let Insert { schema, topic, .. } = &self.insert;
+        let connector = format!(
+            "name={}
+             connector.class=io.debezium.connector.jdbc.JdbcSinkConnector
+             topics={topic}
+             collection.name.format=orders
+             connection.url=jdbc:postgresql://{}/postgres?currentSchema={}
+             connection.username=postgres
+             connection.password=none
+             tasks.max={WRITERS}
+             batch.size=5000
+             consumer.override.max.poll.records=5000
+             dialect.postgres.unnest.insert.enabled=true
+             value.converter=org.apache.kafka.connect.json.JsonConverter
+             value.converter.schema.content={}",
+            self.insert.group(),
+            address(schema.url()),
+            schema.name(),
+            json!({ "type": "struct", "fields": fields })
+        );
+        Connect::at_its_best(self.kafka, &[connector])
+    }
+
+    /// Asks its group: counting the rows would take a core from it.
+    async fn to_the_end(&self, connect: &Connect) {
+        let group = self.kafka.group_offsets(&format!("connect-{}", self.insert.group()));
+        eventually(PATIENCE, async || {
+            tokio::time::sleep(Duration::from_millis(500)).await;
+            assert!(connect.works(), "{}", connect.log());
+            let offsets = group.of(&self.insert.topic, FLAT.partitions).await?;
+            (offsets.iter().sum::<i64>() == self.rows as i64).then_some(())
+        })
+        .await;
+    }
+
+    async fn theirs(&mut self) -> Measured {
+        self.insert.fresh().await;
+        let connect = self.connect();
+        self.to_the_end(&connect).await;
+        let (cpu, sample) = (cost::family(connect.pid()), cost::sample(connect.pid()).expect("it runs"));
+        let commits = self.insert.commits().await;
+        let warm = &commits[commits.len() / 2..];
+        let speed =
+            warm[1..].iter().map(|(_, rows)| rows).sum::<f64>() / (warm[warm.len() - 1].0 - warm[0].0);
+        [speed, cpu * 1e6 / self.rows as f64, sample.peak_mb]
+    }
+
+    async fn has_begun(&self) -> bool {
+        self.insert.schema.count("orders").await as u64 >= self.rows / 10
+    }
+
+    async fn assert_amid(&self) {
+        assert!(
+            (self.insert.schema.count("orders").await as u64) < self.rows,
+            "the kill came behind the last row"
+        );
+    }
+
+    async fn kill_theirs(&mut self) -> String {
+        self.insert.fresh().await;
+        let connect = self.connect();
+        eventually(PATIENCE, async || {
+            assert!(connect.works(), "{}", connect.log());
+            self.has_begun().await.then_some(())
+        })
+        .await;
+        connect.kill9();
+        self.assert_amid().await;
+        self.to_the_end(&self.connect()).await;
+        self.counted().await
+    }
+
+    async fn kill_ours(&mut self) -> String {
+        self.insert.fresh().await;
+        let config = self.insert.config(WRITERS);
+        let sink = process::start(&config).await;
+        eventually(PATIENCE, async || self.has_begun().await.then_some(())).await;
+        sink.kill9();
+        self.assert_amid().await;
+        process::run(&process::built(), &config, &["run", "--until-end"]).await;
+        self.counted().await
+    }
+
+    async fn counted(&self) -> String {
+        let schema = &self.insert.schema;
+        let distinct: i64 = schema.value("SELECT count(DISTINCT order_id) FROM orders").await;
+        format!(
+            "{} missing, {} doubled",
+            self.rows as i64 - distinct,
+            schema.count("orders").await - distinct
+        )
+    }
+}
