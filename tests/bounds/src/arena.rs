@@ -2,12 +2,13 @@
 
 use std::time::{Duration, Instant};
 
+use oncesink_test_support::eventually;
 use oncesink_test_support::kafka::{KafkaCluster, KafkaOptions};
 use oncesink_test_support::postgres::{PostgresServer, Schema};
 use oncesink_test_support::process::{Launch, Process, sibling};
 
 /// Far more than any run needs on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(1800);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(1800);
 /// A broker's heap for topics of gigabytes and of a thousand partitions.
 const HEAP_MB: u32 = 512;
 
@@ -28,7 +29,7 @@ impl Arena {
         let settings =
             [("track_commit_timestamp", "on"), ("shared_buffers", "128MB"), ("max_wal_size", "1GB")];
         let (kafka, postgres) = tokio::join!(
-            KafkaCluster::start(KafkaOptions::one().heap_mb(HEAP_MB)),
+            KafkaCluster::start(KafkaOptions::one().heap_mb(HEAP_MB).network()),
             PostgresServer::start_with(&settings)
         );
         Self { kafka, postgres }
@@ -62,6 +63,11 @@ impl Sink {
     pub(crate) fn start(&self, arguments: &[&str]) -> Process {
         let launch = Launch::new(sibling("oncesink")).file("oncesink.toml", &self.config);
         launch.args(["--config", "oncesink.toml"]).args(arguments.iter().copied()).start()
+    }
+
+    /// Waits until the table has so many rows.
+    pub(crate) async fn has_rows(&self, rows: u64) {
+        eventually(PATIENCE, async || (self.schema.count("orders").await as u64 == rows).then_some(())).await;
     }
 
     /// Waits for a good end; gives the seconds that it took and the most memory that was resident, in MB.

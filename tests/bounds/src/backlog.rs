@@ -2,9 +2,10 @@
 
 use crate::Bound;
 use crate::arena::Arena;
+use crate::scale::NOISE;
 
 const PARTITIONS: i32 = 6;
-const LIMIT_MB: f64 = 150.0;
+const LIMIT_MB: f64 = 80.0;
 pub(crate) const COLUMNS: &str =
     "id bigint, customer_id bigint, amount numeric(12,2), status text, note text";
 
@@ -22,17 +23,23 @@ pub(crate) fn order(n: u64) -> String {
 }
 
 pub(crate) async fn measure(arena: &Arena, rows: u64) -> Vec<Bound> {
+    let (tenth, (seconds, peak)) = (work_off(arena, rows / 10).await.0, work_off(arena, rows).await);
+    let time =
+        format!("backlog: time of {rows} records ({seconds:.1} s) against a tenth of them ({tenth:.1} s)");
+    vec![
+        Bound::at_most(LIMIT_MB, "MB", peak, format!("backlog: memory at its peak with {rows} records")),
+        Bound::at_most(10.0 * NOISE, "times", seconds / tenth, time),
+    ]
+}
+
+/// Seconds and MB.
+async fn work_off(arena: &Arena, rows: u64) -> (f64, f64) {
     let topic = arena.kafka.topic("backlog", PARTITIONS).await;
     arena.kafka.fill(&topic, PARTITIONS, rows, order).await;
     let sink = arena.sink(&topic, COLUMNS, "", "").await;
-    let (seconds, peak) = sink.finish(&sink.start(&["run", "--until-end"])).await;
+    let cost = sink.finish(&sink.start(&["run", "--until-end"])).await;
     let found: (i64, i64) =
         (sink.schema.count("orders").await, sink.schema.value("SELECT sum(id)::bigint FROM orders").await);
     assert_eq!(found, (rows as i64, (rows * (rows - 1) / 2) as i64), "rows and the sum of their numbers");
-    vec![Bound::at_most(
-        LIMIT_MB,
-        "MB",
-        peak,
-        format!("backlog: memory at its peak, {rows} records in {seconds:.0} s"),
-    )]
+    cost
 }

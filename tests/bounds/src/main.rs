@@ -8,6 +8,9 @@ mod backlog;
 mod bad;
 mod message;
 mod partitions;
+mod requests;
+mod scale;
+mod start;
 
 use std::fmt;
 use std::process::ExitCode;
@@ -35,6 +38,12 @@ enum Name {
     Message,
     /// Speed with bad records.
     Bad,
+    /// Time and memory as partitions, topics, writers, records and tables grow.
+    Scale,
+    /// Fetches and transactions under a steady flow.
+    Requests,
+    /// The first row behind a start, and behind a kill.
+    Start,
 }
 
 /// One measured number and what it must not pass.
@@ -76,7 +85,7 @@ impl fmt::Display for Bound {
             Limit::AtMost(limit) => ("<=", limit),
             Limit::AtLeast(limit) => (">=", limit),
         };
-        let decimals = if limit < 10.0 { 2 } else { 0 };
+        let decimals = if limit < 20.0 { 2 } else { 0 };
         write!(f, "{verdict} {what}: {measured:.decimals$} {unit} ({sign} {limit})")
     }
 }
@@ -98,6 +107,9 @@ async fn run(arguments: &Arguments) -> ExitCode {
             Name::Partitions => partitions::measure(&arena).await,
             Name::Message => message::measure(&arena).await,
             Name::Bad => bad::measure(&arena).await,
+            Name::Scale => scale::measure(&arena).await,
+            Name::Requests => requests::measure(&arena).await,
+            Name::Start => start::measure(&arena).await,
         };
         for bound in bounds {
             all_hold &= bound.holds();
