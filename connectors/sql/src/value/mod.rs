@@ -19,6 +19,7 @@ pub use string::{TextRule, characters, null_character, unescape, unescape_into, 
 mod time;
 pub use time::{DAY, Zone, cut, date, instant, time_of_day, time_with_offset, wall, written};
 mod bytes;
+pub mod time_text;
 pub use bytes::bytes;
 mod sum;
 pub(crate) use sum::Sum;
