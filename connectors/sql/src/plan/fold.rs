@@ -4,10 +4,9 @@
 //! is deleted and made again, a column that no record carried is not touched, and no key occurs twice. Every record is counted once: as written, as
 //! deleted, or as collapsed into another one of its key.
 
-use std::collections::HashMap;
-
 use oncesink_engine::Counts;
 
+use super::by_key::ByKey;
 use super::changes::{Changes, RecordAt};
 use super::column::{Cell, Table};
 use super::config::Mode;
@@ -97,7 +96,7 @@ enum Rule {
 /// Folds the steps of one target as they come.
 #[derive(Debug)]
 pub(super) struct Fold {
-    by_key: HashMap<Box<[u8]>, Net>,
+    by_key: ByKey<Net>,
     deletes: Group,
     rule: Rule,
 }
@@ -114,11 +113,11 @@ impl Fold {
         let mut columns: Vec<usize> = mapping.key.iter().copied().chain(mapping.merge.version).collect();
         // As in every group: in the table's order, whatever the file's.
         columns.sort_unstable();
-        Some(Self { by_key: HashMap::new(), deletes: Group::new(columns, 0), rule })
+        Some(Self { by_key: ByKey::default(), deletes: Group::new(columns, 0), rule })
     }
 
     pub(super) fn has(&self, key: &[u8]) -> bool {
-        self.by_key.contains_key(key)
+        self.by_key.has(key)
     }
 
     /// The columns of which a delete has cells.
@@ -135,7 +134,7 @@ impl Fold {
         groups: &Groups,
         counts: &mut [Counts],
     ) -> Folded {
-        let net = self.by_key.entry(entry.key.into()).or_default();
+        let net = self.by_key.entry(entry.key);
         let (mapping, version) = (entry.mapping, &entry.row.version);
         match (self.rule, net.put) {
             (Rule::All, _) => net.more().rows.push(row),
@@ -185,7 +184,7 @@ impl Fold {
         cells: &[Option<Vec<u8>>],
         counts: &mut [Counts],
     ) -> Folded {
-        let net = self.by_key.entry(entry.key.into()).or_default();
+        let net = self.by_key.entry(entry.key);
         let has_version = entry.row.version.is_some();
         if (has_version && net.put.is_some()) || matches!(net.deleted, Some((_, true))) {
             return Folded::Apart;
@@ -210,11 +209,9 @@ impl Fold {
 
     /// What is left, sorted by key, so that transactions that write the same keys lock them in the same order.
     pub(super) fn finish<T: Table>(self, mapping: &Mapping<T>, groups: Groups) -> Changes {
-        let mut nets: Vec<(Box<[u8]>, Net)> = self.by_key.into_iter().collect();
-        nets.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
         let mut changes = Changes::none(groups);
         changes.deletes.0 = self.deletes;
-        for (_, net) in nets {
+        for net in self.by_key.into_sorted() {
             let mut more = net.more.map(|more| *more).unwrap_or_default();
             if let Some((row, _)) = net.deleted {
                 changes.deletes.1.rows.push(row);

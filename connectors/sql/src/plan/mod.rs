@@ -37,6 +37,7 @@ pub use typed::Typed;
 mod used;
 mod words;
 pub use rows::{Cells, Group, Groups, RowAt};
+mod by_key;
 mod changes;
 mod fold;
 mod stages;
