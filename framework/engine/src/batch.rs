@@ -103,6 +103,7 @@ impl Slice {
         self.entries.get(index).map(|entry| self.view(entry))
     }
 
+    #[inline]
     fn view(&self, entry: &Entry) -> Record<'_> {
         let (first, last) = entry.headers;
         Record {

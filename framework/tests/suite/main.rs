@@ -1,5 +1,5 @@
 //! Tests of the framework's parts against real servers, in one binary so that they share them: the consumer thread, the facts about Kafka and librdkafka
-//! that the framework rests on, and the store.
+//! that the framework rests on, the store, and what becomes of plain JSON.
 //!
 //! Each test has its own topic, group and schema; nothing waits but by polling for a state with a deadline.
 
@@ -10,6 +10,7 @@
 
 mod broker_facts;
 mod consumer_thread;
+mod encoding;
 mod member;
 mod mock;
 mod store;

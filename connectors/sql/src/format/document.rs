@@ -129,8 +129,7 @@ impl<'b> Envelopes<'b> {
     /// The payload of an envelope; none for anything else.
     #[inline]
     pub(crate) fn payload(&mut self, bytes: &'b [u8]) -> Result<Option<Document<'b>>, Refusal> {
-        let first = bytes.trim_ascii_start().strip_prefix(b"{").unwrap_or_default().trim_ascii_start();
-        if self.opens && (first.starts_with(b"\"schema\"") || first.starts_with(b"\"payload\"")) {
+        if self.opens && may_be_envelope(bytes) {
             return self.open(bytes);
         }
         Ok(None)
@@ -167,6 +166,13 @@ impl<'b> Known<'b> {
         let is_one = if raw.starts_with('{') { payload.members().is_ok() } else { json::is_value(raw) };
         is_one.then_some(payload)
     }
+}
+
+/// By its first name.
+#[inline]
+pub(crate) fn may_be_envelope(bytes: &[u8]) -> bool {
+    let first = bytes.trim_ascii_start().strip_prefix(b"{").unwrap_or_default().trim_ascii_start();
+    first.starts_with(b"\"schema\"") || first.starts_with(b"\"payload\"")
 }
 
 /// A value that begins as those of a schema registry do: a zero, and the four bytes of a schema's id.

@@ -15,5 +15,7 @@ pub(crate) mod key;
 pub(crate) mod output;
 mod protobuf;
 pub(crate) mod registered;
+mod scan;
 pub(crate) mod schema;
+pub(crate) mod shape;
 pub(crate) mod text;

@@ -130,7 +130,7 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
     /// What the column cannot hold as it stands.
     fn encode(&self, column: usize, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault>;
 
-    /// Appends a value of Avro or Protobuf without the detour through text, and says whether it did. The bytes must be those that [`Table::encode`] gives
+    /// Appends a value without the detour through text, and says whether it did. The bytes must be those that [`Table::encode`] gives
     /// for the value's JSON. Where it did not, what was appended is cut off and that JSON comes to [`Table::encode`], which alone tells faults.
     fn encode_typed(&self, column: usize, value: Typed<'_>, out: &mut Vec<u8>) -> bool {
         let _ = (column, value, out);

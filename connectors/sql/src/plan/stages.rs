@@ -137,7 +137,7 @@ impl<'m, T: Table> Stages<'m, T> {
         let (mut records, mut straight) = (Records::new(topic, &arena), None);
         while !arena.is_full() {
             let Some(record) = part.next() else { return false };
-            if let Ok(Some(framed)) = record.framed_value()
+            if let Ok(framed) = record.framed_value()
                 && let Some(straight) = straight.get_or_insert_with(|| Straight::new(topic, &arena))
                 && self.straight(straight, topic.targets[0], index, &record, framed).is_some()
             {
@@ -174,11 +174,12 @@ impl<'m, T: Table> Stages<'m, T> {
         target: usize,
         part: usize,
         record: &Record<'b>,
-        framed: Framed<'b>,
+        framed: Option<Framed<'b>>,
     ) -> Option<()> {
         let mapping = straight.mapping;
+        let density = if framed.is_some() { DENSITY } else { 1 };
         let work = self.open[target]
-            .get_or_insert_with(|| Work::new(mapping, DENSITY * std::mem::take(&mut self.room)));
+            .get_or_insert_with(|| Work::new(mapping, density * std::mem::take(&mut self.room)));
         let at = straight.row(record, framed, &mut work.groups)?;
         work.has_rows = true;
         self.counts[part].records += 1;

@@ -11,7 +11,7 @@ use crate::value::{DAY, Scaled, Unit};
 /// Counts from here on may stand for infinity.
 const FINITE_BEYOND: u64 = 9_223_372_036_825_200_000;
 
-/// A value whose type a schema tells, on its way into a column: see [`Table::encode_typed`](super::Table::encode_typed).
+/// A value whose type a schema or its JSON tells, on its way into a column: see [`Table::encode_typed`](super::Table::encode_typed).
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum Typed<'v> {

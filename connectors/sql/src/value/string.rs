@@ -26,7 +26,7 @@ impl TextRule {
         let is_short = self
             .limit
             .is_none_or(|limit| bytes.len() <= limit as usize || characters(bytes) <= limit as usize);
-        (is_short && (self.null_character || !bytes.contains(&0))).then(|| out.extend_from_slice(bytes))
+        (is_short && (self.null_character || !holds(bytes, 0))).then(|| out.extend_from_slice(bytes))
     }
 
     /// Appends the text of a value. With `as = "json-text"` objects and arrays are their JSON.
@@ -63,6 +63,16 @@ impl TextRule {
     }
 }
 
+/// For texts that are mostly short, which the standard library looks through byte by byte.
+#[inline(always)]
+fn holds(text: &[u8], wanted: u8) -> bool {
+    let within = |eight: &[u8; 8]| eight.iter().fold(false, |found, byte| found | (*byte == wanted));
+    match text.last_chunk() {
+        Some(last) => within(last) || text.as_chunks().0.iter().any(within),
+        None => text.contains(&wanted),
+    }
+}
+
 /// Characters of a text in UTF-8.
 pub fn characters(text: &[u8]) -> usize {
     const CONTINUATION: u8 = 0b1000_0000;
@@ -75,7 +85,7 @@ pub fn characters(text: &[u8]) -> usize {
 /// Half of a surrogate pair.
 pub fn unescape(raw: &str) -> Result<Cow<'_, str>, Fault> {
     let inner = raw.get(1..raw.len().saturating_sub(1)).unwrap_or_default();
-    if !inner.as_bytes().contains(&b'\\') {
+    if !holds(inner.as_bytes(), b'\\') {
         return Ok(Cow::Borrowed(inner));
     }
     let mut out = Vec::with_capacity(inner.len());

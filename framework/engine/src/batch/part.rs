@@ -62,6 +62,9 @@ impl Part {
 
     /// Bytes of keys, values and headers, of all records passed over.
     pub fn bytes(&self) -> usize {
+        if self.read() == self.slice.len() {
+            return self.slice.arena.len();
+        }
         let length = |span: Option<Span>| span.map_or(0, |span| (span.end - span.start) as usize);
         let entries = self.entries();
         let headers = match (entries.first(), entries.last()) {
@@ -234,6 +237,7 @@ pub struct Records<'p> {
 impl<'p> Iterator for Records<'p> {
     type Item = Record<'p>;
 
+    #[inline]
     fn next(&mut self) -> Option<Record<'p>> {
         for entry in self.entries.by_ref() {
             if self.duplicates.first() == Some(&entry.offset) {

@@ -3,7 +3,7 @@
 //! Invariant: there is a layout only where no record of the type could be bad for the fields that it has or lacks.
 
 use crate::format::decoder::Value;
-use crate::format::schema::Schema;
+use crate::format::schema::{Kind, Schema};
 use crate::plan::column::{Table, Takes};
 use crate::plan::config::Mode;
 use crate::plan::mapping::{Mapping, Unknown};
@@ -19,7 +19,12 @@ pub(super) struct Layout<'b> {
     pub(super) beside: Vec<usize>,
     /// The fields of the record at hand.
     pub(super) values: Vec<Value<'b>>,
+    /// The same as they are written, where it is JSON.
+    pub(super) texts: Vec<&'b str>,
 }
+
+/// Names, each with its type unless it is one of plain JSON.
+type Fields<'f, 'b> = [(&'f str, Option<&'b Schema>)];
 
 pub(super) struct Put<'b> {
     pub(super) column: usize,
@@ -37,7 +42,7 @@ pub(super) enum From<'b> {
 
 pub(super) struct Field<'b> {
     pub(super) nth: usize,
-    pub(super) schema: &'b Schema,
+    pub(super) schema: Option<&'b Schema>,
     pub(super) meaning: Meaning,
 }
 
@@ -60,17 +65,27 @@ pub(super) fn is_simple<T: Table>(mapping: &Mapping<T>) -> bool {
 
 impl<'b> Layout<'b> {
     #[inline(never)]
-    pub(super) fn of<T: Table>(mapping: &Mapping<T>, schema: &'b Schema) -> Option<Self> {
-        let fields = schema.fields()?;
-        let by_slot = by_slot(mapping, schema)?;
-        let mut layout = Self { values: vec![Value::Null; fields.len()], ..Self::default() };
+    pub(super) fn of_schema<T: Table>(mapping: &Mapping<T>, schema: &'b Schema) -> Option<Self> {
+        Self::of(
+            mapping,
+            &Vec::from_iter(schema.fields()?.iter().map(|(name, schema)| (&**name, Some(&**schema)))),
+        )
+    }
+
+    pub(super) fn of<T: Table>(mapping: &Mapping<T>, fields: &Fields<'_, 'b>) -> Option<Self> {
+        let by_slot = by_slot(mapping, fields)?;
+        let (values, texts) = (vec![Value::Null; fields.len()], vec![""; fields.len()]);
+        let mut layout = Self { values, texts, ..Self::default() };
         for (index, column) in mapping.table.columns().iter().enumerate() {
             let field = |slot: usize| {
                 let nth = by_slot[slot]?;
-                let schema = &*fields[nth].1;
+                let schema = fields[nth].1;
                 let meaning = match column.takes {
                     Takes::Unsupported => Meaning::Json,
-                    _ => Meaning::of(&schema.kind, &mapping.converters[index]),
+                    _ => Meaning::of(
+                        schema.map_or(&Kind::Plain, |schema| &schema.kind),
+                        &mapping.converters[index],
+                    ),
                 };
                 Some(Field { nth, schema, meaning })
             };
@@ -92,9 +107,9 @@ impl<'b> Layout<'b> {
 }
 
 /// The field of each slot; none at all where the fields without a slot are somebody's concern.
-fn by_slot<T: Table>(mapping: &Mapping<T>, schema: &Schema) -> Option<Vec<Option<usize>>> {
+fn by_slot<T: Table>(mapping: &Mapping<T>, fields: &Fields<'_, '_>) -> Option<Vec<Option<usize>>> {
     let mut by_slot = vec![None; mapping.slots.len()];
-    for (nth, (name, _)) in schema.fields()?.iter().enumerate() {
+    for (nth, (name, _)) in fields.iter().enumerate() {
         match mapping.slot(name) {
             Some(slot) => by_slot[slot] = Some(nth),
             None if mapping.unknown == Unknown::Ignore => {}

@@ -1,9 +1,10 @@
-//! The short way of a record that is one row and names its schema: from its bytes into the connector's, without JSON in between.
+//! The short way of a record that is one row: its fields are read in one pass, and written by a layout that was found once for all records like it.
 //!
-//! Invariant: it writes the very row that the way through JSON would, or nothing; it never calls a record bad. Must not: allocate, lock or count a
+//! Invariant: it writes the very row that the long way would, or nothing; it never calls a record bad. Must not: allocate, lock or count a
 //! reference for a record of scalar fields.
 
 mod layout;
+mod shapes;
 #[cfg(test)]
 mod tests;
 
@@ -14,6 +15,7 @@ use oncesink_engine::Record;
 use oncesink_engine::schemas::Framed;
 
 use self::layout::{Field, From, Layout};
+use self::shapes::Shapes;
 use super::cell::{RowCell, encode_cell};
 use super::column::Table;
 use super::convert::Writer;
@@ -33,13 +35,14 @@ pub(super) struct Straight<'t, 'b, T> {
     decoders: Decoders<'b>,
     /// None for a type whose records go through JSON.
     layouts: BTreeMap<*const Schema, Option<Layout<'b>>>,
+    shapes: Shapes<'b>,
     /// For the cells that come from beside the value.
     walker: Walker<'t, 'b, T>,
     pub(super) beside: RowReader<'b>,
 }
 
 impl<'t, 'b, T: Table> Straight<'t, 'b, T> {
-    /// None for a topic whose records all go through JSON.
+    /// None for a topic whose records all go the long way.
     pub(super) fn new(topic: &'t Topic<T>, arena: &'b Arena) -> Option<Self> {
         let [section] = topic.sections.as_slice() else { return None };
         let mapping = section.mapping().filter(|mapping| layout::is_simple(mapping))?;
@@ -47,6 +50,7 @@ impl<'t, 'b, T: Table> Straight<'t, 'b, T> {
             mapping,
             decoders: Decoders::new(arena),
             layouts: BTreeMap::new(),
+            shapes: Shapes::new(),
             walker: Walker::new(topic, arena),
             beside: RowReader::new(mapping),
         })
@@ -57,18 +61,21 @@ impl<'t, 'b, T: Table> Straight<'t, 'b, T> {
     pub(super) fn row(
         &mut self,
         record: &Record<'b>,
-        framed: Framed<'b>,
+        framed: Option<Framed<'b>>,
         groups: &mut Groups,
     ) -> Option<RowAt> {
         let mapping = self.mapping;
-        let (decoder, bytes) = self.decoders.select(record, framed, record.value_indexes()).ok()?;
-        let schema = decoder.schema();
-        let layout = self
-            .layouts
-            .entry(Arc::as_ptr(schema))
-            .or_insert_with(|| Layout::of(mapping, schema))
-            .as_mut()?;
-        decoder.fields(bytes, &mut layout.values, &mut self.decoders.out)?;
+        let layout = match framed {
+            None => self.shapes.read(mapping, record.value()?)?,
+            Some(framed) => {
+                let (decoder, bytes) = self.decoders.select(record, framed, record.value_indexes()).ok()?;
+                let schema = decoder.schema();
+                let layout = self.layouts.entry(Arc::as_ptr(schema));
+                let layout = layout.or_insert_with(|| Layout::of_schema(mapping, schema)).as_mut()?;
+                decoder.fields(bytes, &mut layout.values, &mut self.decoders.out)?;
+                layout
+            }
+        };
         if !layout.beside.is_empty() || mapping.reads_key {
             self.walker.beside(record, |step| self.beside.read_beside(step, &layout.beside))?;
         }
@@ -149,20 +156,16 @@ impl<T: Table> Row<'_, '_, T> {
 
     #[inline(never)]
     fn through_json(&mut self, column: usize, field: &Field<'_>, group: &mut Group) -> Option<bool> {
-        let (start, end) = match self.layout.values[field.nth] {
-            Value::Json(start, end) => (start, end),
+        let raw = match self.layout.values[field.nth] {
+            _ if field.schema.is_none() => self.layout.texts[field.nth],
+            Value::Json(start, end) => self.json.between(start, end).ok()?,
             value => {
                 let start = self.json.len();
                 self.json.value(value);
-                (start, self.json.len())
+                self.json.between(start, self.json.len()).ok()?
             }
         };
-        let raw = self.json.between(start, end).ok()?;
-        self.cell(
-            column,
-            &self.mapping.converters[column].cell_of(raw, Some(field.schema), Writer::Anybody),
-            group,
-        )
+        self.cell(column, &self.mapping.converters[column].cell_of(raw, field.schema, Writer::Anybody), group)
     }
 
     #[inline(never)]

@@ -1,4 +1,4 @@
-//! Records that name a schema through the whole plan, into a table whose cells are their JSON.
+//! Records through the whole plan, into a table whose cells are their JSON.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -159,7 +159,25 @@ fn sent() -> impl Strategy<Value = Sent> {
     let field = || select(vec![&[0][..], &[2, 2], &[2, 2], &[2, 4], &[2, 26], &[2]]);
     let value =
         (1..8_u8, field(), field()).prop_map(|(schema, one, other)| avro(schema, &[one, other].concat()));
-    (key, prop_oneof![8 => value, 1 => Just(None), 1 => Just(Some(br#"{"a":5}"#.to_vec()))])
+    (key, prop_oneof![8 => value, 1 => Just(None), 4 => plain().prop_map(Some)])
+}
+
+/// Few shapes, so that most records meet one that is known.
+fn plain() -> impl Strategy<Value = Vec<u8>> {
+    let usual = select(vec![r#"{"id":%,"a":%}"#, r#"{ "b": %, "\u0061": % } "#]);
+    let odd = select(vec![
+        r#"{"id":%,"b":%}"#,
+        r#"{"id":%,"x":%}"#,
+        r#"{"id":%,"a":%,"b":7}"#,
+        r#"{"id":%,"a":%,"a":7}"#,
+        r#"{"id":%,"a":%}{"id":1,"a":7}"#,
+        r#"{"id":%,"a":%"#,
+        r#"{"schema":null,"payload":{"id":%,"a":%}}"#,
+    ]);
+    let field =
+        || select(vec!["1", "1", "1", "2", "13", "-0", "1.0", "null", r#""\u0031""#, "[1, {}]", "01"]);
+    (prop_oneof![3 => usual, 1 => odd], field(), field())
+        .prop_map(|(shape, one, other)| shape.replacen('%', one, 1).replacen('%', other, 1).into_bytes())
 }
 
 proptest! {
@@ -181,8 +199,10 @@ proptest! {
 #[test]
 fn plain_rows_reach_the_connector_as_typed_values() {
     for section in sections() {
-        let (outcome, typed) = encode(&section, &[(avro(1, &[2, 2]), avro(2, &[2, 2, 2, 4]))], &schemas());
-        assert!(outcome.rows.len() == 1 && typed > 0, "{section}: {outcome:?}");
+        for value in [avro(2, &[2, 2, 2, 4]), Some(br#"{"id":1,"a":2}"#.to_vec())] {
+            let (outcome, typed) = encode(&section, &[(avro(1, &[2, 2]), value)], &schemas());
+            assert!(outcome.rows.len() == 1 && typed > 0, "{section}: {outcome:?}");
+        }
     }
 }
 

@@ -1,0 +1,116 @@
+//! Plain JSON into the rows of each database, without a server: what the short way writes, and what a record costs in allocations.
+
+use std::sync::Arc;
+
+use oncesink::plan::{Mappings, Section, Table};
+use oncesink::{Batch, Part, SliceBuilder, TopicPartition};
+use serde_json::{Value, json};
+
+const TOPIC: &str = "orders";
+
+type Sent = (Option<String>, Option<String>);
+
+fn batch(records: &[Sent]) -> Batch {
+    let mut slice = SliceBuilder::new(TopicPartition::new(TOPIC, 0), 0);
+    for (offset, (key, value)) in (0..).zip(records) {
+        let [key, value] = [key, value].map(|text| text.as_deref().map(str::as_bytes));
+        slice.push(offset, None, None, key, value, []);
+    }
+    Batch::new(vec![Part::whole(Arc::new(slice.build()))])
+}
+
+fn section(keys: &Value) -> Section {
+    serde_json::from_value(keys.clone()).unwrap()
+}
+
+/// At the edges of columns, and of what is converted while it is read.
+const VALUES: &str = r#"0 -0 1 -1 2 127 128 -129 255 256 2026 32767 32768 8388608 2147483647 -2147483649 4294967296 9999999999
+    10000000000 999999999999999999 -999999999999999999 9223372036854775807 9223372036854775808 0.0 -0.0 0.00 1.0 1.50 -1.5 0.1 0.01
+    0.001 19.90 19.900 100.00 12300.0 9999999999.99 10000000000.00 0.0000000000000001 1234567890123.456 0.30000000000000004 1e2 1E-2
+    true false null "" "a" "äöü" "abcd" "a\u0000" "\"\\" "\ud800" "12" "1.5" "NaN" "null" "true" "YWJj" "2026-11-30" "12:00:00"
+    "2026-11-30T12:00:00" "2026-11-30T12:00:00.1234567+01:00" "5B0A1E2C-77d0-4c39-9f1e-0c2a44b1d9e3" [] [1,null] {"a":[1e400]}"#;
+
+/// The cells of a record's row; none for a bad one.
+fn cells<T: Table>(mappings: &Mappings<T>, batch: &Batch) -> Option<Vec<Option<Vec<u8>>>> {
+    let planned = mappings.encode(batch).ok()?;
+    let chosen = planned.targets[0].1.groups().next().unwrap();
+    Some(chosen.cells(0).map(|cell| cell.map(<[u8]>::to_vec)).collect())
+}
+
+fn assert_ways_agree<T: Table>([short, long]: [&Mappings<T>; 2]) {
+    let mut rows = 0;
+    for column in short.targets()[0].table.columns() {
+        for value in VALUES.split_whitespace() {
+            let record = format!("{{{}:{value}}}", json!(column.name));
+            let batch = batch(&[(None, Some(record.clone()))]);
+            // Only the long way calls a record bad.
+            let Some(row) = cells(short, &batch) else { continue };
+            assert_eq!(Some(row), cells(long, &batch), "{record}");
+            rows += 1;
+        }
+    }
+    assert!(rows > 400, "{rows}");
+}
+
+/// The n-th order, whose fields are named after the types of their columns.
+fn order([text, whole, decimal, time, document]: [&str; 5], n: usize) -> String {
+    format!(
+        r#"{{"{whole}":{n},"{text}":"o\n{}","{decimal}":{n}.95,"{time}":"2026-11-30T12:00:00.{n:06}Z","{document}":{{"items":[{n}]}}}}"#,
+        n % 10
+    )
+}
+
+/// What one more record costs, so that what each batch costs does not count.
+fn allocations(record: impl Fn(usize) -> Sent, encode: impl Fn(&Batch)) -> f64 {
+    let [few, many] = [1500, 2500].map(|count| {
+        let records = Vec::from_iter((0..count).map(&record));
+        allocation_counter::measure(|| encode(&batch(&records))).count_total
+    });
+    (many as f64 - few as f64) / 1000.0
+}
+
+/// Buffers double once more.
+const GROWTH: f64 = 0.02;
+
+macro_rules! on {
+    ($database:ident, $connector:ident, $types:expr) => {
+        mod $database {
+            use super::*;
+
+            #[test]
+            fn the_short_way_writes_any_value_as_the_long_one_does_into_every_type_of_column() {
+                for short in [json!({}), json!({"zone": "Europe/Berlin", "times": "epoch-ms"})] {
+                    let mut long = short.clone();
+                    long["when"] = json!({"topic": TOPIC});
+                    let sinks = [short, long].map(|keys| $connector::of_every_type(section(&keys), TOPIC).unwrap());
+                    assert_ways_agree(sinks.each_ref().map(|sink| sink.mappings()));
+                }
+            }
+
+            #[test]
+            fn a_plain_row_costs_no_allocation() {
+                let key = $types[1];
+                let by_key = json!({"mode": "upsert", "key": [key], "delete": "tombstone"});
+                let by_value = json!({"mode": "upsert", "key": [key], "key_from": "value", "delete": "none"});
+                let long = json!({"when": {"topic": TOPIC}});
+                for (keys, deletes, most) in [
+                    (&json!({}), false, 0.0),
+                    (&by_value, false, 0.0),
+                    (&by_key, false, 0.0),
+                    // These go the long way, which shows that the counter counts.
+                    (&long, false, 1.0),
+                    (&by_key, true, 7.0),
+                ] {
+                    let sink = $connector::of_every_type(section(keys), TOPIC).unwrap();
+                    let record = |n: usize| (Some(n.to_string()), (!deletes).then(|| order($types, n)));
+                    let found = allocations(record, |batch| drop(sink.encode(batch).unwrap()));
+                    assert!(found <= most + GROWTH && (most == 0.0 || found >= 1.0), "{found} for a record of {keys}");
+                }
+            }
+        }
+    };
+}
+
+on!(postgres, oncesink_postgres, ["text", "bigint", "numeric(12,2)", "timestamptz", "jsonb"]);
+on!(mysql, oncesink_mysql, ["text", "bigint", "decimal", "timestamp", "json"]);
+on!(sqlite, oncesink_sqlite, ["TEXT", "BIGINT", "DECIMAL(12,2)", "TIMESTAMPTZ", "JSON"]);
