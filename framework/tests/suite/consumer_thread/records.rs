@@ -5,6 +5,8 @@ use std::time::{Duration, Instant};
 use oncesink::kafka::Item;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::{Servers, unique};
+use rdkafka::message::{Header, OwnedHeaders};
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
 
 use crate::member::{DEADLINE, Member, Seen, offsets};
 
@@ -47,6 +49,53 @@ async fn a_record_comes_with_all_that_it_has() {
             }
         }
         records += 1;
+    }
+    assert!(member.stop().await);
+}
+
+/// Zeros stand on all sides of the byte that counts the headers.
+#[tokio::test]
+async fn headers_are_found_behind_any_value_however_it_is_packed() {
+    const EACH: usize = 2000;
+    const CODECS: [&str; 5] = ["none", "gzip", "snappy", "lz4", "zstd"];
+    let kafka = Servers::shared().await.kafka();
+    let topic = kafka.topic("headers", 1).await;
+    let (value, count) = (|n: usize| (n % 11).checked_sub(1).map(|length| vec![0; length]), |n: usize| n % 3);
+    for codec in CODECS {
+        let producer: BaseProducer = kafka
+            .client_config()
+            .set("enable.idempotence", "true")
+            .set("compression.type", codec)
+            .create()
+            .unwrap();
+        for n in 0..EACH {
+            let (value, header) = (value(n), Header { key: "", value: Some("") });
+            let headers =
+                (0..count(n)).fold(OwnedHeaders::new(), |headers, _| headers.insert(header.clone()));
+            let record = BaseRecord { payload: value.as_deref(), ..BaseRecord::<(), [u8]>::to(&topic) };
+            producer.send(record.headers(headers)).unwrap();
+        }
+        producer.flush(DEADLINE).unwrap();
+    }
+    let mut member = Member::join(kafka, &topic, &unique("group"));
+    member.assigned(1).await;
+    member.begin_at(0, 0).await;
+
+    let (begin, queue, mut read) = (Instant::now(), &mut member.queues[0], 0);
+    while read < EACH * CODECS.len() {
+        assert!(begin.elapsed() < DEADLINE, "{read} records");
+        match queue.poll() {
+            Some(Item::Record(record)) => {
+                let found = (record.value(), record.headers().count());
+                assert_eq!(found, (value(read % EACH).as_deref(), count(read % EACH)), "record {read}");
+                read += 1;
+            }
+            Some(_) => {}
+            None => {
+                queue.wait(Duration::from_millis(50));
+                queue.clear_wake();
+            }
+        }
     }
     assert!(member.stop().await);
 }

@@ -215,10 +215,25 @@ impl<'q> RawRecord<'q> {
     /// Headers in the producer's order, parsed as they are read.
     pub fn headers(&self) -> RawHeaders<'q> {
         let mut headers = ptr::null_mut();
-        // SAFETY: the message is valid; the headers are its own and live as long as it does.
-        let code = unsafe { native::rd_kafka_message_headers(self.message, &raw mut headers) };
-        let none = code != RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR;
+        let none = self.counts_no_headers() || {
+            // SAFETY: the message is valid; the headers are its own and live as long as it does.
+            let code = unsafe { native::rd_kafka_message_headers(self.message, &raw mut headers) };
+            code != RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR
+        };
         RawHeaders { headers: if none { ptr::null_mut() } else { headers }, next: 0, record: PhantomData }
+    }
+
+    /// Whether the number of headers, which follows the value on the wire, is seen to be zero. librdkafka allocates a whole buffer to read it.
+    fn counts_no_headers(&self) -> bool {
+        const PAGE: usize = 4096;
+        // Only the format that has headers has epochs, and only a value with bytes lies within its record.
+        if self.leader_epoch().is_none() || self.value().is_none_or(<[u8]>::is_empty) {
+            return false;
+        }
+        let count = self.message.payload.cast::<u8>().wrapping_add(self.message.len);
+        // SAFETY: the value points into the record as it was fetched or unpacked, in one buffer that lives as long as the message. Brokers refuse a
+        // record that ends behind its value; should one come, the byte is still on the value's page, and no header is missed.
+        !count.addr().is_multiple_of(PAGE) && unsafe { count.read_volatile() } == 0
     }
 }
 
