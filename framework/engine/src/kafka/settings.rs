@@ -84,13 +84,16 @@ impl fmt::Debug for ConsumerSettings {
     }
 }
 
-/// The largest first part of a partition in one fetch response, and the smallest: producers' batches are rarely larger.
+/// The largest first part of a partition in one fetch response, and the smallest. Of a producer's batch that is larger only a piece comes, which is
+/// thrown away, unless it stands first: so at least a quarter of each response is of use.
 const FETCH_SHARE_MAX: usize = 1_048_576;
-const FETCH_SHARE_MIN: usize = 65_536;
+const FETCH_SHARE_MIN: usize = 262_144;
 /// A response may overshoot the queue's limit by its whole size, so it is small.
 pub(super) const FETCH_MAX: u64 = 1_048_576;
 /// The most that librdkafka takes for one queue.
 pub(crate) const QUEUE_KILOBYTES_MAX: u32 = 2_097_151;
+/// Bytes that librdkafka keeps beside each record, about.
+const RECORD_OVERHEAD: u64 = 400;
 const MESSAGE_MAX_DEFAULT: u64 = 1_000_000;
 /// After how long without an answer a connection is given up, in milliseconds: that of the Java clients. librdkafka waits for a minute, in which the partitions of a
 /// broker stand still that has closed the connection without our being told, as behind a firewall that forgot it.
@@ -98,6 +101,8 @@ pub(crate) const ANSWER_MAX: &str = "30000";
 /// How long a broker may keep a fetch that finds nothing new, in milliseconds: the shortest time, and librdkafka's own.
 const FETCH_WAIT_MIN: usize = 50;
 const FETCH_WAIT_MAX: usize = 500;
+/// In milliseconds. A member learns only by its next heartbeat that the group has given up another one.
+const HEARTBEAT_MAX: u128 = 1000;
 
 impl ConsumerSettings {
     /// Settings with the defaults, for these brokers, group and topics.
@@ -148,8 +153,7 @@ impl ConsumerSettings {
             .set("fetch.queue.backoff.ms", "5")
             .set("fetch.max.bytes", fetch_max.to_string())
             .set("fetch.wait.max.ms", self.fetch_wait().to_string())
-            // The limit in bytes governs; this one must not be met first.
-            .set("queued.min.messages", "1000000");
+            .set("queued.min.messages", self.queue_records().to_string());
         // librdkafka's own alias for it; with both set, chance would decide.
         if !self.properties.contains_key("max.partition.fetch.bytes") {
             config.set("fetch.message.max.bytes", self.fetch_share().to_string());
@@ -162,6 +166,11 @@ impl ConsumerSettings {
 
     fn number(&self, key: &str, default: u64) -> u64 {
         self.properties.get(key).and_then(|value| value.parse().ok()).unwrap_or(default)
+    }
+
+    /// The limit in bytes counts values only. Small records, and tombstones most of all, weigh far more than that.
+    fn queue_records(&self) -> u64 {
+        (u64::from(self.queue_kilobytes) * 1000 / RECORD_OVERHEAD).max(1000)
     }
 
     /// A queue smaller than the sum of what its partitions may fetch at once starves some of them.
@@ -215,7 +224,7 @@ impl ConsumerSettings {
                     .set("session.timeout.ms", self.session_timeout.as_millis().to_string())
                     .set(
                         "heartbeat.interval.ms",
-                        (self.session_timeout.as_millis() / 4).clamp(1, 3000).to_string(),
+                        (self.session_timeout.as_millis() / 4).clamp(1, HEARTBEAT_MAX).to_string(),
                     );
             }
             GroupProtocol::Consumer => {
@@ -296,7 +305,7 @@ mod tests {
             ConsumerSettings { queue_kilobytes, partitions_per_writer, ..settings() }.fetch_share()
         };
         assert_eq!(share(8192, 1), FETCH_SHARE_MAX);
-        assert_eq!(share(8192, 32), 256_000);
+        assert_eq!(share(8192, 16), 512_000);
         assert_eq!(share(1024, 1000), FETCH_SHARE_MIN);
         assert_eq!(share(1024, 0), 1_024_000);
     }
