@@ -11,6 +11,9 @@ use crate::writer::buffered::First;
 /// How often progress without rows may begin a transaction of its own.
 const PROGRESS_EVERY: Duration = Duration::from_secs(1);
 
+/// Timers count in whole milliseconds, and are about one late.
+const TIMER_STEP: Duration = Duration::from_millis(1);
+
 /// Caps of a batch.
 #[derive(Clone, Copy, Debug)]
 pub struct BatchLimits {
@@ -129,7 +132,11 @@ impl BatchBuilder {
     /// When the batch may begin, given that nothing is in flight; none while there is nothing to do.
     pub(crate) fn due(&self) -> Option<Instant> {
         if let Some(first) = self.first_record {
-            return Some(if self.is_full() { first } else { first + self.limits.linger });
+            return Some(if self.is_full() {
+                first
+            } else {
+                first + self.limits.linger.saturating_sub(TIMER_STEP)
+            });
         }
         if self.builders.iter().all(SliceBuilder::is_untouched) {
             return None;
@@ -186,6 +193,30 @@ mod tests {
         assert!(gathering.follow(&place, 10).is_ok());
         assert_eq!(gathering.follow(&place, 20).err(), Some(10), "10 to 19 were taken");
         assert_eq!(closed(&mut gathering), [(0, 0, 10, 10)], "what stands before them is whole");
+    }
+
+    #[test]
+    fn gathering_costs_no_allocation_for_a_record() {
+        let mut gathering =
+            BatchBuilder::new(BatchLimits { rows: 10_000, bytes: 1 << 20, linger: Duration::ZERO });
+        let mut batch = |from: i64| {
+            for offset in from..from + 1000 {
+                (0..2).for_each(|partition| gather(&mut gathering, partition, offset, offset + 1));
+            }
+            gathering.take_parts(Instant::now());
+        };
+        batch(0);
+        let count = allocation_counter::measure(|| batch(1000)).count_total;
+        assert!(count <= 10, "{count} for 2,000 records: each slice has the room of the one before");
+    }
+
+    #[test]
+    fn a_timer_that_is_late_does_not_lengthen_the_linger() {
+        let linger = Duration::from_millis(5);
+        let mut gathering = BatchBuilder::new(BatchLimits { rows: 10, bytes: 100, linger });
+        let first = Instant::now();
+        gathering.pushed(1, first);
+        assert_eq!(gathering.due().map(|due| due + TIMER_STEP), Some(first + linger));
     }
 
     fn closed(gathering: &mut BatchBuilder) -> Vec<(i32, i64, i64, usize)> {
