@@ -250,13 +250,19 @@ impl<S: Store> Supervisor<S> {
                 _ = tick.tick() => self.tick(),
             }
             self.tell_consumer();
-            self.show();
+            // Claims and starts come partition by partition, and showing goes through all of them.
+            if self.over.is_some() || (inboxes.claims.is_empty() && inboxes.kafka.is_empty()) {
+                self.show();
+            }
         }
         self.close(inboxes.kafka).await
     }
 
     fn step(&mut self, event: Event) {
         let stored = matches!(event, Event::Stored { .. });
+        // These end no claim that is under way, and come for each of thousands of partitions.
+        let goes_on =
+            matches!(event, Event::Claimed { .. } | Event::HandedOver { .. } | Event::Positioned { .. });
         if !stored {
             self.mirror();
         }
@@ -276,8 +282,9 @@ impl<S: Store> Supervisor<S> {
                 other => self.carry_out(other),
             }
         }
-        let partitions = &self.partitions;
-        self.claimer.current.retain(|place, claim| partitions.is_current(place, claim));
+        if !goes_on {
+            self.claimer.current.retain(|place, claim| self.partitions.is_current(place, claim));
+        }
         for (attempts, wanted) in claims {
             tokio::spawn(Arc::clone(&self.claimer).claim(wanted, attempts));
         }

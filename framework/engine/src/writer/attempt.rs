@@ -41,6 +41,25 @@ impl<K> Clone for Opened<K> {
 }
 
 impl<K> Opened<K> {
+    /// Where a batch has a topic that is new to it: so many of the `others` that its successor knows twice as many. A sink reads all its tables when it
+    /// is opened, so that one more topic each time would cost the square of their number.
+    pub(super) fn expected<'t>(
+        &self,
+        batch: &Batch,
+        others: impl Iterator<Item = &'t str>,
+    ) -> BTreeSet<String> {
+        let is_new = |topic: &&str| !self.topics.contains(*topic);
+        let of_batch = batch.parts().iter().map(|part| &*part.topic_partition().topic);
+        let mut new: BTreeSet<String> = of_batch.filter(is_new).map(str::to_owned).collect();
+        let mut others = others.filter(is_new);
+        while (1..self.topics.len()).contains(&new.len())
+            && let Some(topic) = others.next()
+        {
+            new.insert(topic.to_owned());
+        }
+        new
+    }
+
     /// Encodes a batch, unless this sink did so already: then its verdict holds.
     pub fn encode<S: Store>(&self, batch: &mut Batch) -> Result<(), SinkError>
     where
@@ -81,6 +100,8 @@ pub struct Attempt<S: Store, K: Sink<S>> {
     pub policy: OnBadRecord,
     /// With `dedupe`.
     pub inbox: Option<Arc<Inbox>>,
+    /// Topics that the sink is opened for beside those of the batch, if it must be opened and their tables are well.
+    pub expected: BTreeSet<String>,
     /// The sink of the connection at hand is not to be used again.
     pub reread: bool,
     /// Our own timer for every call, above the server's statement timeout.
@@ -162,6 +183,12 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
                 return Ok(connection);
             }
         }
+        if !self.expected.is_subset(&wanted) {
+            match self.open(None, &(&wanted | &self.expected)).await {
+                Err(failure) if failure.class == Class::SickObject => {}
+                answer => return answer,
+            }
+        }
         match self.open(None, &wanted).await {
             // One table that is missing must not hold back the topics of another.
             Err(failure) if failure.class == Class::SickObject && wanted.len() > self.topics().len() => {
@@ -237,5 +264,27 @@ fn sick_while_running(failure: Failure) -> Failure {
             Failure { class: Class::SickObject, ..failure }
         }
         _ => failure,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::batch::{Part, SliceBuilder};
+    use crate::record::TopicPartition;
+
+    #[test]
+    fn topics_that_come_one_by_one_open_the_sink_a_few_times() {
+        let all = Vec::from_iter((0..300).map(|nth| format!("t{nth}")));
+        let (mut opened, mut times) = (Opened { sink: Arc::new(()), topics: Arc::default(), number: 0 }, 0);
+        for topic in all.iter().rev() {
+            let slice = SliceBuilder::new(TopicPartition::new(topic.as_str(), 0), 0).build();
+            let batch = Batch::new(vec![Part::whole(Arc::new(slice))]);
+            let new = opened.expected(&batch, all.iter().map(String::as_str));
+            assert_eq!(new.is_empty(), opened.topics.contains(topic));
+            times += usize::from(!new.is_empty());
+            opened.topics = Arc::new(&*opened.topics | &new);
+        }
+        assert_eq!((opened.topics.len(), times), (300, 10));
     }
 }
