@@ -1,5 +1,6 @@
 //! Kafka and the databases behind TLS, passwords and certificates: rows flow once, and whatever is refused is said in one line.
 
+mod authorities;
 mod database;
 mod flow;
 mod kafka;

@@ -1,0 +1,50 @@
+//! The system's certificate authorities, where it keeps them as a list and in a folder.
+
+use std::fs;
+use std::path::Path;
+
+use nix::sys::stat::Mode;
+use openssl::x509::X509;
+
+use super::stage::Stage;
+use crate::harness::PATIENCE;
+
+/// Lays this authority out as a system does, and takes ours out of the file.
+fn only_of_the_system(stage: &mut Stage, folder: &Path, authority: &Path) {
+    let pem = fs::read(authority).unwrap();
+    let hash = X509::from_pem(&pem).unwrap().subject_name_hash();
+    for name in [format!("{hash:08x}.0"), "list.crt".to_owned()] {
+        fs::write(folder.join(name), &pem).unwrap();
+    }
+    let ours = stage.secured.ca().display().to_string();
+    stage.rig.url = stage.rig.url.replace(&format!("&sslrootcert={ours}"), "");
+    stage.rig.kafka_lines = stage.rig.kafka_lines.replace(&format!("ssl.ca.location = \"{ours}\"\n"), "");
+    assert!(!stage.rig.config().contains(&ours));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_connection_reads_no_list_of_certificates_and_trusts_the_same() {
+    let (mut stage, folder) = (Stage::new("authorities", 1).await, tempfile::tempdir().unwrap());
+    let list = folder.path().join("list.crt");
+    let command = |stage: &Stage, verb| {
+        let command = stage.rig.command(&[verb]).env("SSL_CERT_DIR", folder.path().to_str().unwrap());
+        command.env("SSL_CERT_FILE", list.to_str().unwrap())
+    };
+    let (strange, ours) = (stage.secured.strange_ca(), stage.secured.ca());
+    only_of_the_system(&mut stage, folder.path(), &strange);
+    let (code, lines) = command(&stage, "check").run(PATIENCE).await;
+    assert!(code == 3 && lines.iter().any(|line| line.text.contains("sslrootcert")), "{lines:#?}");
+
+    only_of_the_system(&mut stage, folder.path(), &ours);
+    stage.rig.produce(1).await;
+    let _process = command(&stage, "run").start();
+    stage.rig.all_once().await;
+    // Whoever opens it from now on waits for ever.
+    fs::remove_file(&list).unwrap();
+    nix::unistd::mkfifo(&list, Mode::S_IRWXU).unwrap();
+    let end =
+        format!("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '{}'", stage.name);
+    stage.rig.schema.execute(&end).await;
+    stage.rig.produce(1).await;
+    stage.rig.all_once().await;
+}
