@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use oncesink_test_support::eventually;
-use oncesink_test_support::kafka::{Kafka, KafkaCluster};
+use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions};
 use oncesink_test_support::postgres::{PostgresServer, Schema};
+use oncesink_test_support::{eventually, topic};
 
 use crate::data::FLAT;
 use crate::report::{Figure, median};
@@ -12,35 +12,49 @@ use crate::{Asked, cost, process};
 
 /// Of a round.
 const SECONDS: u64 = 5;
+/// In which a broker compiles its code.
+const WARMING_ROUNDS: usize = 12;
 
 /// Records a second, with name and target of the median and of the 99th percentile.
-pub(crate) struct Rate {
+struct Rate {
     a_second: u64,
-    pub(crate) figures: [(&'static str, &'static str); 2],
+    figures: [(&'static str, &'static str); 2],
 }
 
-pub(crate) const ASKED: [Rate; 2] = [
+const ASKED: [Rate; 2] = [
     Rate { a_second: 1_000, figures: [("p50_at_1000", "<= 7"), ("p99_at_1000", "<= 20")] },
     Rate { a_second: 20_000, figures: [("p50_at_20000", "<= 20"), ("p99_at_20000", "<= 60")] },
 ];
 
 struct Round {
     milliseconds: Vec<f64>,
+    /// The same from when the broker had the record: what is left is the producer's wait for it.
+    from_broker: Vec<f64>,
     transactions_a_second: f64,
     /// Of sink, Postgres and Kafka.
     cores: [f64; 3],
 }
 
+/// On a broker of their own, to which the producer alone makes a thousand requests a second.
+pub(crate) async fn measure(postgres: &PostgresServer, asked: &Asked) -> Vec<Figure> {
+    let rates =
+        Vec::from_iter(ASKED.iter().filter(|rate| rate.figures.iter().any(|(name, _)| asked.wants(name))));
+    let Some(highest) = rates.last() else { return Vec::new() };
+    eprintln!("latency: warming a broker up ...");
+    let kafka = KafkaCluster::start(KafkaOptions::one().heap_mb(512).optimizing()).await;
+    for _ in 0..WARMING_ROUNDS {
+        highest.round(&kafka, postgres, &process::built()).await;
+    }
+    let mut figures = Vec::new();
+    for rate in rates {
+        figures.extend(rate.measure(&kafka, postgres, asked).await);
+    }
+    figures
+}
+
 impl Rate {
-    pub(crate) async fn measure(
-        &self,
-        kafka: &KafkaCluster,
-        postgres: &PostgresServer,
-        asked: &Asked,
-    ) -> Vec<Figure> {
+    async fn measure(&self, kafka: &KafkaCluster, postgres: &PostgresServer, asked: &Asked) -> Vec<Figure> {
         eprintln!("latency at {} records a second ...", self.a_second);
-        // A broker compiles its code while it is first used.
-        self.round(kafka, postgres, &process::built()).await;
         let mut sides: Vec<_> = asked.builds().map(|binary| (binary, Vec::new())).collect();
         for _ in 0..asked.rounds() {
             for (binary, rounds) in &mut sides {
@@ -55,7 +69,8 @@ impl Rate {
         let [sink, postgres, kafka] = [0, 1, 2].map(|who| median(&all(&|round| round.cores[who])));
         let ((name, target), base) = (self.figures[nth], binary != process::built());
         let note = format!(
-            "{:.0} transactions a second; cores: sink {sink:.2}, postgres {postgres:.2}, kafka {kafka:.2}{}",
+            "{:.1} ms from the broker's append; {:.0} transactions a second; cores: sink {sink:.2}, postgres {postgres:.2}, kafka {kafka:.2}{}",
+            median(&all(&|round| round.from_broker[nth])),
             median(&all(&|round| round.transactions_a_second)),
             if base { " (base)" } else { "" }
         );
@@ -64,12 +79,14 @@ impl Rate {
     }
 
     async fn round(&self, kafka: &KafkaCluster, postgres: &PostgresServer, binary: &Path) -> Round {
-        let (topic, schema) =
-            (kafka.topic("bench_latency", FLAT.partitions).await, postgres.schema("bench").await);
-        schema.execute(&format!("CREATE TABLE orders (sent float8, {})", FLAT.columns)).await;
+        let (topic, schema) = (topic("bench_latency"), postgres.schema("bench").await);
+        kafka.create_topic(&topic, FLAT.partitions, &[("message.timestamp.type", "LogAppendTime")]).await;
+        schema
+            .execute(&format!("CREATE TABLE orders (sent float8, appended timestamptz, {})", FLAT.columns))
+            .await;
         let config = format!(
             "[kafka]\nbrokers = {:?}\n[http]\nlisten = \"127.0.0.1:0\"\n[sinks.orders]\ntopics = [{topic:?}]\ngroup = {topic:?}\n\
-             target = {{ kind = \"postgres\", url = {:?} }}\ntable = {{ table = \"orders\" }}\n",
+             target = {{ kind = \"postgres\", url = {:?} }}\ntable = {{ table = \"orders\", columns = {{ appended = \"timestamp\" }} }}\n",
             kafka.bootstrap(),
             schema.url()
         );
@@ -80,11 +97,16 @@ impl Rate {
         let before = cpu();
         self.offer(kafka, &topic, &schema, self.a_second * SECONDS).await;
         let after = cpu();
-        let took = "SELECT unnest(percentile_cont(ARRAY[0.5, 0.99])
-            WITHIN GROUP (ORDER BY 1000 * (extract(epoch FROM pg_xact_commit_timestamp(xmin))::float8 - sent))) FROM orders";
+        let since = |time: &str| {
+            format!(
+                "SELECT unnest(percentile_cont(ARRAY[0.5, 0.99])
+                 WITHIN GROUP (ORDER BY 1000 * (extract(epoch FROM pg_xact_commit_timestamp(xmin))::float8 - {time}))) FROM orders"
+            )
+        };
         let transactions: i64 = schema.value("SELECT count(DISTINCT xmin::text) FROM orders").await;
         Round {
-            milliseconds: schema.column(took).await,
+            milliseconds: schema.column(&since("sent")).await,
+            from_broker: schema.column(&since("extract(epoch FROM appended)::float8")).await,
             transactions_a_second: transactions as f64 / SECONDS as f64,
             cores: [0, 1, 2].map(|who| (after[who] - before[who]) / SECONDS as f64),
         }

@@ -137,9 +137,7 @@ async fn measure(asked: &Asked) -> Vec<Figure> {
     if asked.names.iter().any(|name| name == peers::NAME) {
         figures.push(peers::measure(kafka().await, &postgres, rows * 5 / 2).await);
     }
-    for rate in latency::ASKED.iter().filter(|rate| rate.figures.iter().any(|(name, _)| asked.wants(name))) {
-        figures.extend(rate.measure(kafka().await, &postgres, asked).await);
-    }
+    figures.extend(latency::measure(&postgres, asked).await);
     for change in keyed::ASKED.iter().filter(|change| asked.wants(change.name)) {
         figures.push(change.measure(kafka().await, &postgres, rows, asked.rounds()).await);
     }

@@ -56,7 +56,8 @@ impl Target for Mysql {
     }
 
     fn section(&self) -> String {
-        format!("kind = \"mysql\", url = \"{}\"", self.url())
+        // Without TLS, as the client on the other side.
+        format!("kind = \"mysql\", url = \"{}?ssl-mode=DISABLED\"", self.url())
     }
 
     fn lay_out(&mut self, folder: &Path, rows: u64) {
@@ -83,7 +84,7 @@ impl Target for Mysql {
         let (host, port) = address.split_once(':').expect("host and port");
         let mut client = Command::new("mariadb");
         client
-            .args(["--no-defaults", "--protocol=tcp", "--local-infile=1", "--user=root"])
+            .args(["--no-defaults", "--protocol=tcp", "--skip-ssl", "--local-infile=1", "--user=root"])
             .args([format!("--host={host}"), format!("--port={port}"), DATABASE.to_owned()])
             .stdin(Stdio::from(std::fs::File::open(&self.script).expect("opening the script")));
         let begun = Instant::now();

@@ -18,6 +18,7 @@ use crate::workdir::Workdir;
 pub struct KafkaOptions {
     brokers: u16,
     heap_mb: u32,
+    java_options: Vec<String>,
     /// On one port for clients, or from one to another.
     listeners: Vec<(String, Way)>,
     has_network: bool,
@@ -27,7 +28,14 @@ pub struct KafkaOptions {
 impl KafkaOptions {
     /// One broker, every replication factor 1.
     pub fn one() -> Self {
-        Self { brokers: 1, heap_mb: 96, listeners: Vec::new(), has_network: false, overrides: Vec::new() }
+        Self {
+            brokers: 1,
+            heap_mb: 96,
+            java_options: Vec::new(),
+            listeners: Vec::new(),
+            has_network: false,
+            overrides: Vec::new(),
+        }
     }
 
     /// Three brokers, every replication factor 3, two replicas in sync demanded.
@@ -86,6 +94,12 @@ impl KafkaOptions {
         self.heap_mb = heap_mb;
         self
     }
+
+    /// With Java's best compiler, as brokers are run: slower for their first minute, faster from then on.
+    pub fn optimizing(mut self) -> Self {
+        self.java_options.push("-XX:TieredStopAtLevel=4".into());
+        self
+    }
 }
 
 /// A cluster of our own. Dropping it ends its brokers and removes their data.
@@ -114,7 +128,7 @@ impl KafkaCluster {
 
     /// As `start`, for callers outside of a runtime.
     pub fn start_blocking(options: &KafkaOptions) -> Self {
-        Self::start_with(options, installed(), &[])
+        Self::start_with(options, installed(), &options.java_options)
     }
 
     pub(super) fn start_with(options: &KafkaOptions, installed: &Installed, java_options: &[String]) -> Self {
