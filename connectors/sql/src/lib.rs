@@ -13,6 +13,7 @@ pub mod offsets;
 #[doc(hidden)]
 pub mod outbox;
 pub mod plan;
+mod read_tables;
 #[doc(hidden)]
 pub mod sink;
 pub use sink::{Database, TableSink};

@@ -20,6 +20,7 @@ use crate::plan::keys::Way;
 use crate::plan::{
     Changes, Config, Mappings, Mode, RecordAt, Same, Section, Table, TableKeys, TableName, Taker,
 };
+use crate::read_tables::ReadTables;
 use crate::statement::Statement;
 
 /// A row of the offsets table: topic, partition, stored offset, and `sink: target, target`.
@@ -91,6 +92,7 @@ pub trait Database: Send + Sync + 'static {
 #[derive(Debug)]
 pub struct TableSink<D: Database, C = Config> {
     mappings: Mappings<D::Table>,
+    tables: ReadTables<D>,
     statements: Statements,
     keys: PhantomData<fn() -> C>,
 }
@@ -99,7 +101,7 @@ impl<D: Database, C> TableSink<D, C> {
     /// Opened for these tables already.
     #[doc(hidden)]
     pub fn of(mappings: Mappings<D::Table>) -> Self {
-        Self { mappings, statements: Statements::Known, keys: PhantomData }
+        Self { mappings, tables: ReadTables::new(), statements: Statements::Known, keys: PhantomData }
     }
 
     /// What is mapped where.
@@ -247,10 +249,22 @@ impl<D: Database, C: TableKeys> TableSink<D, C> {
     /// # Errors
     /// `Fatal` for what a person must fix, naming the table or the key and the remedy; the server's errors by class.
     pub async fn open(config: &C, topics: &[String], tx: &mut D::Tx) -> Result<Self, SinkError> {
+        Self::open_behind(None, config, topics, tx).await
+    }
+
+    async fn open_behind(
+        before: Option<&Self>,
+        config: &C,
+        topics: &[String],
+        tx: &mut D::Tx,
+    ) -> Result<Self, SinkError> {
         let mut sink = Self::of(Mappings::default());
-        let mut tables: Vec<Arc<D::Table>> = Vec::new();
-        for topic in topics {
-            let mut sections = Vec::new();
+        // What is read in any case comes first: one table must not be there twice, as it was and as it is.
+        let before = |topic: &str| before.filter(|sink| sink.has_tables_of(topic)).map(|sink| &sink.tables);
+        let mut found =
+            Vec::from_iter(topics.iter().enumerate().map(|(nth, topic)| (nth, topic, Vec::new())));
+        found.sort_by_key(|(_, topic, _)| before(topic).is_some());
+        for (_, topic, sections) in &mut found {
             for (name, section) in config.sections(topic) {
                 let wrong = |error: String| Failure::fatal(format!("{name}: {error}"));
                 let table = if section.way == Way::Skip {
@@ -279,19 +293,21 @@ impl<D: Database, C: TableKeys> TableSink<D, C> {
                         sections.push(D::DECLARER.before(section, vacant).map_err(wrong)?);
                         continue;
                     }
-                    let read = D::read(tx, &table, &name, &section).await?;
-                    let known =
-                        tables.iter().position(|known| D::is_same(known, &read)).unwrap_or_else(|| {
-                            tables.push(Arc::new(read));
-                            tables.len() - 1
-                        });
-                    Arc::clone(&tables[known])
+                    sink.tables.get(tx, (name.clone(), table), &section, before(topic)).await?
                 };
                 sections.push(D::DECLARER.onto(section, table).map_err(wrong)?);
             }
+        }
+        // All writers write their tables in one order.
+        found.sort_by_key(|(nth, ..)| *nth);
+        for (_, topic, sections) in found {
             sink.mappings.add_sections(topic, sections);
         }
         Ok(sink)
+    }
+
+    fn has_tables_of(&self, topic: &str) -> bool {
+        self.mappings.all_of(topic).is_some_and(|all| all.iter().all(|mapping| mapping.absent.is_none()))
     }
 }
 
@@ -303,6 +319,10 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableKeys> Sink<S> for TableSink<D, C
 
     async fn open(config: C, topics: &[String], tx: &mut S::Tx) -> Result<Self, SinkError> {
         Self::open(&config, topics, tx).await
+    }
+
+    async fn open_more(&self, config: C, topics: &[String], tx: &mut S::Tx) -> Result<Self, SinkError> {
+        Self::open_behind(Some(self), &config, topics, tx).await
     }
 
     fn statements(&self) -> Statements {
@@ -353,7 +373,7 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableKeys> Sink<S> for TableSink<D, C
         let foreseen = self.mappings.foresee(records)?;
         Ok(foreseen.map(|Foreseen { alterations, sink }| Foreseen {
             alterations,
-            sink: Self { mappings: sink, ..*self },
+            sink: Self { mappings: sink, tables: ReadTables::new(), ..*self },
         }))
     }
 

@@ -54,6 +54,20 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     /// `Fatal` for what a person must mend (missing table, column, grant), transient classes for what waiting mends.
     async fn open(config: Self::Config, topics: &[String], tx: &mut S::Tx) -> Result<Self, SinkError>;
 
+    /// Opens this sink's successor on its session, for its topics and new ones. A sink that keeps what it knows of the old ones starts hundreds of
+    /// topics in linear time.
+    ///
+    /// # Errors
+    /// As [`open`](Sink::open), which is then tried on a new connection.
+    async fn open_more(
+        &self,
+        config: Self::Config,
+        topics: &[String],
+        tx: &mut S::Tx,
+    ) -> Result<Self, SinkError> {
+        Self::open(config, topics, tx).await
+    }
+
     /// Whose statements [`write`](Sink::write) runs, for a sink in which that depends on its configuration.
     fn statements(&self) -> Statements {
         Self::STATEMENTS

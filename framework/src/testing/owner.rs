@@ -127,7 +127,6 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
         self.flights += 1;
         let (config, script) = (Arc::clone(&self.config), Arc::clone(&self.script));
         let flight = Attempt::<Probe<S>, Through<K>> {
-            expected: Default::default(),
             store: Arc::clone(&self.store),
             config: Arc::new(move || Ok(Scripted { config: config()?, script: Arc::clone(&script) })),
             steps: self.steps(&parts),

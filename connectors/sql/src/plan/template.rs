@@ -3,7 +3,7 @@
 //! Invariant: only a dot written in the file separates schema and table; one that comes from the topic is part of the name.
 
 /// The name that a template gives for a topic.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct TableName {
     /// None: found as the database finds names without one.
     pub schema: Option<String>,

@@ -34,6 +34,11 @@ impl Fixture {
         self.store.begin(self.store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap()
     }
 
+    /// Ends it.
+    pub(crate) async fn roll_back(&self, tx: Tx) {
+        self.store.rollback(tx).await;
+    }
+
     /// A sink for these topics; the keys as JSON.
     pub(crate) async fn open(&self, config: &str, topics: &[&str]) -> Result<Tables, SinkError> {
         let config: Config = serde_json::from_str(config).unwrap();

@@ -9,6 +9,7 @@ mod catalog;
 mod conformance;
 mod limits;
 mod modes;
+mod more_topics;
 mod names;
 mod refusals;
 mod values;

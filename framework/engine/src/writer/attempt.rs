@@ -41,25 +41,6 @@ impl<K> Clone for Opened<K> {
 }
 
 impl<K> Opened<K> {
-    /// Where a batch has a topic that is new to it: so many of the `others` that its successor knows twice as many. A sink reads all its tables when it
-    /// is opened, so that one more topic each time would cost the square of their number.
-    pub(super) fn expected<'t>(
-        &self,
-        batch: &Batch,
-        others: impl Iterator<Item = &'t str>,
-    ) -> BTreeSet<String> {
-        let is_new = |topic: &&str| !self.topics.contains(*topic);
-        let of_batch = batch.parts().iter().map(|part| &*part.topic_partition().topic);
-        let mut new: BTreeSet<String> = of_batch.filter(is_new).map(str::to_owned).collect();
-        let mut others = others.filter(is_new);
-        while (1..self.topics.len()).contains(&new.len())
-            && let Some(topic) = others.next()
-        {
-            new.insert(topic.to_owned());
-        }
-        new
-    }
-
     /// Encodes a batch, unless this sink did so already: then its verdict holds.
     pub fn encode<S: Store>(&self, batch: &mut Batch) -> Result<(), SinkError>
     where
@@ -100,8 +81,6 @@ pub struct Attempt<S: Store, K: Sink<S>> {
     pub policy: OnBadRecord,
     /// With `dedupe`.
     pub inbox: Option<Arc<Inbox>>,
-    /// Topics that the sink is opened for beside those of the batch, if it must be opened and their tables are well.
-    pub expected: BTreeSet<String>,
     /// The sink of the connection at hand is not to be used again.
     pub reread: bool,
     /// Our own timer for every call, above the server's statement timeout.
@@ -177,22 +156,15 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
                 return Ok(connection);
             }
             wanted.extend(connection.sink.topics.iter().cloned());
-            if self.reread
-                && let Ok(connection) = self.open(Some(connection.session), &wanted).await
-            {
+            let before = (!self.reread).then_some(&*connection.sink.sink);
+            if let Ok(connection) = self.open(Some(connection.session), before, &wanted).await {
                 return Ok(connection);
             }
         }
-        if !self.expected.is_subset(&wanted) {
-            match self.open(None, &(&wanted | &self.expected)).await {
-                Err(failure) if failure.class == Class::SickObject => {}
-                answer => return answer,
-            }
-        }
-        match self.open(None, &wanted).await {
+        match self.open(None, None, &wanted).await {
             // One table that is missing must not hold back the topics of another.
             Err(failure) if failure.class == Class::SickObject && wanted.len() > self.topics().len() => {
-                self.open(None, &self.topics()).await
+                self.open(None, None, &self.topics()).await
             }
             answer => answer,
         }
@@ -205,10 +177,11 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         asked.ok().flatten().map(|session| Connection { session, sink })
     }
 
-    /// Opens the sink on this session, or on a new one.
+    /// Opens the sink on this session, or on a new one; as the successor of the one `before`, or afresh.
     async fn open(
         &self,
         session: Option<S::Session>,
+        before: Option<&K>,
         topics: &BTreeSet<String>,
     ) -> Result<Connection<S, K>, Failure> {
         let opening = async {
@@ -217,7 +190,9 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
                 None => self.store.connect().await.map_err(refused_while_running)?,
             };
             let config = (self.config)().map_err(refused_while_running)?;
-            open_on::<S, K>(&self.store, session, config, topics).await.map_err(sick_while_running)
+            open_behind::<S, K>(&self.store, session, before, config, topics)
+                .await
+                .map_err(sick_while_running)
         };
         let (session, sink) = match tokio::time::timeout(self.call_max, opening).await {
             Ok(answer) => answer?,
@@ -236,9 +211,22 @@ pub async fn open_on<S: Store, K: Sink<S>>(
     config: K::Config,
     topics: &BTreeSet<String>,
 ) -> Result<(S::Session, K), Failure> {
+    open_behind(store, session, None, config, topics).await
+}
+
+async fn open_behind<S: Store, K: Sink<S>>(
+    store: &Arc<S>,
+    session: S::Session,
+    before: Option<&K>,
+    config: K::Config,
+    topics: &BTreeSet<String>,
+) -> Result<(S::Session, K), Failure> {
     let mut tx = store.begin(session, K::STATEMENTS).await?;
     let topics: Vec<String> = topics.iter().cloned().collect();
-    let opened = K::open(config, &topics, &mut tx).await;
+    let opened = match before {
+        Some(before) => before.open_more(config, &topics, &mut tx).await,
+        None => K::open(config, &topics, &mut tx).await,
+    };
     let session = store.rollback(tx).await;
     let sink = opened.map_err(|error| match error {
         SinkError::Failed(failure) => failure,
@@ -264,27 +252,5 @@ fn sick_while_running(failure: Failure) -> Failure {
             Failure { class: Class::SickObject, ..failure }
         }
         _ => failure,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::batch::{Part, SliceBuilder};
-    use crate::record::TopicPartition;
-
-    #[test]
-    fn topics_that_come_one_by_one_open_the_sink_a_few_times() {
-        let all = Vec::from_iter((0..300).map(|nth| format!("t{nth}")));
-        let (mut opened, mut times) = (Opened { sink: Arc::new(()), topics: Arc::default(), number: 0 }, 0);
-        for topic in all.iter().rev() {
-            let slice = SliceBuilder::new(TopicPartition::new(topic.as_str(), 0), 0).build();
-            let batch = Batch::new(vec![Part::whole(Arc::new(slice))]);
-            let new = opened.expected(&batch, all.iter().map(String::as_str));
-            assert_eq!(new.is_empty(), opened.topics.contains(topic));
-            times += usize::from(!new.is_empty());
-            opened.topics = Arc::new(&*opened.topics | &new);
-        }
-        assert_eq!((opened.topics.len(), times), (300, 10));
     }
 }

@@ -576,11 +576,6 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         let attempt = Attempt {
             store: Arc::clone(&self.store),
             config: Arc::clone(&self.config),
-            expected: self
-                .sink
-                .iter()
-                .flat_map(|sink| sink.expected(&batch, self.state.well_topics()))
-                .collect(),
             batch,
             steps,
             gate: Arc::clone(&self.gate),

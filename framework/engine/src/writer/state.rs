@@ -128,11 +128,6 @@ impl WriterState {
         self.phase == Phase::Idle
     }
 
-    /// The topic of each partition that has not been sick.
-    pub(crate) fn well_topics(&self) -> impl Iterator<Item = &str> {
-        self.intakes.iter().filter(|(_, intake)| !intake.alone).map(|(place, _)| &*place.topic)
-    }
-
     /// The parts that run when the back-off is over, during one.
     pub(crate) fn backing_off(&self) -> Option<Vec<Part>> {
         let run = self.queue.front().filter(|_| self.phase == Phase::BackingOff)?;

@@ -26,7 +26,7 @@ use super::config::Config;
 
 /// What a sink that writes tables is opened with: a [`Config`] that a program made, or the [`Keys`] of a file.
 pub trait TableKeys: DeserializeOwned + Send + Sync + 'static {
-    /// The sections for a topic in their order, each with the name that messages call it by.
+    /// The sections for a topic in their order, each with the name that messages call it by and that no other has.
     fn sections(&self, topic: &str) -> Vec<(String, Section)>;
 }
 

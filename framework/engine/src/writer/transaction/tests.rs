@@ -100,7 +100,6 @@ impl Script {
             gate: Arc::clone(&self.gate),
             policy: self.policy,
             inbox: None,
-            expected: Default::default(),
             reread: false,
             call_max: Duration::from_millis(200),
             next_number: 1,
