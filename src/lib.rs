@@ -48,6 +48,7 @@ use crate::verbs::Context;
 #[derive(Default)]
 pub struct Command {
     registry: Registry,
+    environment: Option<Environment>,
 }
 
 impl Command {
@@ -56,7 +57,7 @@ impl Command {
         let mut registry = Registry::default();
         registry.add_relay::<oncesink::postgres::Postgres>();
         registry.add_relay::<oncesink::mysql::Mysql>();
-        Self { registry }
+        Self { registry, environment: None }
             .with::<oncesink::postgres::Postgres, oncesink_postgres::TableSink<Keys>>()
             .with::<oncesink::mysql::Mysql, oncesink_mysql::TableSink<Keys>>()
             .with::<oncesink::sqlite::Sqlite, oncesink_sqlite::TableSink<Keys>>()
@@ -72,6 +73,12 @@ impl Command {
     {
         self.registry.add::<S, K>();
         self
+    }
+
+    /// Has the configuration read these variables, whatever becomes of those of the process.
+    #[must_use]
+    pub fn with_environment(self, environment: Environment) -> Self {
+        Self { environment: Some(environment), ..self }
     }
 
     /// Reads the command line, does what it says, and ends with the exit code that [`Exit`] lists.
@@ -103,15 +110,15 @@ impl Command {
             oncesink::command_hints::name_program(program.as_ref());
         }
         oncesink::command_hints::name_config(&path);
+        let environment = self.environment.unwrap_or_else(Environment::process);
         match &verb {
             Verb::Import(import) => {
                 return verbs::import::run(import, &path, &self.registry, Output { json });
             }
             Verb::Init(init) => return verbs::init::run(init, &path, &known, Output { json }),
-            Verb::Test(test) => return verbs::test::run(test, &path, &known, Output { json }),
+            Verb::Test(test) => return verbs::test::run(test, &path, &environment, &known, Output { json }),
             _ => {}
         }
-        let environment = Environment::process();
         // Read once: it may be a pipe.
         let (text, name) = (Config::text(&path)?, path.display().to_string());
         let config = Config::parse(&text, &name, &environment, &known)?;

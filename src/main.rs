@@ -2,7 +2,10 @@
 
 mod authorities;
 
+use oncesink::config::Environment;
+
 fn main() -> std::process::ExitCode {
+    let command = oncesink_cli::Command::bundled().with_environment(Environment::process());
     if authorities::list_is_needless() {
         // SAFETY: there is no other thread yet.
         #[allow(unsafe_code)]
@@ -10,5 +13,5 @@ fn main() -> std::process::ExitCode {
             std::env::set_var(openssl_probe::ENV_CERT_FILE, "/dev/null");
         }
     }
-    oncesink_cli::Command::bundled().main()
+    command.main()
 }

@@ -63,9 +63,15 @@ struct Tried {
     unknown: BTreeSet<String>,
 }
 
-pub(crate) fn run(test: &Test, path: &Path, known: &Known<'_>, output: Output) -> Result<Exit, Failed> {
+pub(crate) fn run(
+    test: &Test,
+    path: &Path,
+    environment: &Environment,
+    known: &Known<'_>,
+    output: Output,
+) -> Result<Exit, Failed> {
     let text = secrets::with_stand_ins(&Config::text(path)?, known);
-    let config = Config::parse(&text, &path.display().to_string(), &Environment::process(), known)?;
+    let config = Config::parse(&text, &path.display().to_string(), environment, known)?;
     // Exit code 1 is for rows that differ.
     let sink =
         place::sink(test.sink.as_deref(), &config).map_err(|failed| Failed::configuration(failed.message))?;

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use nix::sys::stat::Mode;
+use oncesink_test_support::process::Launch;
 use openssl::x509::X509;
 
 use super::stage::Stage;
@@ -22,22 +23,23 @@ fn only_of_the_system(stage: &mut Stage, folder: &Path, authority: &Path) {
     assert!(!stage.rig.config().contains(&ours));
 }
 
+fn command(stage: &Stage, folder: &Path, verb: &str) -> Launch {
+    let command = stage.rig.command(&[verb]).env("SSL_CERT_DIR", folder.to_str().unwrap());
+    command.env("SSL_CERT_FILE", folder.join("list.crt").to_str().unwrap())
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_connection_reads_no_list_of_certificates_and_trusts_the_same() {
     let (mut stage, folder) = (Stage::new("authorities", 1).await, tempfile::tempdir().unwrap());
     let list = folder.path().join("list.crt");
-    let command = |stage: &Stage, verb| {
-        let command = stage.rig.command(&[verb]).env("SSL_CERT_DIR", folder.path().to_str().unwrap());
-        command.env("SSL_CERT_FILE", list.to_str().unwrap())
-    };
     let (strange, ours) = (stage.secured.strange_ca(), stage.secured.ca());
     only_of_the_system(&mut stage, folder.path(), &strange);
-    let (code, lines) = command(&stage, "check").run(PATIENCE).await;
+    let (code, lines) = command(&stage, folder.path(), "check").run(PATIENCE).await;
     assert!(code == 3 && lines.iter().any(|line| line.text.contains("sslrootcert")), "{lines:#?}");
 
     only_of_the_system(&mut stage, folder.path(), &ours);
     stage.rig.produce(1).await;
-    let _process = command(&stage, "run").start();
+    let _process = command(&stage, folder.path(), "run").start();
     stage.rig.all_once().await;
     // Whoever opens it from now on waits for ever.
     fs::remove_file(&list).unwrap();
@@ -47,4 +49,14 @@ async fn a_connection_reads_no_list_of_certificates_and_trusts_the_same() {
     stage.rig.schema.execute(&end).await;
     stage.rig.produce(1).await;
     stage.rig.all_once().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_file_reads_the_variable_of_the_list_as_it_was_given() {
+    let (mut stage, folder) = (Stage::new("authorities", 1).await, tempfile::tempdir().unwrap());
+    let ours = stage.secured.ca();
+    only_of_the_system(&mut stage, folder.path(), &ours);
+    stage.rig.kafka_lines.push_str("ssl.ca.location = \"${env:SSL_CERT_FILE}\"\n");
+    let (code, lines) = command(&stage, folder.path(), "check").run(PATIENCE).await;
+    assert_eq!(code, 0, "{lines:#?}");
 }
