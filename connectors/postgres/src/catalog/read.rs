@@ -66,7 +66,11 @@ const SIMILAR: &str = "
 /// What the bytes of a COPY depend on, and whatever would lose rows in silence, in one text per table: being unlogged, rules, row-level security, and
 /// partitions that are not of this server's log. By object id, which an index answers however many tables there are; the name is read back, since another
 /// table may bear it by now.
+///
+/// Every transaction asks. The inner SELECT hides the number of tables, or the server would plan it anew each time, which costs more than all else of a
+/// small transaction; LATERAL keeps that one plan on the indexes.
 pub(crate) const FINGERPRINTS: &str = "
+    SELECT f.* FROM pg_catalog.unnest((SELECT $1::oid[])) AS t (oid), LATERAL (
     SELECT n.nspname::text AS schema, c.relname::text AS name,
            c.oid::text || c.relpersistence::text || row_security_active(c.oid)::text
                || CASE WHEN c.relhasrules THEN
@@ -82,8 +86,8 @@ pub(crate) const FINGERPRINTS: &str = "
       FROM pg_catalog.pg_class c
       JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
       JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
-     WHERE c.oid = ANY ($1::oid[])
-     GROUP BY c.oid, n.nspname";
+     WHERE c.oid = t.oid
+     GROUP BY c.oid, n.nspname) f";
 
 /// What the file asks of a table.
 #[derive(Clone, Copy, Debug, Default)]

@@ -19,6 +19,20 @@ async fn opening_a_table_reads_no_catalog_from_end_to_end() {
 }
 
 #[tokio::test]
+async fn the_look_at_the_catalog_is_not_planned_for_every_transaction() {
+    let fixture = Fixture::new("planned", "CREATE TABLE t (id bigint)").await;
+    let (sink, mut tx) = (fixture.open("{}", &["t"]).await.unwrap(), fixture.begin().await);
+    // The server plans the first five anew in any case.
+    for _ in 0..20 {
+        sink.write(&mut tx, &batch(&[r#"{"id":1}"#])).await.unwrap();
+    }
+    let kept =
+        "SELECT generic_plans FROM pg_prepared_statements WHERE statement LIKE '%AS' || ' fingerprint%'";
+    let kept: i64 = sqlx::query_scalar(kept).fetch_one(tx.sql()).await.unwrap();
+    assert!(kept > 0, "each of them was planned");
+}
+
+#[tokio::test]
 async fn ten_thousand_rows_in_one_batch() {
     let fixture = Fixture::new("many", "CREATE TABLE t (seq bigint, amount numeric(12,2), note text)").await;
     let note = "é".repeat(100);
