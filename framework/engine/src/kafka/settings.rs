@@ -322,6 +322,21 @@ mod tests {
     }
 
     #[test]
+    fn a_queue_of_small_records_is_bounded_by_their_number() {
+        let records = |queue_kilobytes| {
+            let config = ConsumerSettings { queue_kilobytes, ..settings() }.client_config();
+            config.get("queued.min.messages").map(str::to_owned)
+        };
+        assert_eq!(records(8000).as_deref(), Some("20000"));
+        assert_eq!(records(1).as_deref(), Some("1000"));
+    }
+
+    #[test]
+    fn a_member_hears_of_a_rebalance_within_a_second() {
+        assert_eq!(settings().client_config().get("heartbeat.interval.ms"), Some("1000"));
+    }
+
+    #[test]
     fn a_users_value_replaces_a_default() {
         let mut settings = settings();
         settings.properties.insert("fetch.queue.backoff.ms".into(), "7".into());
