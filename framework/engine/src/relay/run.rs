@@ -12,7 +12,8 @@ use super::floor::Floor;
 use super::{Outbox, Relay, promise, publisher, survey, trouble};
 use crate::metrics::relays::RelayMeter;
 use crate::store::Store;
-use crate::supervisor::preflight::{Patience, Peer, of_our_tables};
+use crate::supervisor::patience::{Patience, Peer};
+use crate::supervisor::preflight::of_our_tables;
 use crate::supervisor::{Held, told};
 use crate::{Class, Ended, Failure, LiveSink, SinkTask, TopicPartition};
 

@@ -10,6 +10,7 @@ pub(crate) mod handover;
 mod live;
 mod log_lines;
 mod new_topics;
+pub(crate) mod patience;
 pub(crate) mod preflight;
 mod run;
 mod samples;
