@@ -1,14 +1,18 @@
 //! Makes topics of our own.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use rdkafka::ClientConfig;
 use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
 use rdkafka::client::DefaultClientContext;
 
 use super::login::{self, LoggedIn};
-use super::producer::{TRANSACTION_TIMEOUT, Trouble};
+use super::producer::Trouble;
 use super::{CLIENT_ID, ErrorCode, FORCED_PROPERTIES};
+
+/// That of Kafka's own tools for a request. It covers a token and two logins of a new client, at any broker and then at the controller.
+const PATIENCE: Duration = Duration::from_secs(30);
 
 /// Makes a topic of one partition with the cluster's replication; answers whether it was not there before.
 ///
@@ -25,8 +29,7 @@ pub async fn create(
         .extend(properties.clone().into_iter().filter(|(key, _)| !FORCED_PROPERTIES.contains(&key.as_str())));
     let admin: LoggedIn<AdminClient<_>> = login::create(&config, DefaultClientContext)?;
     let topic = NewTopic { config: settings.to_vec(), ..NewTopic::new(name, 1, TopicReplication::Fixed(-1)) };
-    let patience = Some(TRANSACTION_TIMEOUT);
-    let options = AdminOptions::new().request_timeout(patience).operation_timeout(patience);
+    let options = AdminOptions::new().request_timeout(Some(PATIENCE)).operation_timeout(Some(PATIENCE));
     match admin.create_topics([&topic], &options).await?.pop() {
         Some(Ok(_)) => Ok(true),
         Some(Err((_, ErrorCode::TopicAlreadyExists))) => Ok(false),
