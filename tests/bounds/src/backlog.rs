@@ -6,7 +6,7 @@ use crate::scale::NOISE;
 
 const PARTITIONS: i32 = 6;
 /// The default of `memory`, and the program itself.
-const LIMIT_MB: f64 = 90.0;
+const LIMIT_MB: f64 = 80.0;
 pub(crate) const COLUMNS: &str =
     "id bigint, customer_id bigint, amount numeric(12,2), status text, note text";
 

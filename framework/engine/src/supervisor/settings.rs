@@ -163,10 +163,11 @@ impl SinkSettings {
         identity.strip_prefix(&*self.name).and_then(|rest| rest.strip_prefix(": ")).unwrap_or(identity)
     }
 
-    /// Bytes of payload that may wait in a writer's queue, and again in its closed batches. Resident memory is about three times the payload held.
+    /// Bytes of payload that may wait in a writer's queue, and again in its closed batches; a third share is left for the batch that commits and the
+    /// one that is gathered. Resident memory is about three times the payload held.
     pub(crate) fn payload_share(&self) -> usize {
         let payload = self.memory / self.writers.max(1) as u64 / 3;
-        usize::try_from(payload / 2).unwrap_or(usize::MAX)
+        usize::try_from(payload / 3).unwrap_or(usize::MAX)
     }
 
     pub(crate) fn call_max(&self) -> Duration {
@@ -210,7 +211,7 @@ mod tests {
     #[test]
     fn much_memory_for_one_writer_is_more_than_its_queue_takes() {
         let mut settings = SinkSettings::of("s", "127.0.0.1:1", &["t"]);
-        (settings.memory, settings.writers) = (16 << 30, 1);
+        (settings.memory, settings.writers) = (32 << 30, 1);
         let consumer = settings.consumer(&["t".into()], 1, &settings.properties().unwrap());
         assert_eq!(consumer.queue_kilobytes, kafka::QUEUE_KILOBYTES_MAX);
         consumer.client_config().create_native_config().expect("settings that librdkafka takes");
