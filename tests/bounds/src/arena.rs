@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use oncesink_test_support::eventually;
 use oncesink_test_support::kafka::{KafkaCluster, KafkaOptions};
 use oncesink_test_support::postgres::{PostgresServer, Schema};
-use oncesink_test_support::process::{Launch, Process, sibling};
+use oncesink_test_support::process::{Launch, Process, program};
 
 /// Far more than any run needs on a busy machine.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(1800);
@@ -61,7 +61,7 @@ impl Sink {
 
     /// The released command with this sink's file.
     pub(crate) fn start(&self, arguments: &[&str]) -> Process {
-        let launch = Launch::new(sibling("oncesink")).file("oncesink.toml", &self.config);
+        let launch = Launch::new(program()).file("oncesink.toml", &self.config);
         launch.args(["--config", "oncesink.toml"]).args(arguments.iter().copied()).start()
     }
 

@@ -1,10 +1,9 @@
 //! The command that copies one stream into one database, with a file as short as a user would write it. A bad record stops it, and the run.
 
-use std::path::PathBuf;
 use std::time::Duration;
 
 use oncesink_test_support::database::Database;
-use oncesink_test_support::process::{Launch, sibling};
+use oncesink_test_support::process::{Launch, program};
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 use oncesink_test_support::watched::Watched;
 
@@ -12,15 +11,8 @@ use crate::place::Place;
 use crate::source::Source;
 use crate::tables::{self, TRUNCATED, Table};
 
-/// Names another command than the one that was built beside this program.
-const COMMAND: &str = "ONCESINK_TEST_COMMAND";
 /// The changes of a round are at least so many batches; a kill comes before the last of them.
 const BATCHES: u32 = 10;
-
-pub(crate) fn program() -> PathBuf {
-    let named = std::env::var_os(COMMAND).map(|path| std::fs::canonicalize(path).expect(COMMAND));
-    named.unwrap_or_else(|| sibling("oncesink"))
-}
 
 pub(crate) struct Sink {
     pub(crate) name: String,

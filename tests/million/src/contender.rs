@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use oncesink_test_support::control;
 use oncesink_test_support::database::Database;
-use oncesink_test_support::process::{Launch, Process, sibling};
+use oncesink_test_support::process::{Launch, Process, program};
 
 use crate::accounts::Accounts;
 use crate::database::{Dialect, Server, dialect_of};
@@ -147,7 +147,7 @@ impl Contender {
                 .replace("group = \"million\"\n", "group = \"million\"\non_bad_record = \"dead-letter\"\n"),
             false => file,
         };
-        let launch = Launch::new(sibling("oncesink")).file("oncesink.toml", &file).env("RUST_LOG", "info");
+        let launch = Launch::new(program()).file("oncesink.toml", &file).env("RUST_LOG", "info");
         launch.args(["--config", "oncesink.toml", verb])
     }
 

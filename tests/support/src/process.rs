@@ -273,6 +273,13 @@ impl Process {
     }
 }
 
+/// The command under test: the one that `ONCESINK_TEST_COMMAND` names, or the one that was built with this program.
+pub fn program() -> PathBuf {
+    const NAMED: &str = "ONCESINK_TEST_COMMAND";
+    let named = std::env::var_os(NAMED).map(|path| std::fs::canonicalize(path).expect(NAMED));
+    named.unwrap_or_else(|| sibling("oncesink"))
+}
+
 /// A program that was built with this one: beside it, or one folder up, as the command is for examples and tests.
 pub fn sibling(name: &str) -> PathBuf {
     let own = std::env::current_exe().expect("our own path");

@@ -6,7 +6,7 @@ use std::time::Duration;
 use oncesink_test_support::disk::Disk;
 use oncesink_test_support::kafka::Snare;
 use oncesink_test_support::postgres::{address, with_address};
-use oncesink_test_support::process::{Launch, Process, sibling};
+use oncesink_test_support::process::{Launch, Process, program};
 use oncesink_test_support::proxy::Proxy;
 use oncesink_test_support::scrape::Http;
 
@@ -93,8 +93,7 @@ impl Crew {
             self.brokers,
             work(self.run, GROUP, &format!("kind = \"{}\", url = \"{url}\"{durability}", self.run.target)),
         );
-        let mut launch =
-            Launch::new(sibling("oncesink")).file("oncesink.toml", &file).env("RUST_LOG", "info");
+        let mut launch = Launch::new(program()).file("oncesink.toml", &file).env("RUST_LOG", "info");
         if let Some(disk) = &self.disk {
             launch = launch.env("LD_PRELOAD", disk);
         }

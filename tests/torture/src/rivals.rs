@@ -9,7 +9,7 @@ use oncesink_test_support::control::{self, Arguments};
 use oncesink_test_support::database::Database;
 use oncesink_test_support::events::{numbers, usual};
 use oncesink_test_support::kafka::Kafka;
-use oncesink_test_support::process::{Launch, Line, Process, sibling};
+use oncesink_test_support::process::{Launch, Line, Process, program};
 use tokio::task::JoinHandle;
 
 use crate::arena::{PATIENCE, Server, TOPIC, tables};
@@ -115,11 +115,7 @@ impl Rival {
             crew::work(run, "plain", &format!("kind = \"{}\", url = \"{url}\"", run.target))
         );
         let command = move |verb| {
-            Launch::new(sibling("oncesink")).file("oncesink.toml", &file).args([
-                "--config",
-                "oncesink.toml",
-                verb,
-            ])
+            Launch::new(program()).file("oncesink.toml", &file).args(["--config", "oncesink.toml", verb])
         };
         let (code, lines) = command("migrate").run(PATIENCE).await;
         assert_eq!(code, 0, "migrate: {lines:#?}");

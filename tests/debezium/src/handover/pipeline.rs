@@ -7,13 +7,12 @@ use oncesink_test_support::database::Database;
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::{Connect, Kafka, Record};
 use oncesink_test_support::postgres::address;
-use oncesink_test_support::process::Launch;
+use oncesink_test_support::process::{Launch, program};
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 use oncesink_test_support::watched::Watched;
 use serde_json::json;
 
 use crate::place::{Kind, Place};
-use crate::sink::program;
 
 const PATIENCE: Duration = Duration::from_secs(300);
 const PARTITIONS: i32 = 3;

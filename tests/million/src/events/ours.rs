@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use oncesink_test_support::events::Follower;
 use oncesink_test_support::kafka::{KafkaCluster, Network};
-use oncesink_test_support::process::{Launch, Process, sibling};
+use oncesink_test_support::process::{Launch, Process, program};
 use oncesink_test_support::proxy::Proxy;
 
 use crate::instances::PATIENCE;
@@ -49,7 +49,7 @@ impl<'a> Ours<'a> {
              [http]\nlisten = \"127.0.0.1:0\"\n{work}\n",
             self.network.bootstrap()
         );
-        let launch = Launch::new(sibling("oncesink")).file("oncesink.toml", &file).env("RUST_LOG", "info");
+        let launch = Launch::new(program()).file("oncesink.toml", &file).env("RUST_LOG", "info");
         launch.args(["--config", "oncesink.toml", verb])
     }
 

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use oncesink_test_support::database::Database;
-use oncesink_test_support::process::{Launch, Process, sibling};
+use oncesink_test_support::process::{Launch, Process, program, sibling};
 use oncesink_test_support::{control, eventually_within};
 use sqlx::sqlite::{SqliteConnectOptions, SqliteConnection, SqliteJournalMode};
 use sqlx::{ConnectOptions, Executor};
@@ -80,7 +80,7 @@ impl Side {
         );
         let mut words = vec!["--config", "oncesink.toml", verb];
         words.extend((verb == "run").then_some("--until-end"));
-        Launch::new(sibling("oncesink")).file("oncesink.toml", &file).args(words)
+        Launch::new(program()).file("oncesink.toml", &file).args(words)
     }
 
     /// Kills it all along its way and lets it run to its end.
