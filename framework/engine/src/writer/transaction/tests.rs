@@ -256,7 +256,12 @@ impl Sink<Script> for Script {
     type Config = ();
 
     async fn open((): (), _: &[String], (): &mut ()) -> Result<Self, SinkError> {
-        unreachable!()
+        Err(Failure::fatal("opened afresh").into())
+    }
+
+    async fn open_more(&self, (): (), _: &[String], (): &mut ()) -> Result<Self, SinkError> {
+        self.calls.note("open more");
+        Ok(self.clone())
     }
 
     fn target(&self, topic: &str) -> String {
@@ -400,6 +405,20 @@ async fn a_session_that_its_server_closed_while_it_rested_is_replaced_before_the
         } else {
             assert_eq!(told.calls.all(), ["rested", "connect"]);
         }
+    }
+}
+
+#[tokio::test]
+async fn a_new_topic_opens_a_successor_of_the_sink_unless_its_tables_are_to_be_read_again() {
+    for reread in [false, true] {
+        let told = Script::well();
+        let sink =
+            Opened { sink: Arc::new(told.clone()), topics: Arc::new(["old".to_owned()].into()), number: 0 };
+        let attempt = Attempt { reread, ..told.attempt(Batch::new(vec![part(0, false)]), Vec::new()) };
+        let connected = attempt.connected(Some(Connection { session: (), sink })).await;
+        assert_eq!(told.calls.all().contains(&"open more"), !reread);
+        let topics = connected.ok().map(|connection| Vec::from_iter(connection.sink.topics.iter().cloned()));
+        assert_eq!(topics, (!reread).then(|| vec!["old".to_owned(), "t".to_owned()]));
     }
 }
 
