@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::batch::Batch;
 use crate::config::OnBadRecord;
@@ -15,6 +15,9 @@ use crate::store::{Step, Store};
 use crate::writer::gate::Gate;
 use crate::writer::inbox::Inbox;
 use crate::writer::transaction::{Outcome, Took, transaction};
+
+/// No server closes a session that was silent for less.
+pub(super) const LONG_ENCODE: Duration = Duration::from_secs(1);
 
 /// Makes a sink's configuration anew for every connection: secrets are read again.
 pub type ConfigSource<C> = Arc<dyn Fn() -> Result<C, Failure> + Send + Sync>;
@@ -124,12 +127,17 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         session: S::Session,
         sifted: &Sifted,
     ) -> (Outcome, Option<S::Session>) {
+        let began = Instant::now();
         match sink.encode::<S>(&mut self.batch) {
             Ok(()) => {}
             Err(_) if are_unfetched(self.batch.parts()) => return (Outcome::Unfetched, Some(session)),
             Err(SinkError::Bad(records)) => return (Outcome::Bad(records), Some(session)),
             Err(SinkError::Failed(failure)) => return (Outcome::RolledBack(failure.context("encode")), None),
         }
+        let session = match self.outlasted(session, began.elapsed()).await {
+            Ok(session) => session,
+            Err(failure) => return (Outcome::RolledBack(failure), None),
+        };
         let mut took = Took::default();
         let ended = transaction(self, &*sink.sink, session, &sifted.new, &mut took).await;
         self.took = took;
@@ -137,6 +145,21 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
             (Outcome::Bad(refused), session) => (Outcome::Bad(sifted.certain(refused)), session),
             ended => ended,
         }
+    }
+
+    /// The session, if it has outlasted the encoding. If not, the batch is out of time, and is halved: a new session has a new sink, which would encode
+    /// as long again.
+    async fn outlasted(&self, session: S::Session, encoding: Duration) -> Result<S::Session, Failure> {
+        if encoding < LONG_ENCODE {
+            return Ok(session);
+        }
+        self.rested(session).await.ok_or_else(|| {
+            let why = format!(
+                "encode: it took {} s, in which the server closed the idle session; lower batch.rows",
+                encoding.as_secs()
+            );
+            Failure::new(Class::Timeout, why)
+        })
     }
 
     pub(super) fn topics(&self) -> BTreeSet<String> {
@@ -149,9 +172,10 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         connection: Option<Connection<S, K>>,
     ) -> Result<Connection<S, K>, Failure> {
         let mut wanted = self.topics();
-        if let Some(connection) = connection
-            && let Some(connection) = self.rested(connection).await
+        if let Some(Connection { session, sink }) = connection
+            && let Some(session) = self.rested(session).await
         {
+            let connection = Connection { session, sink };
             if !self.reread && wanted.is_subset(&connection.sink.topics) {
                 return Ok(connection);
             }
@@ -170,11 +194,9 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         }
     }
 
-    /// The connection, if its server has not closed it since its last transaction.
-    async fn rested(&self, connection: Connection<S, K>) -> Option<Connection<S, K>> {
-        let Connection { session, sink } = connection;
-        let asked = tokio::time::timeout(self.call_max, self.store.rested(session)).await;
-        asked.ok().flatten().map(|session| Connection { session, sink })
+    /// The session, if its server has not closed it since it was last used.
+    async fn rested(&self, session: S::Session) -> Option<S::Session> {
+        tokio::time::timeout(self.call_max, self.store.rested(session)).await.ok().flatten()
     }
 
     /// Opens the sink on this session, or on a new one; as the successor of the one `before`, or afresh.

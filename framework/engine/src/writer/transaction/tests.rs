@@ -56,6 +56,8 @@ struct Script {
     there: bool,
     /// Whether the sink looks up a schema while it writes, and goes on without it.
     looks_up: bool,
+    /// How long it encodes.
+    encoding: Duration,
 }
 
 impl Script {
@@ -75,6 +77,7 @@ impl Script {
             withdrawn_in_write: false,
             there: true,
             looks_up: false,
+            encoding: Duration::ZERO,
         }
     }
 
@@ -268,6 +271,11 @@ impl Sink<Script> for Script {
         topic.to_owned()
     }
 
+    fn encode(&self, _: &Batch) -> Result<crate::batch::Encoded, SinkError> {
+        std::thread::sleep(self.encoding);
+        Ok(crate::batch::Encoded::default())
+    }
+
     async fn write(&self, (): &mut (), batch: &Batch) -> Result<Written, SinkError> {
         self.calls.note("write");
         if self.looks_up {
@@ -404,6 +412,22 @@ async fn a_session_that_its_server_closed_while_it_rested_is_replaced_before_the
             assert_eq!(told.calls.all(), ["rested", "begin", "advance", "write", "guard", "commit"]);
         } else {
             assert_eq!(told.calls.all(), ["rested", "connect"]);
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_batch_whose_session_was_closed_while_it_was_encoded_is_out_of_time() {
+    for there in [true, false] {
+        let told = Script { there, encoding: crate::writer::attempt::LONG_ENCODE, ..Script::well() };
+        let parts: Vec<Part> = (0..2).map(|partition| part(partition, false)).collect();
+        let steps = parts.iter().map(step).collect();
+        let sink = Opened { sink: Arc::new(told.clone()), topics: Arc::default(), number: 0 };
+        let mut attempt = told.attempt(Batch::new(parts), steps);
+        match attempt.encode_and_write(&sink, (), &crate::inbox::Sifted::default()).await.0 {
+            Outcome::Committed(_) => assert!(there),
+            Outcome::RolledBack(failure) => assert_eq!((there, failure.class), (false, Class::Timeout)),
+            outcome => panic!("{outcome:?}"),
         }
     }
 }
