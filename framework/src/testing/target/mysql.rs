@@ -1,5 +1,7 @@
 //! A database of its own for every fresh target, on a server that is there; all go at the end.
 
+use std::time::Duration;
+
 use crate::mysql::{Mysql, MysqlConfig};
 use async_trait::async_trait;
 use oncesink_engine::{Failure, TopicPartition};
@@ -8,6 +10,9 @@ use sqlx::{ConnectOptions, Connection, Executor, MySqlConnection, Row, TypeInfo,
 
 use super::{SqlTarget, Target, unique};
 
+/// A debug build on a busy machine encodes the largest batch for longer than the default lets a session rest. Below the time in which a frozen owner's
+/// partition must be free.
+const IDLE: Duration = Duration::from_secs(25);
 /// The variable that names the server.
 const VARIABLE: &str = "ONCESINK_TEST_MYSQL";
 /// Said where it does not answer, or refuses us.
@@ -95,7 +100,9 @@ impl Target for MysqlTarget {
     }
 
     async fn store(&self, group: &str) -> Result<Mysql, Failure> {
-        Mysql::new(MysqlConfig::new(self.url()?), group)
+        let mut config = MysqlConfig::new(self.url()?);
+        config.timeouts.idle = IDLE;
+        Mysql::new(config, group)
     }
 
     async fn rows(&self) -> Result<Vec<String>, Failure> {
