@@ -46,6 +46,8 @@ struct World {
     topic: String,
     brokers: String,
     listen: String,
+    /// Of the server, with the name of its build.
+    version: String,
     file: String,
 }
 
@@ -66,7 +68,8 @@ impl World {
             .replace("localhost:9092", &brokers)
             .replace("\"orders\"]", &format!("\"{topic}\"]\ngroup = \"oncesink-{topic}\""))
             .replace("postgres://app@localhost/shop", schema.url());
-        Self { schema, topic, brokers, listen: port.to_string(), file }
+        let version = schema.value("SHOW server_version").await;
+        Self { schema, topic, brokers, listen: port.to_string(), version, file }
     }
 
     fn launch(&self, program: impl AsRef<Path>) -> Launch {
@@ -85,6 +88,7 @@ impl World {
         let told = line.replace(host, "app@localhost/shop").replace(shown, "localhost/shop");
         let told = told.replace(&self.topic, "orders").replace(self.schema.name(), "public");
         let told = told.replace(&self.brokers, "localhost:9092").replace(&self.listen, "127.0.0.1:9719");
+        let told = told.replace(&format!(" {};", self.version), " 15.18 (Debian 15.18-0+deb12u1);");
         told.replace("role postgres", "role app").replace("postgres <- ", "app <- ")
     }
 
