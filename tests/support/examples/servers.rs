@@ -22,7 +22,7 @@ async fn main() -> ExitCode {
     command.args(arguments);
 
     let (kafka, postgres, mysql) = tokio::join!(
-        KafkaCluster::start(KafkaOptions::one().with_rights()),
+        KafkaCluster::start(KafkaOptions::shared()),
         PostgresServer::start(),
         MysqlServer::start()
     );

@@ -74,7 +74,7 @@ fn named(variable: &str) -> Option<String> {
 
 fn own_kafka() -> String {
     end_at_exit();
-    let cluster = KafkaCluster::start_blocking(&KafkaOptions::one().with_rights());
+    let cluster = KafkaCluster::start_blocking(&KafkaOptions::shared());
     let bootstrap = cluster.bootstrap().to_owned();
     *OWN_KAFKA.lock().expect("the lock of our Kafka") = Some(cluster);
     bootstrap

@@ -89,7 +89,13 @@ impl KafkaOptions {
             .set("allow.everyone.if.no.acl.found", "true")
     }
 
-    /// The most that each broker's heap may grow to, in MB: 96 by default, enough for tests; less than 48 does not start.
+    /// The broker that all tests of a run share. It keeps something of each one's topics and groups: with the default heap it does little but collect
+    /// garbage behind some 1,300 of them.
+    pub fn shared() -> Self {
+        Self::one().with_rights().heap_mb(512)
+    }
+
+    /// The most that each broker's heap may grow to, in MB: 96 by default, enough for a test; less than 48 does not start.
     pub fn heap_mb(mut self, heap_mb: u32) -> Self {
         self.heap_mb = heap_mb;
         self
