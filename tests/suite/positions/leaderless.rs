@@ -1,10 +1,15 @@
 //! A partition without a leader holds back nobody but itself.
 
+use std::time::{Duration, Instant};
+
 use oncesink_test_support::Servers;
 use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions};
 
 use super::{end, stands_at};
 use crate::harness::{PATIENCE, Rig};
+
+/// How long a command waits for a leader.
+const LEADER_COMES: Duration = Duration::from_secs(30);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_others_are_claimed_and_flow_while_one_has_no_leader() {
@@ -28,8 +33,15 @@ async fn the_others_are_claimed_and_flow_while_one_has_no_leader() {
     }
     // What a person orders there waits for the leader as well.
     let place = format!("{}/0", rig.topic);
-    let reset = rig.command(&["reset", &place, "--to", "10", "--reason", "to where it is"]).start();
-    dead.restart().await;
+    let order = || rig.command(&["reset", &place, "--to", "10", "--reason", "to where it is"]).start();
+    let (began, mut reset) = (Instant::now(), order());
+    let ended = async { (reset.wait_exit(PATIENCE).await, began.elapsed()) };
+    let ((), (code, waited)) = tokio::join!(dead.restart(), ended);
+    if code != 0 {
+        // On a busy machine a broker starts for longer than the command waits.
+        assert!(waited >= LEADER_COMES, "gave up after {waited:?}: {}", reset.text());
+        reset = order();
+    }
     assert_eq!(reset.wait_exit(PATIENCE).await, 0, "{}", reset.text());
     let more = rig.records(0, 5);
     rig.kafka.produce(&rig.topic, more).await;

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions, Outcome, Producer, Record};
-use oncesink_test_support::{Servers, eventually};
+use oncesink_test_support::{Servers, eventually, eventually_within};
 
 use super::{end, metric, seqs, stands_at};
 use crate::harness::{PATIENCE, Rig};
@@ -50,7 +50,9 @@ async fn records_whose_marker_the_brokers_forgot_wait_for_the_next_one_and_share
         let one_more = rig.records(partition, 1);
         producer = writes(producer, &rig.topic, one_more).await;
         producer = ends(producer, outcome).await;
-        // Four records and the marker.
+        // Four records and the marker. First in the log, which tells a marker that was forgotten again from a sink that stands.
+        let readable = async || kafka.watermarks(&rig.topic, partition).await.last_stable;
+        eventually_within(PATIENCE, readable, |end| *end == 5).await;
         stands_at(&rig, &rig.topic, partition, 5).await;
         let ended = cluster.broker(leader).ended(&rig.topic, partition);
         let counts: Vec<bool> = ended.iter().map(|record| record.counts).collect();
