@@ -1,7 +1,7 @@
 //! A rig whose file also has a sink into a topic and a relay: one process with every kind of Kafka client.
 
 use oncesink_test_support::eventually_within;
-use oncesink_test_support::process::{Launch, Process};
+use oncesink_test_support::process::{Launch, Line, Process};
 
 use super::{PATIENCE, Rig};
 
@@ -16,7 +16,12 @@ impl Directions {
         for topic in all.outputs() {
             all.rig.kafka.create_topic(&topic, 1, &[]).await;
         }
-        all.succeeds("migrate").await;
+        // The first login at a broker that has just started may take longer than a command waits.
+        let migrate = async || all.command("migrate").run(PATIENCE).await;
+        let is_early = |line: &Line| line.text.contains("Kafka does not answer");
+        let (code, lines) =
+            eventually_within(PATIENCE, migrate, |(_, lines)| !lines.iter().any(is_early)).await;
+        assert_eq!(code, 0, "migrate: {lines:#?}");
         all
     }
 

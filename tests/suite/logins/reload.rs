@@ -4,8 +4,9 @@ use oncesink_test_support::tls::Authority;
 
 use super::*;
 
+/// For their secrets. A broker that has just started may starve a client, too.
 async fn replaced(process: &Process) -> f64 {
-    Http::of(process).await.scrape().await.sum("oncesink_clients_replaced_total", &[])
+    Http::of(process).await.scrape().await.sum("oncesink_clients_replaced_total", &[("cause", "login")])
 }
 
 async fn all_are_replaced(process: &Process) {
@@ -33,7 +34,7 @@ async fn sighup_takes_a_new_certificate_and_no_broken_one() {
     logs(&process, "the Kafka client keeps what it has").await;
     std::fs::write(&certificate, pem).unwrap();
     all.flow(&process).await;
-    assert_eq!(replaced(&process).await, 0.0);
+    assert_eq!(replaced(&process).await, 0.0, "{}", process.text());
 
     // That the broker refuses it shows that it is used.
     secured.client_files("reloaded", &Authority::new("nobody").issue("stranger", &[]));
