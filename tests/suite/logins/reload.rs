@@ -4,9 +4,11 @@ use oncesink_test_support::tls::Authority;
 
 use super::*;
 
-/// For their secrets. A broker that has just started may starve a client, too.
+/// For any cause but one: a broker that has just started may starve a client.
 async fn replaced(process: &Process) -> f64 {
-    Http::of(process).await.scrape().await.sum("oncesink_clients_replaced_total", &[("cause", "login")])
+    const REPLACED: &str = "oncesink_clients_replaced_total";
+    let metrics = Http::of(process).await.scrape().await;
+    metrics.sum(REPLACED, &[]) - metrics.sum(REPLACED, &[("cause", "starved")])
 }
 
 async fn all_are_replaced(process: &Process) {
