@@ -11,8 +11,9 @@ async fn one_that_was_deleted_stops_the_relay_until_a_reset() {
     shop.write(1..=3).await;
     shop.once(1..=3).await;
     shop.kafka.delete_topic(&shop.ledger()).await;
-    shop.write(4..=6).await;
     logs(&relay, "does not exist. Run: oncesink migrate").await;
+    // Not before: the rows must wait, and a busy broker may still take a record for a topic that it calls deleted.
+    shop.write(4..=6).await;
     shop.says(&["migrate"], 0, "created topic").await;
     logs(&relay, "deleted and created again").await;
     shop.says(&["check"], PREFLIGHT, "oncesink reset").await;
