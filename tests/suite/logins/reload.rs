@@ -4,11 +4,8 @@ use oncesink_test_support::tls::Authority;
 
 use super::*;
 
-/// For any cause but one: a broker that has just started may starve a client.
 async fn replaced(process: &Process) -> f64 {
-    const REPLACED: &str = "oncesink_clients_replaced_total";
-    let metrics = Http::of(process).await.scrape().await;
-    metrics.sum(REPLACED, &[]) - metrics.sum(REPLACED, &[("cause", "starved")])
+    Http::of(process).await.scrape().await.sum("oncesink_clients_replaced_total", &[])
 }
 
 async fn all_are_replaced(process: &Process) {
