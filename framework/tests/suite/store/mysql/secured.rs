@@ -1,6 +1,7 @@
 //! TLS: what is demanded of the server's certificate, the client's own, and why it failed, in words.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use oncesink::Class;
 use oncesink::mysql::{Mysql, MysqlConfig};
@@ -48,7 +49,10 @@ async fn certificates_are_verified_shown_and_their_faults_told_by_key() {
     let schema = server.database("secured").await;
     let at_localhost = schema.url().replacen("127.0.0.1", "localhost", 1);
     let connect = async |url: &str, parameters: &str| {
-        let store = Mysql::new(MysqlConfig::new(format!("{url}?{parameters}")), "g").unwrap();
+        let mut config = MysqlConfig::new(format!("{url}?{parameters}"));
+        // Nothing here waits for it to pass, and TLS is what a busy machine is slowest at.
+        config.timeouts.connect = Duration::from_secs(120);
+        let store = Mysql::new(config, "g").unwrap();
         store.connect().await.map(|session| session.server().encryption.clone())
     };
     for parameters in [

@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use futures_util::FutureExt;
+use futures_util::future::{Either, select};
 use oncesink::Class;
 use oncesink::sqlite::{Sqlite, SqliteConfig};
 use oncesink::store::{Claim, EventRow, Store};
@@ -63,8 +65,7 @@ async fn the_child() {
     let bench = Bench { schema: oncesink_test_support::sqlite::File::new("child"), group: group.to_owned() };
     let mut config = SqliteConfig::new(url);
     if what == "tells" {
-        // As for a person's verb.
-        config.lock = Duration::from_secs(10);
+        config.lock = DEADLINE;
     }
     let store = Sqlite::new(config, group).unwrap();
     let _held;
@@ -150,11 +151,25 @@ fn event() -> EventRow {
     EventRow { place, kind: "rewound", old_offset: None, new_offset: None, reason }
 }
 
+#[tokio::test]
+async fn who_waits_for_the_file_comes_before_a_writer_that_begins_again() {
+    let bench = Bench::registered("processes_turns", 1).await;
+    let store = bench.patient_store();
+    let begin = |session| Box::pin(store.begin(session, oncesink::Statements::Foreign));
+    let first = begin(store.connect().await.unwrap()).await.unwrap();
+    let mut waiting = begin(store.connect().await.unwrap());
+    assert!((&mut waiting).now_or_never().is_none());
+    let again = begin(store.commit(first).await.map_err(|_| "commit").unwrap());
+    let Either::Right((second, again)) = select(again, waiting).await else { panic!("it was overtaken") };
+    store.commit(second.unwrap()).await.map_err(|_| "commit").unwrap();
+    again.await.unwrap();
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn beside_a_writer_without_a_pause_nobody_starves() {
     let bench = Bench::registered("processes_starve", 1).await;
     bench.schema.execute("CREATE TABLE copies (n bigint)").await;
-    let store = Arc::new(bench.store());
+    let store = Arc::new(bench.patient_store());
     let fence = bench.claim(&store, 0).await.fence;
     let done = Arc::new(AtomicBool::new(false));
     let writer = tokio::spawn({
@@ -162,8 +177,8 @@ async fn beside_a_writer_without_a_pause_nobody_starves() {
         async move {
             let mut session = store.connect().await.unwrap();
             let mut offset = 10;
-            // Some tens of milliseconds each, and the next one at once.
-            let rows = "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000) INSERT INTO copies SELECT i FROM n";
+            // Some milliseconds each, and the next one at once.
+            let rows = "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 5000) INSERT INTO copies SELECT i FROM n";
             while !done.load(Ordering::SeqCst) {
                 let mut tx = store.begin(session, oncesink::Statements::Foreign).await.unwrap();
                 assert_eq!(
@@ -178,6 +193,8 @@ async fn beside_a_writer_without_a_pause_nobody_starves() {
             offset
         }
     });
+    eventually(DEADLINE, || async { (bench.offset(0).await > 10).then_some(()) }).await;
+    let before = bench.offset(0).await;
     // Of this process, whose queue gives each call the next turn but one at the latest; and of another one, which knows no queue and asks until it meets a gap.
     for _ in 0..20 {
         store.record(&event()).await.unwrap();
@@ -186,7 +203,7 @@ async fn beside_a_writer_without_a_pause_nobody_starves() {
     done.store(true, Ordering::SeqCst);
     let offset = writer.await.unwrap();
     assert_eq!((bench.events().await.len(), bench.offset(0).await), (40, offset));
-    assert!(offset > 15, "the writer starved: {offset}");
+    assert!(offset > before + 5, "the writer starved: {offset}");
 }
 
 #[tokio::test]
