@@ -13,7 +13,7 @@ use rdkafka::ClientConfig;
 
 use super::greeting;
 use crate::diagnose::{self, Files, Keys, Met, Verify};
-use crate::kafka::login;
+use crate::kafka::{ErrorCode, login};
 
 /// The names of the properties, as they stand in the section of the file.
 const KEYS: Keys = Keys {
@@ -82,7 +82,9 @@ pub(crate) enum Hint {
 impl Hint {
     pub(crate) fn in_words(words: &str) -> Option<Self> {
         let says = |part: &str| words.contains(part);
-        Some(if says("certificate verify failed") || says("Failed to verify broker certificate") {
+        Some(if is_login_unanswered(words) {
+            return None;
+        } else if says("certificate verify failed") || says("Failed to verify broker certificate") {
             Self::ServerCertificate
         } else if diagnose::refuses_a_certificate(words)
             || says("client SSL authentication might be required")
@@ -105,6 +107,19 @@ impl Hint {
     fn weight(self) -> u8 {
         if self == Self::Closed { 1 } else { 2 }
     }
+}
+
+/// Whether the connection broke or fell silent in the middle of a login, of which librdkafka speaks as of a refusal.
+fn is_login_unanswered(words: &str) -> bool {
+    ["failed: Local: Broker transport failure", "failed: Local: Timed out"]
+        .iter()
+        .any(|end| words.contains(end))
+}
+
+/// Whether an error of a running client says that the brokers do not believe who we are.
+pub(crate) fn is_login_refused(code: ErrorCode, words: &str) -> bool {
+    matches!(code, ErrorCode::Authentication | ErrorCode::SaslAuthenticationFailed | ErrorCode::SSL)
+        && !is_login_unanswered(words)
 }
 
 /// Words without what changes from one time to the next, and without the name of a thread.
@@ -254,6 +269,24 @@ mod tests {
         assert_eq!(place("ssl://[::1]:9/2: Disconnected"), Some(("::1", 9)));
         assert_eq!(address("broker"), Some(("broker", 9092)));
         assert!(!plain(UNTRUSTED).contains("after") && !plain(UNTRUSTED).contains("thrd"));
+    }
+
+    #[test]
+    fn a_login_that_gets_no_answer_is_no_refusal() {
+        for failed in [
+            "SASL OAUTHBEARER mechanism handshake failed: Local: Broker transport failure: broker's supported mechanisms: (n/a) (after 0ms in state DOWN)",
+            "SASL PLAIN mechanism handshake failed: Local: Timed out: broker's supported mechanisms: (n/a)",
+            "SASL authentication error: SaslAuthenticateRequest failed: Local: Broker transport failure",
+            "SASL authentication error: SaslAuthenticateRequest failed: Local: Timed out in queue",
+        ] {
+            let words = format!("sasl_ssl://b:1/1: {failed}");
+            assert!(!is_login_refused(ErrorCode::Authentication, &words), "{words}");
+            assert_eq!(refusal(Some(&words), &ClientConfig::new()), None, "{words}");
+        }
+        let refused = "sasl_ssl://b:1/1: SASL authentication error: Authentication failed: Invalid username";
+        assert!(is_login_refused(ErrorCode::Authentication, refused));
+        assert!(is_login_refused(ErrorCode::SSL, UNTRUSTED));
+        assert!(!is_login_refused(ErrorCode::BrokerTransportFailure, CLOSED));
     }
 
     #[test]

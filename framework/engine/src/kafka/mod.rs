@@ -46,7 +46,7 @@ pub use monitor::{
     ClusterFacts, Ends, Holder, IdAnswer, Monitor, MonitorError, Output, Oversized, PropertySource,
     TopicFacts, TopicState,
 };
-pub(crate) use monitor::{GroupClient, LogReader, is_login};
+pub(crate) use monitor::{GroupClient, LogReader};
 mod store;
 pub use producer::Outgoing;
 #[cfg(feature = "testing")]

@@ -156,11 +156,6 @@ impl Patience for Listener {
     }
 }
 
-/// Whether this is about who we are.
-pub(crate) fn is_login(code: ErrorCode) -> bool {
-    matches!(code, ErrorCode::Authentication | ErrorCode::SaslAuthenticationFailed | ErrorCode::SSL)
-}
-
 type Client = LoggedIn<BaseConsumer<Listener>>;
 
 /// Properties with the secrets as they are now.

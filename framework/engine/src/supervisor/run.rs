@@ -386,7 +386,6 @@ impl<S: Store> Supervisor<S> {
             kafka::Event::Unassigned { places } => self.step(Event::Unassigned(places)),
             kafka::Event::Stray { place, offset } => self.step(Event::Stray { place, offset }),
             kafka::Event::Oversized(refused) => self.refused_for_size(refused),
-            kafka::Event::Error { code, reason } if kafka::is_login(code) => self.login_refused(&reason),
             kafka::Event::Error { code, reason } => self.client_says(code, &reason),
             kafka::Event::Fatal { kind, reason } => self.client_died(&kind, &reason),
             kafka::Event::Stopped { .. } => self.replace_client("died"),

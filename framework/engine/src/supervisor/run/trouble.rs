@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::config::show_duration;
+use crate::diagnose::brokers;
 use crate::kafka::{ErrorCode, refusal};
 use crate::supervisor::state::HaltState;
 use crate::writer::Break;
@@ -156,6 +157,9 @@ impl<S: Store> Supervisor<S> {
 
     /// Most of what the client says is for information. A refusal it says as well, and asks again for ever.
     pub(super) fn client_says(&mut self, code: ErrorCode, reason: &str) {
+        if brokers::is_login_refused(code, reason) {
+            return self.login_refused(reason);
+        }
         let properties = self.settings.properties().unwrap_or_default();
         let Some(why) = refusal::of_group(code, &self.settings.group, &properties) else {
             return tracing::debug!(?code, "librdkafka: {reason}");
@@ -186,7 +190,7 @@ impl<S: Store> Supervisor<S> {
     }
 
     /// The brokers do not believe who we are. librdkafka goes on trying with what it was given; another secret needs another client.
-    pub(super) fn login_refused(&mut self, reason: &str) {
+    fn login_refused(&mut self, reason: &str) {
         let why = format!("Kafka refuses the login: {reason}");
         self.live.standstills().stands_for(LOGIN_LASTS, Scope::Sink, Cause::Login, "", &why, Instant::now());
         // A token may have been revoked, or a certificate replaced.
