@@ -47,6 +47,7 @@ pub use located::Located;
 pub use relay::{RELAY_REFERENCE, RelaySection};
 pub use resolved::{Resolved, ResolvedKey};
 pub use secret::Secret;
+pub(crate) use sink::payload_limit;
 pub use sink::{BadRecordsMax, BatchSection, OnBadRecord, OnExpired, SinkSection, parse_policy};
 pub use target::{Durability, Kind, TargetSection};
 

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::config::{BadRecordsMax, KafkaSection, OnBadRecord, OnExpired, Secret, SinkSection, defaults};
+use crate::config::{
+    BadRecordsMax, KafkaSection, OnBadRecord, OnExpired, Secret, SinkSection, defaults, payload_limit,
+};
 use crate::error::Failure;
 use crate::inbox::Dedupe;
 use crate::kafka;
@@ -164,9 +166,9 @@ impl SinkSettings {
     }
 
     /// Bytes of payload that may wait in a writer's queue, and again in its closed batches; a third share is left for the batch that commits and the
-    /// one that is gathered. Resident memory is about three times the payload held.
+    /// one that is gathered.
     pub(crate) fn payload_share(&self) -> usize {
-        let payload = self.memory / self.writers.max(1) as u64 / 3;
+        let payload = payload_limit(self.memory, i64::try_from(self.writers).unwrap_or(i64::MAX));
         usize::try_from(payload / 3).unwrap_or(usize::MAX)
     }
 

@@ -175,13 +175,12 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         if let Some(Connection { session, sink }) = connection
             && let Some(session) = self.rested(session).await
         {
-            let connection = Connection { session, sink };
-            if !self.reread && wanted.is_subset(&connection.sink.topics) {
-                return Ok(connection);
+            if !self.reread && wanted.is_subset(&sink.topics) {
+                return Ok(Connection { session, sink });
             }
-            wanted.extend(connection.sink.topics.iter().cloned());
-            let before = (!self.reread).then_some(&*connection.sink.sink);
-            if let Ok(connection) = self.open(Some(connection.session), before, &wanted).await {
+            wanted.extend(sink.topics.iter().cloned());
+            let before = (!self.reread).then_some(&*sink.sink);
+            if let Ok(connection) = self.open(Some(session), before, &wanted).await {
                 return Ok(connection);
             }
         }
