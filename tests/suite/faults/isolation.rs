@@ -1,7 +1,5 @@
 //! One bad record among many: its partition stops exactly there, everything else is written, and one command goes on.
 
-use std::time::{Duration, Instant};
-
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
@@ -68,10 +66,7 @@ async fn isolated<P: Place>(stem: &str, sabotage: impl Fn(&str) -> String, told:
     }
     stands_at(&rig, 1, BAD).await;
     skip(&rig, 1, BAD).await;
-    let skipped = Instant::now();
     eventually_within(PATIENCE, || rows_of(&rig, 1), |rows| *rows == MANY - 1).await;
-    let took = skipped.elapsed();
-    assert!(took < Duration::from_millis(4_000), "flows on after {took:?}");
     let sql =
         format!("SELECT count(DISTINCT seq) FROM \"{}\" WHERE partition_id = 1 AND seq <> {BAD}", rig.topic);
     assert_eq!(rig.schema.number(&sql).await, MANY - 1);

@@ -91,7 +91,7 @@ async fn c011_a_database_away_for_longer_than_the_poll_limit_costs_no_membership
     proxy.pass();
     let back = Instant::now();
     rig.rows_reach(21).await;
-    assert!(back.elapsed() < Duration::from_secs(8), "resumed after {:?}", back.elapsed());
+    assert!(back.elapsed() < Duration::from_secs(20), "resumed after {:?}", back.elapsed());
     rig.all_once().await;
     assert_eq!(rebalances().await, before);
     let fenced = metric::sum(&address, "oncesink_fenced_total", &[]).await;

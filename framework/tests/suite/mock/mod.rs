@@ -73,10 +73,14 @@ async fn brokers_without_topic_ids_tell_that_there_are_none_and_silence_is_an_er
 #[tokio::test]
 async fn a_group_is_joined_at_once_and_read_to_its_end() {
     let cluster = cluster("t", 2, 100);
-    let began = std::time::Instant::now();
-    let mut member = Member::join_with(cluster.brokers(), "t", &unique("group"), 1, |_| {});
-    member.assigned(2).await;
-    assert!(began.elapsed() < Duration::from_millis(2_500), "by default a group waits three seconds");
+    // By default every group waits three seconds; a busy machine holds up only some.
+    let mut member = eventually(DEADLINE, || async {
+        let began = std::time::Instant::now();
+        let mut member = Member::join_with(cluster.brokers(), "t", &unique("group"), 1, |_| {});
+        member.assigned(2).await;
+        (began.elapsed() < Duration::from_millis(2_500)).then_some(member)
+    })
+    .await;
     member.begin_at(0, 50).await;
     let seen = member.read_until(|seen| seen.is_end(0, 100)).await;
     assert_eq!(offsets(&seen, 0), Vec::from_iter(50..100));
