@@ -103,7 +103,9 @@ async fn a_fenced_transaction_leaves_no_dead_letter() {
     each_once_with(&rig, &bad).await;
     let http = Http::of(&process).await;
     let scrape = read(&http, &rig, 300).await;
-    assert!(scrape.sum("oncesink_fenced_total", &[]) >= 1.0, "{}", process.text());
+    // Who meets the changed row first tells of it: the transaction, or the look around while that is held.
+    let is_counted = scrape.sum("oncesink_fenced_total", &[]) >= 1.0;
+    assert!(is_counted || process.text().contains("changed from outside"), "{}", process.text());
 }
 
 /// The server goes away in the middle of the search, several times; its sessions are ended, its connections cut, its statements time out.
