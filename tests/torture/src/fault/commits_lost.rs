@@ -20,8 +20,10 @@ pub(crate) const KIND: Kind = Kind::new("commits_lost", 20, |_| {
 .going(Direction::TO_TABLES)
 .on(&[Target::Postgres]);
 
-/// A claim that comes late takes all commits before it along to the disk: then nothing is lost, and it has to be done once more.
+/// A claim in the last moment takes all commits before it along to the disk: then nothing is lost, and it has to be done once more.
 const CRASHES_MAX: usize = 5;
+/// So many times all partitions may go on while claims still come, as they do for some seconds after a start or a crash.
+const ROUNDS_MAX: usize = 30;
 
 struct CommitsLost {
     excuse: Option<Excuse>,
@@ -31,13 +33,27 @@ struct CommitsLost {
     owners: BTreeMap<i64, u32>,
 }
 
+/// Stored offsets that are in the server's memory only: each has moved since anything of its log was written.
+async fn held_in_memory(arena: &Arena) -> Result<Vec<i64>, Missed> {
+    let sql = "SELECT (pg_current_wal_lsn() - '0/0')::bigint";
+    let written = async || arena.database().try_table::<1>(sql).await.ok();
+    for _ in 0..ROUNDS_MAX {
+        let at_first = written().await;
+        arena.all_go_on().await?;
+        let offsets = arena.all_go_on().await?;
+        if at_first.is_some() && written().await == at_first {
+            return Ok(offsets);
+        }
+    }
+    Err(Missed("the server's log is written again and again, although its writer stands".into()))
+}
+
 impl CommitsLost {
     /// One crash; gives the partitions that went back, and from where.
     async fn crash(&mut self, arena: &Arena) -> Result<Vec<(i64, i64)>, Missed> {
         let Server::Postgres(server) = &arena.server else { return Err(Missed("not on this server".into())) };
         let log = server.stop_log_writer().await;
-        arena.all_go_on().await?;
-        let before = arena.all_go_on().await?;
+        let before = held_in_memory(arena).await?;
         self.owners = arena.owners().await;
         self.excuse = Some(arena.watch.excuse());
         // Nobody comes back before the offsets were looked at.
