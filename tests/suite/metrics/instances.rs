@@ -38,7 +38,9 @@ async fn a_revoked_partition_is_gone_at_once_and_appears_elsewhere() {
         let lag = a.sum("oncesink_lag_records", &[]) + b.sum("oncesink_lag_records", &[]);
         let high =
             a.sum("oncesink_high_watermark_offset", &[]) + b.sum("oncesink_high_watermark_offset", &[]);
-        (stored == 480.0 && high == 480.0 && lag == 0.0).then_some((a, b))
+        let written =
+            a.sum("oncesink_records_written_total", &[]) + b.sum("oncesink_records_written_total", &[]);
+        (stored == 480.0 && high == 480.0 && lag == 0.0 && written >= 480.0).then_some((a, b))
     })
     .await;
     let written = |name: &str| a_end.sum(name, &[]) + b_end.sum(name, &[]);
@@ -77,7 +79,7 @@ async fn two_sinks_in_one_process_share_families() {
                 let labels = [("group", &**group), ("topic", &*rig.topic), ("partition", &*partition)];
                 scrape.value("oncesink_lag_seconds", &labels) == Some(0.0)
                     && scrape.value("oncesink_stored_offset", &labels) == Some(20.0)
-            })
+            }) && scrape.sum("oncesink_records_written_total", &[("group", group)]) >= 40.0
         })
     })
     .await;

@@ -15,8 +15,8 @@ use super::client;
 use super::install::Installed;
 use crate::child::Guarded;
 
-/// Long beyond need: an idle broker starts in 2 to 3 s, a machine under load may take ten times that.
-pub(super) const START_DEADLINE: Duration = Duration::from_secs(90);
+/// Long beyond need: an idle broker starts in 2 to 3 s, a machine under load may take thirty times that.
+pub(super) const START_DEADLINE: Duration = Duration::from_secs(240);
 
 /// What of a broker stays the same over its restarts.
 #[derive(Debug)]
