@@ -1,7 +1,10 @@
 //! A restore or a failover that lost the last commits: rows and offsets went back together, and what is missing is read again.
 
+use oncesink_test_support::eventually_within;
+use oncesink_test_support::proxy::{Action, Point, Proxy};
+
 use super::{end, events, metric, rows_reach, stands_at};
-use crate::harness::{Place, Rig, on_both};
+use crate::harness::{PATIENCE, Place, Rig, on_both};
 
 on_both!(
     a_restore_with_the_fence_of_an_earlier_owner_is_noticed_by_an_idle_owner,
@@ -32,12 +35,7 @@ async fn is_noticed<P: Place>(stem: &str, older: bool) {
     // Nothing is produced: the owner notices by itself.
     rig.all_once().await;
     stands_at(&rig, &rig.topic, 0, 100).await;
-    oncesink_test_support::eventually_within(
-        crate::harness::PATIENCE,
-        || events(&rig),
-        |events| *events == ["rewound T/0 100->60"],
-    )
-    .await;
+    eventually_within(PATIENCE, || events(&rig), |events| *events == ["rewound T/0 100->60"]).await;
     assert_eq!(metric(&process, &["oncesink_rewound_total{", &rig.topic]).await, Some(1.0));
     rig.produce(10).await;
     rig.all_once().await;
@@ -77,5 +75,30 @@ async fn a_busy_owner_reads_again_what_a_restore_took() {
         .value("SELECT count(*) FROM oncesink_events WHERE kind = 'rewound' AND new_offset = 700")
         .await;
     assert_eq!(rewound, 1);
+    end(process).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rewind_that_is_seen_while_a_commit_is_being_settled_is_told() {
+    let mut rig = Rig::new("settled_restore", 1).await;
+    let proxy = Proxy::start(rig.schema.url());
+    rig.url = proxy.url().to_owned();
+    rig.produce(100).await;
+    let process = rig.run();
+    rig.all_once().await;
+
+    proxy.arm(Point::CommitOf(rig.topic.clone()), Action::CutBefore);
+    proxy.arm(Point::Statement("FOR UPDATE OF o".into()), Action::Hold);
+    rig.produce(10).await;
+    proxy.wait_for(|seen| seen.held == 1).await;
+    restore(&rig, 60, false).await;
+    // The settle raises the row, but the look around is first to see where it stands.
+    proxy.arm(Point::CommitOf("SET owner_epoch = w.epoch + 1".into()), Action::Hold);
+    proxy.release();
+    process.wait_for_line(|line| line.text.contains("changed from outside"), PATIENCE).await;
+    proxy.release();
+
+    rig.all_once().await;
+    eventually_within(PATIENCE, || events(&rig), |events| *events == ["rewound T/0 100->60"]).await;
     end(process).await;
 }

@@ -136,13 +136,10 @@ impl<S: Store> Supervisor<S> {
         });
     }
 
-    /// Under the lock the claim found the fence that was there before: ours, or an older one, below the offset that was certain, means a rewind.
     pub(super) fn compare_with_memory(&self, place: &TopicPartition, claimed: &Claimed) {
         let Some(partition) = self.partitions.get(place) else { return };
-        let (Some(fence), Some(stored)) = (partition.fence, partition.stored) else { return };
-        let ours = claimed.previous.token == fence.token || claimed.previous.epoch < fence.epoch;
-        if ours && claimed.offset < stored {
-            self.rewound(place, Some(stored), claimed.offset);
+        if self.outside_changes.went_back(partition, claimed.previous, claimed.offset) {
+            self.rewound(place, partition.stored, claimed.offset);
         }
     }
 

@@ -38,6 +38,15 @@ impl OutsideChanges {
             known.fence.zip(token).map(|(fence, token)| Fence { epoch: fence.epoch + 1, token: *token });
         settled != Some(row.fence)
     }
+
+    /// Whether a claim that met this fence and offset under its lock has found a rewind: below the offset that was certain, and not by anybody else's word.
+    pub(crate) fn went_back(&self, partition: &Partition, previous: Fence, offset: i64) -> bool {
+        let (Some(fence), Some(stored)) = (partition.fence, partition.stored) else { return false };
+        // A writer that has let go of the partition meanwhile does not say what its settle found.
+        let settled = self.settles.values().any(|token| *token == previous.token);
+        let ours = previous.token == fence.token || previous.epoch < fence.epoch || settled;
+        ours && offset < stored
+    }
 }
 
 #[cfg(test)]
@@ -84,5 +93,19 @@ mod tests {
         assert!(outside.spoke(partition, known, &row(3, 9, 5)), "a settle of ours from before a failover");
         outside.settles(0, MINE.token);
         assert!(outside.spoke(partition, known, &row(4, 4, 3)), "it went back behind a settle");
+    }
+
+    #[test]
+    fn a_claim_finds_a_rewind_behind_a_settle_that_was_never_reported() {
+        let partitions = running();
+        let partition = partitions.get(&TopicPartition::new("t", 0)).unwrap();
+        let fence = |epoch, token| Fence { epoch, token: Uuid::from_u128(token) };
+        let mut outside = OutsideChanges::default();
+        outside.settles(0, Uuid::from_u128(9));
+        assert!(outside.went_back(partition, MINE, 3));
+        assert!(outside.went_back(partition, fence(3, 7), 3), "my claim was lost, too");
+        assert!(outside.went_back(partition, fence(5, 9), 3), "settled on the server that took over");
+        assert!(!outside.went_back(partition, fence(5, 9), 5), "nothing was lost");
+        assert!(!outside.went_back(partition, fence(5, 8), 3), "a person has reset it");
     }
 }
