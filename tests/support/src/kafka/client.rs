@@ -293,6 +293,12 @@ impl Kafka {
         .await
     }
 
+    /// Whether every replica of the topic is in sync now; not so where nobody answers.
+    pub async fn is_in_sync(&self, topic: &str) -> bool {
+        let topic = topic.to_owned();
+        self.blocking(move |kafka| is_in_sync(&kafka, &topic) == Some(true)).await
+    }
+
     /// The broker that leads the partition now.
     pub async fn leader(&self, topic: &str, partition: i32) -> i32 {
         let topic = topic.to_owned();
@@ -362,6 +368,12 @@ fn leader(kafka: &Kafka, topic: &str, partition: i32) -> Option<i32> {
     let metadata = consumer.fetch_metadata(Some(topic), CALL).ok()?;
     let partitions = metadata.topics().first()?.partitions();
     Some(partitions.iter().find(|p| p.id() == partition)?.leader())
+}
+
+fn is_in_sync(kafka: &Kafka, topic: &str) -> Option<bool> {
+    let metadata = plain_consumer(&kafka.bootstrap, &[]).fetch_metadata(Some(topic), CALL).ok()?;
+    let partitions = metadata.topics().first()?.partitions();
+    Some(!partitions.is_empty() && partitions.iter().all(|p| p.isr().len() == p.replicas().len()))
 }
 
 fn options() -> AdminOptions {

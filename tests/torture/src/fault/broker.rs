@@ -44,6 +44,10 @@ impl Away {
 #[async_trait(?Send)]
 impl Fault for Away {
     async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
+        // Right behind a restart of all, one may be the only one that can lead.
+        for topic in [arena.ledger.topic, GROUPS] {
+            arena.until("all replicas are in sync", async || arena.kafka.is_in_sync(topic).await).await?;
+        }
         // One that leads something, or nobody would notice.
         let id = match self.how {
             How::Coordinator => arena.kafka.leader(GROUPS, 0).await,
