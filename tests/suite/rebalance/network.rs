@@ -1,7 +1,8 @@
 //! The network to the brokers breaks and the one to the database does not: a process that the group has given up on could go on writing, and only the fence is against it.
 
-use oncesink_test_support::Servers;
-use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions};
+use oncesink_test_support::kafka::{ApiKey, Kafka, KafkaCluster, KafkaOptions};
+use oncesink_test_support::scrape::Http;
+use oncesink_test_support::{Servers, eventually_within};
 
 use crate::harness::{PATIENCE, Rig};
 
@@ -37,4 +38,31 @@ async fn a_process_without_its_brokers_is_replaced_and_comes_back() {
         process.terminate();
         assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_process_that_the_group_has_not_taken_back_is_not_ready() {
+    let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
+    let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
+    let mut rig = Rig::between(kafka, Servers::shared().await.postgres(), "outside", 1).await;
+    rig.brokers = cluster.network().bootstrap();
+    rig.kafka_lines = "client.id = \"sink\"\nsession.timeout.ms = 6000\n".into();
+    let process = rig.run();
+    let http = Http::of(&process).await;
+    rig.produce(10).await;
+    rig.all_once().await;
+
+    let heartbeat = cluster.network().hold("sink", ApiKey::Heartbeat);
+    let join = cluster.network().hold("sink", ApiKey::JoinGroup);
+    process.wait_for_line(|line| line.text.contains("partitions to the group"), PATIENCE).await;
+    heartbeat.release();
+    join.caught().await;
+    let why = "has not taken us back";
+    eventually_within(PATIENCE, || http.get("/readyz"), |said| said.0 == 503 && said.1.contains(why)).await;
+    process.wait_for_line(move |line| line.text.contains(why), PATIENCE).await;
+
+    join.release();
+    rig.produce(10).await;
+    rig.all_once().await;
+    eventually_within(PATIENCE, || http.get("/readyz"), |said| said.0 == 200).await;
 }

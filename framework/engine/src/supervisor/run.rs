@@ -372,6 +372,7 @@ impl<S: Store> Supervisor<S> {
                 tracing::warn!(group = &*group, "lost {} partitions to the group", places.len());
                 (self.revoke, self.given_up) = (None, true);
                 self.rebalance_stalls.lost(Instant::now());
+                self.awaits_group();
                 self.step(Event::Lost(places));
             }
             kafka::Event::Positioned { place, claim } => {

@@ -143,6 +143,21 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
+    /// The group has given up on us, and a join that gets no answer is silent for minutes.
+    pub(super) fn awaits_group(&self) {
+        let properties = self.settings.properties().unwrap_or_default();
+        // There nothing tells a member that is back without partitions from one that is not back.
+        if properties.get("group.protocol").is_some_and(|protocol| protocol == "consumer") {
+            return;
+        }
+        let why = format!(
+            "group {}: it has not taken us back yet. It may wait for another member, or its coordinator does not answer; the join is tried again \
+             after max.poll.interval.ms",
+            self.settings.group
+        );
+        self.live.standstills().hints(Scope::Sink, Cause::Group, &why, Instant::now());
+    }
+
     /// The group has taken us: whatever kept us out is gone.
     pub(super) fn is_member(&mut self) {
         (self.joined, self.given_up) = (true, false);
