@@ -1,6 +1,7 @@
 //! The disk with the rows is full for a while.
 
 use async_trait::async_trait;
+use oncesink_test_support::database::Database;
 
 use super::{Fault, Kind, Missed};
 use crate::arena::Arena;
@@ -26,6 +27,16 @@ fn words(target: Target) -> &'static str {
     }
 }
 
+/// Behind a checkpoint SQLite writes over its log from the start, and so needs no room for minutes.
+async fn empty_log(arena: &Arena) -> Result<(), Missed> {
+    let file = Database::connect(&arena.admin).await;
+    // Its first column is 1 while a reader or a writer is in the way.
+    let emptied = async || {
+        matches!(file.try_table("PRAGMA wal_checkpoint(TRUNCATE)").await.as_deref(), Ok([[0, _, _]]))
+    };
+    arena.until("the log of the file is emptied", emptied).await
+}
+
 #[async_trait(?Send)]
 impl Fault for DiskFull {
     async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
@@ -33,6 +44,9 @@ impl Fault for DiskFull {
         self.excuse = Some(arena.watch.excuse());
         arena.say("the disk is full");
         arena.disk.fill();
+        if arena.run.target == Target::Sqlite {
+            empty_log(arena).await?;
+        }
         Ok(())
     }
 
