@@ -11,6 +11,7 @@ use rdkafka::client::{ClientContext, DefaultClientContext};
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer, ConsumerContext};
 use rdkafka::error::KafkaError;
+use rdkafka::metadata::MetadataPartition;
 use rdkafka::{ClientConfig, Offset, TopicPartitionList};
 
 use super::topic_id;
@@ -361,19 +362,22 @@ impl Kafka {
     }
 }
 
+/// What a broker knows of the topic's partitions.
+fn described<T>(kafka: &Kafka, topic: &str, read: impl Fn(&[MetadataPartition]) -> Option<T>) -> Option<T> {
+    // Another client each time: one that has met a frozen broker may go on asking it.
+    let metadata = plain_consumer(&kafka.bootstrap, &[]).fetch_metadata(Some(topic), CALL).ok()?;
+    read(metadata.topics().first()?.partitions())
+}
+
 /// Who leads the partition as a broker has it; -1 for nobody.
 fn leader(kafka: &Kafka, topic: &str, partition: i32) -> Option<i32> {
-    // Another client each time: one that has met a frozen broker may go on asking it.
-    let consumer = plain_consumer(&kafka.bootstrap, &[]);
-    let metadata = consumer.fetch_metadata(Some(topic), CALL).ok()?;
-    let partitions = metadata.topics().first()?.partitions();
-    Some(partitions.iter().find(|p| p.id() == partition)?.leader())
+    described(kafka, topic, |all| Some(all.iter().find(|p| p.id() == partition)?.leader()))
 }
 
 fn is_in_sync(kafka: &Kafka, topic: &str) -> Option<bool> {
-    let metadata = plain_consumer(&kafka.bootstrap, &[]).fetch_metadata(Some(topic), CALL).ok()?;
-    let partitions = metadata.topics().first()?.partitions();
-    Some(!partitions.is_empty() && partitions.iter().all(|p| p.isr().len() == p.replicas().len()))
+    described(kafka, topic, |all| {
+        Some(!all.is_empty() && all.iter().all(|p| p.isr().len() == p.replicas().len()))
+    })
 }
 
 fn options() -> AdminOptions {
