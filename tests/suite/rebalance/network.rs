@@ -1,5 +1,7 @@
 //! The network to the brokers breaks and the one to the database does not: a process that the group has given up on could go on writing, and only the fence is against it.
 
+use std::time::{Duration, Instant};
+
 use oncesink_test_support::kafka::{ApiKey, Kafka, KafkaCluster, KafkaOptions};
 use oncesink_test_support::scrape::Http;
 use oncesink_test_support::{Servers, eventually_within};
@@ -65,4 +67,33 @@ async fn a_process_that_the_group_has_not_taken_back_is_not_ready() {
     rig.produce(10).await;
     rig.all_once().await;
     eventually_within(PATIENCE, || http.get("/readyz"), |said| said.0 == 200).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_process_that_is_back_without_partitions_is_ready() {
+    let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
+    let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
+    let protocols = [("spare", "session.timeout.ms = 6000"), ("spare_848", "group.protocol = \"consumer\"")];
+    for (name, protocol) in protocols {
+        let mut rig = Rig::between(kafka, Servers::shared().await.postgres(), name, 1).await;
+        rig.brokers = cluster.network().bootstrap();
+        rig.kafka_lines = format!("client.id = \"${{env:CLIENT}}\"\n{protocol}\n");
+        let start = |rig: &Rig, client: &str| rig.command(&["run"]).env("CLIENT", client).start();
+        let first = start(&rig, name);
+        let http = Http::of(&first).await;
+        rig.produce(10).await;
+        rig.all_once().await;
+
+        cluster.network().silence(name);
+        let _second = start(&rig, "heir");
+        rig.produce(10).await;
+        rig.all_once().await;
+        cluster.network().pass(name);
+        first.wait_for_line(|line| line.text.contains("partitions to the group"), PATIENCE).await;
+
+        // A standstill shows only when it has lasted.
+        let lost = Instant::now();
+        let ready = |said: &(u16, String)| said.0 == 200 && lost.elapsed() > Duration::from_secs(4);
+        eventually_within(PATIENCE, || http.get("/readyz"), ready).await;
+    }
 }

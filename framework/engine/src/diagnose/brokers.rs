@@ -13,7 +13,8 @@ use rdkafka::ClientConfig;
 
 use super::greeting;
 use crate::diagnose::{self, Files, Keys, Met, Verify};
-use crate::kafka::{ErrorCode, login};
+use crate::kafka::login;
+use crate::kafka::refusal::is_login_unanswered;
 
 /// The names of the properties, as they stand in the section of the file.
 const KEYS: Keys = Keys {
@@ -107,19 +108,6 @@ impl Hint {
     fn weight(self) -> u8 {
         if self == Self::Closed { 1 } else { 2 }
     }
-}
-
-/// Whether the connection broke or fell silent in the middle of a login, of which librdkafka speaks as of a refusal.
-fn is_login_unanswered(words: &str) -> bool {
-    ["failed: Local: Broker transport failure", "failed: Local: Timed out"]
-        .iter()
-        .any(|end| words.contains(end))
-}
-
-/// Whether an error of a running client says that the brokers do not believe who we are.
-pub(crate) fn is_login_refused(code: ErrorCode, words: &str) -> bool {
-    matches!(code, ErrorCode::Authentication | ErrorCode::SaslAuthenticationFailed | ErrorCode::SSL)
-        && !is_login_unanswered(words)
 }
 
 /// Words without what changes from one time to the next, and without the name of a thread.
@@ -234,6 +222,8 @@ fn address(text: &str) -> Option<(&str, u16)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::kafka::ErrorCode;
+    use crate::kafka::refusal::is_of_login;
 
     const UNTRUSTED: &str = "[thrd:sasl_ssl://b:9093/bootstrap]: sasl_ssl://b:9093/bootstrap: SSL handshake failed: error:0A000086:SSL routines::certificate verify failed: ... (after 3ms in state SSL_HANDSHAKE)";
     const CLOSED: &str = "sasl_ssl://b:9093/bootstrap: Disconnected: SSL connection closed by peer (after 0ms in state SSL_HANDSHAKE)";
@@ -280,13 +270,13 @@ mod tests {
             "SASL authentication error: SaslAuthenticateRequest failed: Local: Timed out in queue",
         ] {
             let words = format!("sasl_ssl://b:1/1: {failed}");
-            assert!(!is_login_refused(ErrorCode::Authentication, &words), "{words}");
+            assert!(!is_of_login(ErrorCode::Authentication, &words), "{words}");
             assert_eq!(refusal(Some(&words), &ClientConfig::new()), None, "{words}");
         }
         let refused = "sasl_ssl://b:1/1: SASL authentication error: Authentication failed: Invalid username";
-        assert!(is_login_refused(ErrorCode::Authentication, refused));
-        assert!(is_login_refused(ErrorCode::SSL, UNTRUSTED));
-        assert!(!is_login_refused(ErrorCode::BrokerTransportFailure, CLOSED));
+        assert!(is_of_login(ErrorCode::Authentication, refused));
+        assert!(is_of_login(ErrorCode::SSL, UNTRUSTED));
+        assert!(!is_of_login(ErrorCode::BrokerTransportFailure, CLOSED));
     }
 
     #[test]

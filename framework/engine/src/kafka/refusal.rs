@@ -43,6 +43,19 @@ pub(crate) fn is_ours(code: ErrorCode) -> bool {
     code == ErrorCode::UnsupportedAssignor
 }
 
+/// Whether the connection broke or fell silent in the middle of a login, of which librdkafka speaks as of a refusal.
+pub(crate) fn is_login_unanswered(words: &str) -> bool {
+    ["failed: Local: Broker transport failure", "failed: Local: Timed out"]
+        .iter()
+        .any(|end| words.contains(end))
+}
+
+/// Whether an error of a running client says that the brokers do not believe who we are.
+pub(crate) fn is_of_login(code: ErrorCode, words: &str) -> bool {
+    matches!(code, ErrorCode::Authentication | ErrorCode::SaslAuthenticationFailed | ErrorCode::SSL)
+        && !is_login_unanswered(words)
+}
+
 /// Another program is in the group.
 pub(super) fn foreign_assignor(its: Option<&str>) -> String {
     let its = its.map(|its| format!(" ({its})")).unwrap_or_default();

@@ -163,7 +163,7 @@ impl Standstills {
     ) -> bool {
         let standing = self.standing.entry((scope, cause)).or_insert_with(|| Standing::new(now));
         reason.clone_into(&mut standing.reason);
-        standing.unsaid = false;
+        (standing.unsaid, standing.until) = (false, None);
         let news = standing.told.len() < NEWS_MAX && !standing.told.iter().any(|told| told == kind);
         if news {
             standing.told.push(kind.to_owned());
@@ -239,6 +239,11 @@ impl Standstills {
     /// Whether this stands, however short a time.
     pub(crate) fn holds(&self, scope: &Scope, cause: Cause) -> bool {
         self.standing.contains_key(&(scope.clone(), cause))
+    }
+
+    /// Whether this stands for a cause that is known, and not by a [hint](Self::hints) alone.
+    pub(crate) fn is_told(&self, scope: &Scope, cause: Cause) -> bool {
+        self.standing.get(&(scope.clone(), cause)).is_some_and(|standing| !standing.told.is_empty())
     }
 
     /// Whether it has stood for some time, by itself or with its topic.
@@ -343,6 +348,25 @@ mod tests {
         table.hints(scope(), Cause::Topic, "unknown", at(7));
         assert_eq!(table.unsaid(at(20)), []);
         assert_eq!(table.moves(&scope(), Cause::Topic, at(20)), Some(Duration::from_secs(17)));
+    }
+
+    #[test]
+    fn a_hint_does_not_pass_for_the_cause() {
+        let mut table = Standstills::default();
+        table.hints(Scope::Sink, Cause::Group, "not taken back", at(0));
+        assert_eq!(table.unsaid(at(5)).len(), 1);
+        assert!(!table.is_told(&Scope::Sink, Cause::Group));
+        assert!(table.stands(Scope::Sink, Cause::Group, "full", "full", at(6)));
+        assert!(table.is_told(&Scope::Sink, Cause::Group));
+    }
+
+    #[test]
+    fn a_cause_without_an_end_does_not_lapse_with_the_one_before_it() {
+        let mut table = Standstills::default();
+        table.stands_for(Duration::from_secs(5), Scope::Sink, Cause::Login, "", "refused", at(0));
+        table.stands(Scope::Sink, Cause::Login, "token", "no token", at(1));
+        table.tidy(at(60), |_| true, |_| false);
+        assert_eq!(table.lasting(at(60)).map(|(.., reason)| reason).collect::<Vec<_>>(), ["no token"]);
     }
 
     #[test]

@@ -2,8 +2,7 @@
 
 use super::*;
 use crate::config::show_duration;
-use crate::diagnose::brokers;
-use crate::kafka::{ErrorCode, refusal};
+use crate::kafka::{ErrorCode, GroupProtocol, refusal};
 use crate::supervisor::state::HaltState;
 use crate::writer::Break;
 
@@ -145,9 +144,8 @@ impl<S: Store> Supervisor<S> {
 
     /// The group has given up on us, and a join that gets no answer is silent for minutes.
     pub(super) fn awaits_group(&self) {
-        let properties = self.settings.properties().unwrap_or_default();
         // There nothing tells a member that is back without partitions from one that is not back.
-        if properties.get("group.protocol").is_some_and(|protocol| protocol == "consumer") {
+        if self.settings.protocol == GroupProtocol::Consumer {
             return;
         }
         let why = format!(
@@ -169,7 +167,7 @@ impl<S: Store> Supervisor<S> {
 
     /// Most of what the client says is for information. A refusal it says as well, and asks again for ever.
     pub(super) fn client_says(&mut self, code: ErrorCode, reason: &str) {
-        if brokers::is_login_refused(code, reason) {
+        if refusal::is_of_login(code, reason) {
             return self.login_refused(reason);
         }
         let properties = self.settings.properties().unwrap_or_default();
@@ -251,7 +249,7 @@ impl<S: Store> Supervisor<S> {
                 Over::ClientLost
             }
             // Told with what mends it, when that was news.
-            FatalKind::Other(_) if self.live.standstills().holds(&Scope::Sink, Cause::Group) => {
+            FatalKind::Other(_) if self.live.standstills().is_told(&Scope::Sink, Cause::Group) => {
                 Over::ClientLost
             }
             FatalKind::Other(name) => {
