@@ -127,7 +127,8 @@ async fn c131_an_old_backend_that_still_runs_is_waited_out_and_its_commit_comes_
     proxy.wait_for(|seen| seen.held == 1).await;
     let (commits, rows) = (proxy.seen().commits_applied, rig.schema.count(&rig.topic).await);
     rig.all_once().await;
-    assert!(rows < rig.expected() && proxy.seen().commits_applied > commits, "by another COMMIT");
+    assert!(rows < rig.expected(), "they came by another COMMIT");
+    proxy.wait_for(move |seen| seen.commits_applied > commits).await;
     let settled = metric::sum(&address, "oncesink_in_doubt_total", &["settled=\"not_applied\""]).await;
     assert_eq!(settled, 1.0, "{}", process.text());
     proxy.release();

@@ -68,7 +68,7 @@ async fn a_commit_without_an_answer_is_in_doubt_and_settled_once<P: Place>() {
         proxy.arm(Point::CommitOf(rig.topic.clone()), action);
         rig.produce(10).await;
         rig.all_once().await;
-        assert_eq!(proxy.seen().cuts, 1, "the COMMIT was cut");
+        proxy.wait_for(|seen| seen.cuts == 1).await;
         let is_settled = |scrape: &Scrape| scrape.sum("oncesink_in_doubt_total", &[]) > 0.0;
         let scrape = scraped(&http, |scrape| caught_up(&rig, scrape) && is_settled(scrape)).await;
         let of = |name: &str, labels: &[(&str, &str)]| scrape.value(name, labels).unwrap();
