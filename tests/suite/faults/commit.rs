@@ -204,6 +204,10 @@ async fn meanwhile(stem: &str, order: &str, verdict: &str) {
     rig.schema.execute_unguarded(&order.replace("@topic@", &rig.topic)).await;
     proxy.release();
     rig.all_once().await;
+    let said = process.wait_for_line(|line| line.text.contains("settled: "), PATIENCE).await;
+    // Where a look at the row was first, our own next claim may have fenced the settle off.
+    let overtaken = said.text.contains("settled: fenced") && process.text().contains("changed from outside");
+    let verdict = if overtaken { "fenced" } else { verdict };
     let settled =
         metric::sum(&address, "oncesink_in_doubt_total", &[&format!("settled=\"{verdict}\"")]).await;
     assert_eq!(settled, 1.0, "{}", process.text());

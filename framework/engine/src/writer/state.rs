@@ -482,21 +482,21 @@ impl WriterState {
         }
         let Some(mut run) = self.queue.pop_front() else { return };
         self.phase = Phase::Idle;
-        let (mut mine, mut fenced) = (Vec::new(), Vec::new());
+        let (mut mine, mut released, mut fenced) = (Vec::new(), Vec::new(), Vec::new());
         for (mut held, verdict) in run.held.drain(..).zip(verdicts) {
             match *verdict {
-                _ if held.released => {}
+                Settled::Fenced if held.released => {}
                 Settled::Fenced => fenced.push(held),
+                Settled::Mine { offset, .. } if held.released => released.push((held, offset)),
                 Settled::Mine { offset, fence } => {
                     self.adopt(&mut held, fence, effects);
                     mine.push((held, offset));
                 }
             }
         }
-        let verdict = verdict(&mine);
-        if !mine.is_empty() || !fenced.is_empty() {
-            effects.push(Effect::Verdict(verdict));
-        }
+        // Nothing more is done for what was released meanwhile, but what became of the transaction is told all the same.
+        let verdict = verdict(if mine.is_empty() { &released } else { &mine });
+        effects.push(Effect::Verdict(verdict));
         for held in fenced {
             self.give_up(held, Gone::NotMine, effects);
         }

@@ -42,7 +42,7 @@ impl OutsideChanges {
     /// Whether a claim that met this fence and offset under its lock has found a rewind: below the offset that was certain, and not by anybody else's word.
     pub(crate) fn went_back(&self, partition: &Partition, previous: Fence, offset: i64) -> bool {
         let (Some(fence), Some(stored)) = (partition.fence, partition.stored) else { return false };
-        // A writer that has let go of the partition meanwhile does not say what its settle found.
+        // A writer that has let go of the partition meanwhile does not report the fence of its settle.
         let settled = self.settles.values().any(|token| *token == previous.token);
         let ours = previous.token == fence.token || previous.epoch < fence.epoch || settled;
         ours && offset < stored

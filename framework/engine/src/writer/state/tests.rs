@@ -282,6 +282,22 @@ fn in_doubt_is_settled_before_anything_runs_and_the_parts_still_mine_decide() {
     }
 }
 
+#[test]
+fn a_settle_is_told_although_its_partition_was_released_meanwhile() {
+    for (found, verdict) in [
+        (mine(2), Verdict::Applied),
+        (mine(0), Verdict::NotApplied),
+        (mine(-1), Verdict::Rewound),
+        (Settled::Fenced, Verdict::Fenced),
+    ] {
+        let (mut writer, _) = gathered(1, 2);
+        writer.step(Event::InDoubt);
+        writer.step(Event::Released { place: place(0), claim: claim(0), finish: false });
+        assert_eq!(writer.step(Event::Settled { verdicts: vec![found] }), [Effect::Verdict(verdict)]);
+        assert!(writer.is_idle());
+    }
+}
+
 fn mine(offset: i64) -> Settled {
     Settled::Mine { offset, fence: fence(2) }
 }
