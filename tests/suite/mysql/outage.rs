@@ -15,10 +15,15 @@ async fn a_server_killed_and_restarted_again_and_again_keeps_each_row_once() {
     outage::server_killed(rig, || server.kill9(), async || server.restart().await).await;
 }
 
-/// Its log goes to the disk once a second. What a crash takes is noticed by the process that runs on.
+/// Its log goes to the disk now and then. What a crash takes is noticed by the process that runs on.
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_server_that_does_not_wait_for_the_disk_loses_is_read_again() {
-    let server = MysqlServer::start_with(&[("innodb_flush_log_at_trx_commit", "0")]).await;
+    let lazy = [
+        ("innodb_flush_log_at_trx_commit", "0"),
+        // By default once a second, which a busy machine needs to get from the last commit to the crash.
+        ("innodb_flush_log_at_timeout", "2700"),
+    ];
+    let server = MysqlServer::start_with(&lazy).await;
     let mut rig = Rig::<Mysql>::on_server(&server, "lazy_log", 2).await;
     rig.sink_lines = "batch = { rows = 50 }".into();
     let process = rig.run();

@@ -15,10 +15,22 @@ pub(crate) struct Workdir(PathBuf);
 
 impl Workdir {
     pub(crate) fn new(stem: &str) -> Self {
+        Self::within(&std::env::temp_dir(), stem)
+    }
+
+    /// The same for a program that works otherwise in `/dev/shm` than on a disk.
+    pub(crate) fn on_disk(stem: &str) -> Self {
+        Self::within(&on_disk(), stem)
+    }
+
+    fn within(parent: &Path, stem: &str) -> Self {
         static SWEEP: Once = Once::new();
-        SWEEP.call_once(sweep);
+        SWEEP.call_once(|| {
+            sweep(&std::env::temp_dir());
+            sweep(&on_disk());
+        });
         let name = format!("{PREFIX}{}-{}", std::process::id(), crate::unique(stem));
-        let path = std::env::temp_dir().join(name);
+        let path = parent.join(name);
         fs::create_dir_all(&path).expect("making a work folder");
         Self(path)
     }
@@ -35,8 +47,13 @@ impl Drop for Workdir {
     }
 }
 
-fn sweep() {
-    let Ok(entries) = fs::read_dir(std::env::temp_dir()) else { return };
+fn on_disk() -> PathBuf {
+    let usual = std::env::temp_dir();
+    if usual.starts_with("/dev/shm") { "/tmp".into() } else { usual }
+}
+
+fn sweep(parent: &Path) {
+    let Ok(entries) = fs::read_dir(parent) else { return };
     for entry in entries.flatten() {
         let name = entry.file_name();
         let owner = name.to_str().and_then(|name| name.strip_prefix(PREFIX)?.split('-').next());

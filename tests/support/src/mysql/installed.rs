@@ -23,7 +23,7 @@ pub(super) struct Installed {
     pub(super) program: PathBuf,
     /// For the names of templates, such as `mariadb-10.11.19`.
     name: String,
-    is_mariadb: bool,
+    pub(super) is_mariadb: bool,
 }
 
 /// What only holds when the data folder has had it from its beginning.

@@ -71,7 +71,9 @@ impl MysqlServer {
     }
 
     fn launch_on(disk: Option<PathBuf>, settings: Vec<(String, String)>) -> Self {
-        let folder = Workdir::new("mysql");
+        // MariaDB takes /dev/shm for persistent memory and maps its log there: a crash would lose nothing, whatever the settings.
+        let folder =
+            if Installed::chosen().is_mariadb { Workdir::on_disk("mysql") } else { Workdir::new("mysql") };
         let mut copy = Command::new("cp");
         copy.arg("-r").arg(Installed::chosen().template(&settings)).arg(folder.path().join("data"));
         run(copy);
