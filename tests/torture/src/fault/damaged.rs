@@ -8,6 +8,7 @@ use oncesink_test_support::kafka::FlippedBit;
 
 use super::{Fault, Kind, Missed};
 use crate::arena::{Arena, PATIENCE, SECOND};
+use crate::crew::Instance;
 use crate::dice::Dice;
 use crate::producers;
 use crate::run::Direction;
@@ -16,6 +17,15 @@ pub(crate) const KIND: Kind =
     Kind::new("damaged_batch", 8, |dice| Box::new(Damaged { dice, flipped: None, place: (0, 0), said: 0 }))
         .at_least_minutes(10)
         .going(Direction::FROM_KAFKA);
+
+/// The last words of an instance that librdkafka ends over such a batch, as docs/guarantees.md says it may.
+const ABORTED: &str = "Assertion `rd_slice_abs_offset(new_slice) <= new_slice->end' failed";
+
+/// The place of one that has ended so.
+fn aborted(arena: &Arena) -> Option<usize> {
+    let has_aborted = |one: &Instance| !one.process.is_running() && one.process.text().contains(ABORTED);
+    arena.crew.running.iter().position(has_aborted)
+}
 
 struct Damaged {
     dice: Dice,
@@ -30,6 +40,20 @@ impl Damaged {
     /// The words of an instance that was given no record.
     fn words(&self) -> String {
         format!("{SECOND}/{}: Error on its queue; reading again", self.place.0)
+    }
+
+    /// Until the mended record is written, whoever has ended over it is started again.
+    async fn revive(&self, arena: &mut Arena) -> Result<(), Missed> {
+        let (partition, offset) = self.place;
+        for _ in 0..=arena.crew.running.len() {
+            let is_written = async || arena.stored_of(SECOND).await.get(partition as usize) > Some(&offset);
+            let is_decided = async || aborted(arena).is_some() || is_written().await;
+            arena.until("the mended record is written", is_decided).await?;
+            let Some(place) = aborted(arena) else { return Ok(()) };
+            arena.say(&format!("librdkafka has ended instance {place} over it; starting it again"));
+            arena.crew.restart(place);
+        }
+        Err(Missed("instances end over a batch that is mended".into()))
     }
 }
 
@@ -58,7 +82,8 @@ impl Fault for Damaged {
 
     async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
         let words = self.words();
-        arena.until("an instance is given no record", async || arena.crew.said(&words) > self.said).await?;
+        let is_met = async || arena.crew.said(&words) > self.said || aborted(arena).is_some();
+        arena.until("an instance is given no record", is_met).await?;
         let (partition, offset) = self.place;
         match arena.stored_of(SECOND).await.get(partition as usize) {
             Some(stored) if *stored <= offset => Ok(()),
@@ -70,9 +95,8 @@ impl Fault for Damaged {
 
     async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
         arena.second.release();
-        if let Some(flipped) = self.flipped.take() {
-            flipped.mend();
-        }
-        Ok(())
+        let Some(flipped) = self.flipped.take() else { return Ok(()) };
+        flipped.mend();
+        self.revive(arena).await
     }
 }
