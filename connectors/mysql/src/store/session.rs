@@ -205,8 +205,9 @@ async fn refused(error: sqlx::Error, options: &MySqlConnectOptions) -> Failure {
         );
         return failure;
     }
-    // Of one table it is a sick object; the database itself is what a person must mend.
-    if number == Some(1044) {
+    // Of one table it is a sick object; the database itself is what a person must mend. So is an account that MariaDB has blocked or locked, by numbers that
+    // MySQL has for something else, though never at a login.
+    if matches!(number, Some(1044 | 4150 | 4151)) {
         failure.class = Class::Fatal;
     }
     if number == Some(1045)
@@ -225,6 +226,7 @@ async fn refused(error: sqlx::Error, options: &MySqlConnectOptions) -> Failure {
         Some(3159) => "The server demands TLS: write ssl-mode=VERIFY_IDENTITY into the target's url",
         Some(1049) => "Create it, or name another in the target's url",
         Some(1130) => "Make an account for this host, or connect from another",
+        Some(4150 | 4151) => "Unlock it: ALTER USER .. ACCOUNT UNLOCK",
         None if unreachable => CHECK_ADDRESS,
         _ => return failure,
     };

@@ -379,21 +379,3 @@ async fn after_a_rollback_that_left_rows_behind_nothing_more_is_begun() {
         assert!(failure.message.contains("ENGINE = InnoDB"), "{failure}");
     }
 }
-
-/// MySQL refuses them inside XA; by ordinary means nobody can change that for a session, so that trying again mends nothing.
-#[tokio::test]
-async fn a_temporary_table_that_mysql_refuses_ends_the_sink_with_the_remedy() {
-    let bench = Bench::with_rows("guard_temporary", 1).await;
-    if bench.is_mariadb().await {
-        return;
-    }
-    bench.schema.execute("CREATE PROCEDURE makes() CREATE TEMPORARY TABLE passing (n int)").await;
-    let store = bench.store();
-    for sql in ["CREATE TEMPORARY TABLE brief (n int)", "CALL makes()"] {
-        let mut tx = bench.begun(&store, Statements::Foreign).await;
-        let failure = Failure::from(tx.sql().execute(sql).await.expect_err(sql));
-        assert_eq!(failure.class, Class::Fatal, "{failure}");
-        assert!(failure.message.contains("write into a permanent one"), "{failure}");
-        drop(store.rollback(tx).await);
-    }
-}

@@ -12,6 +12,7 @@ mod held;
 mod lost;
 mod migrate;
 mod register;
+mod reports;
 mod secured;
 mod sessions;
 mod settle;
