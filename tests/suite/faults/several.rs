@@ -91,3 +91,38 @@ async fn one_that_fails_later_does_not_end_the_other_and_4_is_for_all_of_them() 
     assert_eq!(rig.schema.count("copy").await, 60);
     assert_eq!((end(usurper).await, end(other).await), (0, 0));
 }
+
+mod reports {
+    use oncesink_test_support::eventually;
+    use oncesink_test_support::scrape::Http;
+
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn one_of_two_without_its_table_is_seen_everywhere_and_begins_when_it_is_there() {
+        let mut rig = Rig::new("several_seen", 2).await;
+        rig.produce(10).await;
+        let file = file(&rig, "late");
+        let process = launch(&file, &["run"]).start();
+        let http = Http::of(&process).await;
+        let why = "no table late";
+        says(&process, &["first: ", why]).await;
+        rig.all_once().await;
+        let up = async |sink| http.scrape().await.value("oncesink_sink_up", &[("sink", sink)]);
+        let only_the_first = async || {
+            let (status, text) = http.get("/readyz").await;
+            let ups = (up("first").await, up("second").await);
+            (status == 503 && text.contains(why) && ups == (Some(0.0), Some(1.0))).then_some(())
+        };
+        eventually(PATIENCE, only_the_first).await;
+        let (_, lines) = launch(&file, &["status"]).run(PATIENCE).await;
+        assert!(lines.iter().any(|line| line.text.contains("first") && line.text.contains(why)), "{lines:?}");
+
+        rig.schema.execute(&format!("CREATE TABLE late (LIKE \"{}\")", rig.topic)).await;
+        rig.rows_reach_in("late", rig.expected()).await;
+        eventually(PATIENCE, || async { (http.get("/readyz").await.0 == 200).then_some(()) }).await;
+        assert_eq!(up("first").await, Some(1.0));
+        assert_eq!(end(process).await, 0);
+        assert_eq!(rig.schema.count("late").await, rig.expected());
+    }
+}

@@ -6,7 +6,7 @@ use oncesink_test_support::process::{Line, Process};
 use oncesink_test_support::scrape::Http;
 use oncesink_test_support::{eventually, eventually_within};
 
-use crate::harness::{PATIENCE, Place, Rig, on_both, row};
+use crate::harness::{Home, PATIENCE, Place, Rig, Sqlite, on_both, row};
 
 on_both!(
     a_start_whose_first_records_are_all_bad_does_not_begin,
@@ -162,4 +162,19 @@ async fn what_would_let_a_published_table_be_changed_is_told_while_it_runs() {
     rig.all_once().await;
     end(process).await;
     rig.schema.execute(&format!("DROP PUBLICATION p_{schema}")).await;
+}
+
+/// The other servers refuse it themselves. SQLite would keep it, and give bytes that are no text to whoever reads the field.
+#[tokio::test(flavor = "multi_thread")]
+async fn half_of_a_surrogate_pair_in_a_document_is_a_dead_letter_on_sqlite() {
+    let mut rig = Rig::<Sqlite>::of("half_a_pair", 1).await;
+    rig.sink_lines = "on_bad_record = \"dead-letter\"".to_owned();
+    rig.schema.execute(&format!("ALTER TABLE \"{}\" ADD COLUMN extra json", rig.topic)).await;
+    let values = [r#"{"extra":{"emoji":"\ud83c"}}"#, r#"{"extra":{"emoji":"\ud83c\udf89"}}"#];
+    rig.kafka.produce(&rig.topic, values.map(|value| Record::to(0).value(value))).await;
+    rig.run_until_end().await;
+    let kept = format!("SELECT json_extract(extra, '$.emoji') FROM \"{}\"", rig.topic);
+    assert_eq!(rig.schema.texts(&kept).await, ["🎉"]);
+    let letters = "SELECT record_offset || ' ' || reason || ' ' || target_column FROM oncesink_dead_letters";
+    assert_eq!(rig.schema.texts(letters).await, ["0 invalid_json extra"]);
 }

@@ -29,29 +29,6 @@ fn command(stage: &Stage, folder: &Path, verb: &str) -> Launch {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_connection_reads_no_list_of_certificates_and_trusts_the_same() {
-    let (mut stage, folder) = (Stage::new("authorities", 1).await, tempfile::tempdir().unwrap());
-    let list = folder.path().join("list.crt");
-    let (strange, ours) = (stage.secured.strange_ca(), stage.secured.ca());
-    only_of_the_system(&mut stage, folder.path(), &strange);
-    let (code, lines) = command(&stage, folder.path(), "check").run(PATIENCE).await;
-    assert!(code == 3 && lines.iter().any(|line| line.text.contains("sslrootcert")), "{lines:#?}");
-
-    only_of_the_system(&mut stage, folder.path(), &ours);
-    stage.rig.produce(1).await;
-    let _process = command(&stage, folder.path(), "run").start();
-    stage.rig.all_once().await;
-    // Whoever opens it from now on waits for ever.
-    fs::remove_file(&list).unwrap();
-    nix::unistd::mkfifo(&list, Mode::S_IRWXU).unwrap();
-    let end =
-        format!("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '{}'", stage.name);
-    stage.rig.schema.execute(&end).await;
-    stage.rig.produce(1).await;
-    stage.rig.all_once().await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn the_file_reads_the_variable_of_the_list_as_it_was_given() {
     let (mut stage, folder) = (Stage::new("authorities", 1).await, tempfile::tempdir().unwrap());
     let ours = stage.secured.ca();
@@ -59,4 +36,33 @@ async fn the_file_reads_the_variable_of_the_list_as_it_was_given() {
     stage.rig.kafka_lines.push_str("ssl.ca.location = \"${env:SSL_CERT_FILE}\"\n");
     let (code, lines) = command(&stage, folder.path(), "check").run(PATIENCE).await;
     assert_eq!(code, 0, "{lines:#?}");
+}
+
+mod reports {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_connection_reads_no_list_of_certificates_and_trusts_the_same() {
+        let (mut stage, folder) = (Stage::new("authorities", 1).await, tempfile::tempdir().unwrap());
+        let list = folder.path().join("list.crt");
+        let (strange, ours) = (stage.secured.strange_ca(), stage.secured.ca());
+        only_of_the_system(&mut stage, folder.path(), &strange);
+        let (code, lines) = command(&stage, folder.path(), "check").run(PATIENCE).await;
+        assert!(code == 3 && lines.iter().any(|line| line.text.contains("sslrootcert")), "{lines:#?}");
+
+        only_of_the_system(&mut stage, folder.path(), &ours);
+        stage.rig.produce(1).await;
+        let _process = command(&stage, folder.path(), "run").start();
+        stage.rig.all_once().await;
+        // Whoever opens it from now on waits for ever.
+        fs::remove_file(&list).unwrap();
+        nix::unistd::mkfifo(&list, Mode::S_IRWXU).unwrap();
+        let end = format!(
+            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '{}'",
+            stage.name
+        );
+        stage.rig.schema.execute(&end).await;
+        stage.rig.produce(1).await;
+        stage.rig.all_once().await;
+    }
 }

@@ -42,17 +42,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn instants_end_where_the_server_ends_them() {
-        for (late, last) in [(false, "2038-01-19 03:14:07"), (true, "2106-02-07 06:28:15")] {
-            let beyond = if late { LATE_BEYOND } else { TIMESTAMP_BEYOND };
-            let mut text = Vec::new();
-            timestamp(beyond - 1, 0, late, &mut text).unwrap();
-            assert_eq!(std::str::from_utf8(&text).unwrap(), last);
-            assert!(timestamp(beyond, 0, late, &mut text).is_err());
-        }
-    }
-
-    #[test]
     fn every_day_is_written_as_the_calendar_has_it() {
         let first = -719_162; // 0001-01-01
         let last = 2_932_896; // 9999-12-31
@@ -65,5 +54,21 @@ mod tests {
         }
         assert!(date(first - 1, &mut text).is_err() && date(last + 1, &mut text).is_err());
         assert!(date(i64::MIN, &mut text).is_err() && date(i64::MAX, &mut text).is_err());
+    }
+}
+
+#[cfg(test)]
+mod reports {
+    use super::*;
+
+    #[test]
+    fn instants_end_where_the_server_ends_them() {
+        for (late, last) in [(false, "2038-01-19 03:14:07"), (true, "2106-02-07 06:28:15")] {
+            let beyond = if late { LATE_BEYOND } else { TIMESTAMP_BEYOND };
+            let mut text = Vec::new();
+            timestamp(beyond - 1, 0, late, &mut text).unwrap();
+            assert_eq!(std::str::from_utf8(&text).unwrap(), last);
+            assert!(timestamp(beyond, 0, late, &mut text).is_err());
+        }
     }
 }

@@ -108,6 +108,21 @@ async fn what_only_the_server_finds_wrong_with_a_value_is_a_bad_record_on_mysql(
 }
 
 #[tokio::test]
+async fn a_broken_constraint_is_named_for_the_dead_letter_on_mysql() {
+    let sql = "CREATE TABLE owners (id int PRIMARY KEY);
+        CREATE TABLE t (id int, n int, owner int, CONSTRAINT one_each UNIQUE (id), CONSTRAINT positive CHECK (n > 0),
+            CONSTRAINT owned FOREIGN KEY (owner) REFERENCES owners (id));
+        INSERT INTO t (id) VALUES (1)";
+    let fixture = Fixture::new("constraints", sql).await;
+    for (record, name) in
+        [(r#"{"id":1}"#, "one_each"), (r#"{"id":2,"n":0}"#, "positive"), (r#"{"id":2,"owner":7}"#, "owned")]
+    {
+        let found = failure(fixture.put(r#"{"table":{"mode":"insert"}}"#, &[record]).await.unwrap_err());
+        assert_eq!(found.data.and_then(|data| data.column).as_deref(), Some(name), "{record}");
+    }
+}
+
+#[tokio::test]
 async fn an_ordinary_double_within_a_document_is_taken_on_mysql() {
     let fixture = Fixture::new("doubles", "CREATE TABLE t (id int PRIMARY KEY, h json)").await;
     let record = r#"{"id":1,"h":{"lat":52.520006599999995,"sum":0.30000000000000004}}"#;
