@@ -12,15 +12,17 @@ async fn one_that_was_deleted_stops_the_relay_until_a_reset() {
     shop.once(1..=3).await;
     shop.kafka.delete_topic(&shop.ledger()).await;
     logs(&relay, "does not exist. Run: oncesink migrate").await;
-    // Not before: the rows must wait, and a busy broker may still take a record for a topic that it calls deleted.
+    // Not before: a busy broker may still take a record for a topic that it calls deleted.
     shop.write(4..=6).await;
     shop.says(&["migrate"], 0, "created topic").await;
     logs(&relay, "deleted and created again").await;
     shop.says(&["check"], PREFLIGHT, "oncesink reset").await;
+    // Those may have gone through the new ledger before its id was seen, and of an empty outbox a reset asks nothing. These wait for certain.
+    shop.write(7..=9).await;
     let reset = ["reset", &shop.name, &shop.ledger(), "--to", "earliest", "--reason", "x", "--write-again"];
     shop.says(&reset[..7], REFUSED, "nobody knows whether the first rows").await;
     shop.says(&reset, 0, "to 0").await;
-    shop.once(1..=6).await;
+    shop.once(1..=9).await;
     ends(&relay).await;
 }
 
