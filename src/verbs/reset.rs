@@ -186,7 +186,9 @@ async fn refuse_doubles(
             order.topic.target.strip_prefix(&format!("{}: ", sink.name)).unwrap_or(&order.topic.target);
         let (rows, first) = match sink.target.cluster() {
             Some(_) => ("records", ""),
-            None => ("rows", "remove their rows first, and "),
+            None => {
+                ("rows", "remove their rows first (no others: older records may have left the topic), and ")
+            }
         };
         let stored =
             command_hints::command(format_args!("reset {} {topic} --to stored --reason \"...\"", sink.name));

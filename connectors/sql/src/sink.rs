@@ -128,14 +128,14 @@ impl<D: Database, C> TableSink<D, C> {
             .all_of(topic)
             .unwrap_or_default()
             .into_iter()
-            .filter(|mapping| mapping.doubles() && mapping.absent.is_none())
+            .filter(|mapping| (mapping.doubles() || mapping.may_double()) && mapping.absent.is_none())
         {
             // Of a statement no table is known, and the rows that are updated are there anyway: these go by whether anybody has written the topic here.
             let holds = if mapping.is_statement() || mapping.mode == Mode::Update {
-                D::feeds(tx)
-                    .await?
-                    .iter()
-                    .any(|feed| feed.0 == topic && feed.2 > 0 && feeds(feed, &mapping.table.display()))
+                Self::was_fed(tx, topic, &mapping.table).await?
+            } else if mapping.may_double() {
+                // Rows from elsewhere are what this mode is for.
+                Self::was_fed(tx, topic, &mapping.table).await? && D::holds_rows(tx, &mapping.table).await?
             } else {
                 D::holds_rows(tx, &mapping.table).await?
             };
@@ -144,6 +144,12 @@ impl<D: Database, C> TableSink<D, C> {
             }
         }
         Ok(false)
+    }
+
+    /// Whether any group has written this topic into this table.
+    async fn was_fed(tx: &mut D::Tx, topic: &str, table: &D::Table) -> Result<bool, SinkError> {
+        let all = D::feeds(tx).await?;
+        Ok(all.iter().any(|feed| feed.0 == topic && feed.2 > 0 && feeds(feed, &table.display())))
     }
 
     /// Turns a batch into what is written.

@@ -190,6 +190,19 @@ impl<T: Table> Mapping<T> {
         (self.mode == Mode::Insert && !self.replaces()) || !self.merge.sums.is_empty()
     }
 
+    /// Whether it leaves it to the table's indexes to know a record that comes again, and none of them is sure to: a column that the database fills, or that may
+    /// stay null, tells no row from its double.
+    pub(crate) fn may_double(&self) -> bool {
+        let columns = self.table.columns();
+        let is_carried = |name: &String| columns.iter().any(|column| column.name == *name && column.required);
+        let is_sure = || {
+            let primary = self.table.primary_key();
+            (!primary.is_empty() && primary.iter().all(is_carried))
+                || (0..columns.len()).any(|nth| columns[nth].required && self.table.check_key(&[nth]).is_ok())
+        };
+        self.mode == Mode::InsertIgnore && self.key.is_empty() && !is_sure()
+    }
+
     /// Whether it goes by the event that deletes and passes over the tombstone behind it, which has no value to tell its table or its version.
     pub(super) fn ignores_tombstones(&self) -> bool {
         let version = self.merge.version.and_then(|column| self.sources[column].as_ref());

@@ -6,7 +6,7 @@ use oncesink_test_support::{eventually, eventually_within};
 
 use super::room::Room;
 use crate::command::{Ended, ended};
-use crate::harness::{PATIENCE, Place, Rig, on_both};
+use crate::harness::{Home, PATIENCE, Place, Rig, on_both};
 
 on_both!(
     after_a_rename_the_log_leads_on_from_the_stored_offsets,
@@ -103,6 +103,42 @@ async fn a_reset_does_not_double_rows_without_a_word<P: Place>() {
     reset(&format!("reset {topic} --to earliest --reason x")).await.done();
     rig.run_until_end().await;
     rig.each_once().await;
+}
+
+/// A number that the database gives is another one each time, so nothing is ignored.
+async fn insert_ignore_is_no_cover_where_no_index_knows_a_record<P: Home>() {
+    let mut rig = Rig::<P>::of("ignores_nothing", 1).await;
+    let topic = rig.topic.clone();
+    let serial = if P::KIND == "sqlite" { "integer" } else { "serial" };
+    let table = |seq: &str| {
+        format!(
+            "DROP TABLE {topic}; CREATE TABLE {topic} (id {serial} PRIMARY KEY, partition_id integer, seq bigint {seq}, note text, amount numeric(12,2));
+             INSERT INTO {topic} (seq) VALUES (-1)"
+        )
+    };
+    rig.schema.execute(&table("")).await;
+    rig.sink_lines = "table.mode = \"insert-ignore\"".to_owned();
+    rig.produce(5).await;
+    // A row from elsewhere is no reason to refuse.
+    rig.run_until_end().await;
+    let reset = ["reset", &topic, "--to", "earliest", "--reason", "x"];
+    ended(rig.command(&reset).run(PATIENCE).await).failed(1, "up to 5 records that were written already");
+    let renamed = rig.config().replace(&format!("group = \"{topic}\""), &format!("group = \"{topic}-new\""));
+    ended(launch(&renamed, &["run", "--until-end"]).run(PATIENCE).await).failed(3, "holds rows already");
+    assert_eq!(rig.schema.count(&topic).await, 6);
+
+    rig.schema.execute(&table("NOT NULL UNIQUE")).await;
+    for _ in 0..2 {
+        ended(rig.command(&reset).run(PATIENCE).await).done();
+        rig.run_until_end().await;
+        assert_eq!(rig.schema.count(&topic).await, 6);
+    }
+}
+
+mod keyless {
+    use super::insert_ignore_is_no_cover_where_no_index_knows_a_record;
+
+    crate::harness::on_all!(insert_ignore_is_no_cover_where_no_index_knows_a_record);
 }
 
 /// The offsets say something about the log that they were stored for, and nothing about another one.
