@@ -16,6 +16,8 @@ pub struct Account {
     pub left_out: Vec<String>,
     /// How many of the rows' fields go somewhere, and how many they have; none where rows are the values as they stand.
     pub fields: Option<(usize, usize)>,
+    /// Whether a section has a `when`.
+    pub has_conditions: bool,
     /// The sections whose `when` fits none of the records.
     pub unmet: Vec<String>,
     /// What to tell where the file asks for tables after a schema, and none of the records has one.
@@ -64,7 +66,7 @@ impl Account {
             let text = format!(
                 "nothing takes {names}: unknown_fields = \"error\" would make such records bad, \"ignore\" says that it is meant so, \"column:<json column>\" keeps them"
             );
-            remarks.push(("unknown_fields".to_owned(), text));
+            remarks.push((format!("unknown_fields {names}"), text));
         }
         remarks
     }

@@ -178,3 +178,26 @@ async fn half_of_a_surrogate_pair_in_a_document_is_a_dead_letter_on_sqlite() {
     let letters = "SELECT record_offset || ' ' || reason || ' ' || target_column FROM oncesink_dead_letters";
     assert_eq!(rig.schema.texts(letters).await, ["0 invalid_json extra"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_part_of_an_object_that_comes_later_and_alone_is_named() {
+    let mut rig = Rig::new("late_part", 1).await;
+    rig.sink_lines = "table.columns.note = \"value.customer.name\"".to_owned();
+    let process = rig.run();
+    says(&process, &["claimed"]).await;
+    let record = Record::to(0).value(r#"{"seq":1,"customer":{"name":"Zoe","late":1}}"#);
+    rig.kafka.produce(&rig.topic, [record]).await;
+    says(&process, &["WARN", "nothing takes customer.late"]).await;
+    end(process).await;
+}
+
+/// With a section that skips the rest, all records would be left out and the end be reached.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_condition_that_no_record_meets_is_told_by_the_start() {
+    let mut rig = Rig::new("unmet", 1).await;
+    rig.sink_lines = "table = [{ when = { \"value.sqe\" = 1 } }, { mode = \"skip\" }]".to_owned();
+    rig.produce(5).await;
+    let process = rig.run();
+    says(&process, &["WARN", "when: no record that was looked at fits section 1"]).await;
+    end(process).await;
+}

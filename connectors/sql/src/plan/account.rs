@@ -94,6 +94,7 @@ impl<T: Table> Mappings<T> {
         });
         let mut account = Account::new(places, left);
         account.fields = Some((known.values().filter(|is_known| **is_known).count(), known.len()));
+        account.has_conditions = topic.mappings().any(|mapping| !mapping.section.when.is_empty());
         account.unmet = unmet.collect();
         account.without_schema = topic.without_schema(records);
         Some(account)

@@ -38,7 +38,9 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
 ) -> Result<(), Failure> {
     let mut patience = if options.schemas.has_registry() { SCHEMAS_MAX } else { Duration::ZERO };
     for (topic, count) in partitions {
-        let names_places = sink.account(topic, &[]).is_some_and(|account| !account.places.is_empty());
+        let names_places = sink
+            .account(topic, &[])
+            .is_some_and(|account| !account.places.is_empty() || account.has_conditions);
         if !names_places && settings.on_bad_record == OnBadRecord::Stop && sink.managed(topic).is_empty() {
             continue;
         }

@@ -17,6 +17,9 @@ const WINDOW: Duration = Duration::from_secs(1);
 /// How often records that are not bad are looked at.
 const REMARKS_EVERY: Duration = Duration::from_secs(10);
 
+/// Fields that go nowhere are named up to here: records may have names without end.
+const FIELDS_MAX: usize = 100;
+
 /// What was told, shared by the writers of a sink.
 #[derive(Debug, Default)]
 pub(crate) struct BadRecordLog(Mutex<Window>, Mutex<Remarks>);
@@ -24,8 +27,10 @@ pub(crate) struct BadRecordLog(Mutex<Window>, Mutex<Remarks>);
 /// What was remarked on, and when records were last looked at for it.
 #[derive(Debug, Default)]
 struct Remarks {
-    looked: Option<Instant>,
+    /// At few and at many: the look at one record must not keep off that at a batch, of which more follows.
+    looked: [Option<Instant>; 2],
     told: BTreeSet<String>,
+    fields: BTreeSet<String>,
 }
 
 impl BadRecordLog {
@@ -46,13 +51,20 @@ impl BadRecordLog {
     }
 
     /// Whether it is time to look at records again.
-    pub(crate) fn looks(&self, now: Instant) -> bool {
+    pub(crate) fn looks(&self, at_many: bool, now: Instant) -> bool {
         let mut remarks = self.1.lock().unwrap_or_else(PoisonError::into_inner);
-        let due = remarks.looked.is_none_or(|last| now.saturating_duration_since(last) >= REMARKS_EVERY);
+        let looked = &mut remarks.looked[usize::from(at_many)];
+        let due = looked.is_none_or(|last| now.saturating_duration_since(last) >= REMARKS_EVERY);
         if due {
-            remarks.looked = Some(now);
+            *looked = Some(now);
         }
         due
+    }
+
+    /// Whether this field of a topic, which goes nowhere, is still to be named.
+    pub(crate) fn is_new_field(&self, topic: &str, field: &str) -> bool {
+        let fields = &mut self.1.lock().unwrap_or_else(PoisonError::into_inner).fields;
+        fields.len() < FIELDS_MAX && fields.insert(format!("{topic} {field}"))
     }
 
     /// Tells a remark on a topic's records, unless one of its name was told before.
@@ -138,8 +150,13 @@ mod tests {
     #[test]
     fn records_are_looked_at_now_and_then() {
         let (told, began) = (BadRecordLog::default(), Instant::now());
-        assert!(told.looks(began) && !told.looks(began) && !told.looks(began + REMARKS_EVERY / 2));
-        assert!(told.looks(began + REMARKS_EVERY));
+        for at_many in [false, true] {
+            let looks = |after| told.looks(at_many, began + after);
+            assert!(looks(Duration::ZERO) && !looks(Duration::ZERO) && !looks(REMARKS_EVERY / 2));
+            assert!(looks(REMARKS_EVERY));
+        }
+        assert!(told.is_new_field("t", "a") && !told.is_new_field("t", "a"));
+        assert_eq!((0..999).filter(|n| told.is_new_field("u", &n.to_string())).count(), FIELDS_MAX - 1);
         told.remark("t", "a", "one");
         told.remark("t", "a", "another");
         assert_eq!(told.1.lock().unwrap().told.len(), 1);

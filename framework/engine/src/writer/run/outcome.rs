@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use super::*;
+use crate::Account;
 use crate::record::Record;
 
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
@@ -88,11 +89,11 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 
     /// Now and then a look at what records have of the places that the file names: what is missing there makes none of them bad.
     fn account(&self, batch: &Batch) {
-        /// Of fewer records nothing follows.
+        /// Of what fewer records lack nothing follows.
         const RECORDS_MIN: usize = 10;
         const RECORDS_MAX: usize = 1_000;
         let Some(opened) = &self.sink else { return };
-        if batch.len() < RECORDS_MIN || !self.settings.told.looks(Instant::now()) {
+        if !self.settings.told.looks(batch.len() >= RECORDS_MIN, Instant::now()) {
             return;
         }
         let mut topics: BTreeMap<&str, Vec<Record<'_>>> = BTreeMap::new();
@@ -100,12 +101,16 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             let records = topics.entry(&part.topic_partition().topic).or_default();
             records.extend(part.records().take(RECORDS_MAX.saturating_sub(records.len())));
         }
-        for (topic, records) in topics.iter().filter(|(_, records)| records.len() >= RECORDS_MIN) {
+        for (topic, records) in topics.iter().filter(|(_, records)| !records.is_empty()) {
             let account = AssertUnwindSafe(|| opened.sink.account(topic, records));
-            let account = catch_unwind(account).ok().flatten().unwrap_or_default();
+            let mut account = catch_unwind(account).ok().flatten().unwrap_or_default();
             if are_unfetched(batch.parts()) {
                 return;
             }
+            if records.len() < RECORDS_MIN {
+                account = Account::new(Vec::new(), account.left_out);
+            }
+            account.left_out.retain(|field| self.settings.told.is_new_field(topic, field));
             for (name, text) in account.remarks() {
                 self.settings.told.remark(topic, &name, &text);
             }
