@@ -338,6 +338,7 @@ pub(crate) trait AnyStore: Send + Sync {
     async fn migrate(&self, adopt: Option<Meaning>) -> Result<Vec<String>, VerbError>;
     async fn migration_text(&self) -> Result<String, VerbError>;
     async fn status(&self, group: &str) -> Result<Vec<StatusRow>, VerbError>;
+    async fn recorded(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure>;
     fn letters(&self) -> Result<Box<dyn Letters + '_>, VerbError>;
     fn tables(&self) -> Result<Box<dyn Tables + '_>, Failure>;
     async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError>;
@@ -387,6 +388,10 @@ impl<S: Operated> AnyStore for Erased<S> {
 
     async fn status(&self, group: &str) -> Result<Vec<StatusRow>, VerbError> {
         self.0.status(group).await
+    }
+
+    async fn recorded(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure> {
+        self.0.recorded(topics).await
     }
 
     fn tables(&self) -> Result<Box<dyn Tables + '_>, Failure> {

@@ -1,12 +1,14 @@
-//! What keeps a sink as a whole from working, as far as another process can find out by itself: the topics, the group, the target. Nothing is joined or written.
+//! What keeps a sink as a whole from working, as far as another process can find out by itself: the topics, the group, the target, our tables. Nothing is joined or written.
 //!
 //! A running sink tells the same at `/readyz`; but it may run elsewhere, or not at all.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use oncesink::config::{KafkaSection, SinkSection};
 use oncesink::kafka::{Monitor, TopicState};
-use oncesink::{SinkError, Topics};
+use oncesink::store::operator_rules::StatusRow;
+use oncesink::{SinkError, TopicPartition, Topics, command_hints};
 
 use super::{Context, cluster, who};
 use crate::exit::Failed;
@@ -24,10 +26,46 @@ pub(crate) async fn of(context: &Context, sink: &SinkSection, silent: Option<Str
         }
     };
     found.extend(target(context, sink, &names).await);
-    if let (Some(_), Ok(store)) = (&sink.dedupe, context.store(sink)) {
+    if let Ok(store) = context.store(sink) {
         found.extend(store.preflight().await.map(|found| found.problems).unwrap_or_default());
     }
     found
+}
+
+/// Partitions whose row somebody has deleted, which therefore stand in no list of rows; each with what mends it.
+pub(crate) async fn without_rows(
+    context: &Context,
+    sink: &SinkSection,
+    rows: &[StatusRow],
+) -> Option<Vec<(TopicPartition, String)>> {
+    // A cluster keeps no count of what was claimed.
+    let store = context.store(sink).ok().filter(|_| sink.target.cluster().is_none())?;
+    let mut topics = Topics::parse(&sink.topics).ok()?.names().to_vec();
+    topics.extend(rows.iter().map(|row| Arc::clone(&row.place.topic)));
+    let topics = Vec::from_iter(BTreeSet::from_iter(topics));
+    let counts = topics.iter().zip(store.recorded(&topics).await.ok()?);
+    let mut places: BTreeSet<TopicPartition> =
+        counts.flat_map(|(topic, count)| cluster::partitions(topic, count.unwrap_or(0))).collect();
+    for row in rows {
+        places.remove(&row.place);
+    }
+    if !places.is_empty() {
+        // A first claim may have come between the rows and the counts.
+        for row in store.status(&sink.group).await.ok()? {
+            places.remove(&row.place);
+        }
+    }
+    let told = places.into_iter().map(|place| {
+        let reset =
+            command_hints::command(format_args!("reset {} {place} --to OFFSET --reason \"...\"", sink.name));
+        (
+            place,
+            format!(
+                "its row was deleted, and what it wrote is in its table still. To go on behind that: {reset}"
+            ),
+        )
+    });
+    Some(told.collect())
 }
 
 async fn in_kafka(

@@ -42,7 +42,7 @@ impl Line {
     }
 }
 
-/// What keeps a sink as a whole from working; for machines it stands among the partitions, without one.
+/// What no row tells: why a sink as a whole does not work, or a partition that has none. For machines it stands among the partitions.
 #[derive(Debug, Serialize)]
 struct Obstacle {
     sink: String,
@@ -57,6 +57,16 @@ impl Obstacle {
     fn of(sink: &SinkSection, state_reason: String) -> Self {
         let (sink, group) = (sink.name.clone(), sink.group.clone());
         Self { sink, group, topic: None, partition: None, state: "blocked", state_reason }
+    }
+
+    fn without_row(sink: &SinkSection, place: &TopicPartition, reason: String) -> Self {
+        let (topic, partition) = (Some(place.topic.to_string()), Some(place.partition));
+        Self { topic, partition, state: "stuck", ..Self::of(sink, reason) }
+    }
+
+    fn place(&self) -> String {
+        let place = self.topic.as_ref().zip(self.partition);
+        place.map_or_else(|| "-".to_owned(), |(topic, partition)| format!("{topic}/{partition}"))
     }
 }
 
@@ -89,6 +99,9 @@ pub(crate) async fn run(context: &Context) -> Result<Exit, Failed> {
                 let logs = logs(&context.config.kafka, &rows).await;
                 let found = obstacles::of(context, sink, logs.silent.clone()).await;
                 obstacles.extend(found.into_iter().map(|reason| Obstacle::of(sink, reason)));
+                let without = obstacles::without_rows(context, sink, &rows).await.unwrap_or_default();
+                obstacles
+                    .extend(without.into_iter().map(|(place, why)| Obstacle::without_row(sink, &place, why)));
                 outboxes.extend(relay::waiting(context, sink).await);
                 lines.extend(rows.into_iter().map(|row| line(&sink.name, row, &logs)));
             }
@@ -202,7 +215,8 @@ fn text(lines: &[Line], obstacles: &[Obstacle], now: i64) -> String {
         ]
     }));
     rows.extend(obstacles.iter().map(|obstacle| {
-        let cells = [&*obstacle.sink, "-", "-", "-", obstacle.state, "-", "-", &*obstacle.state_reason];
+        let place = obstacle.place();
+        let cells = [&*obstacle.sink, &place, "-", "-", obstacle.state, "-", "-", &*obstacle.state_reason];
         cells.map(ToOwned::to_owned).to_vec()
     }));
     let mut text = table(&rows);

@@ -22,6 +22,9 @@ fn answered(error: &PgDatabaseError) -> Failure {
     let message = match condition(state).or(raised.then_some(RAISED)) {
         Some(condition) => place.describe(condition, error.constraint()),
         None if matches!(state, "26000" | "42P05") => format!("{}. {POOLED}", error.message()),
+        None if state == "42501" && error.routine() == Some("aclcheck_error") => {
+            format!("{}. GRANT what is lacking to the role", error.message())
+        }
         None => error.message().to_owned(),
     };
     let mut failure = Failure::new(class(state), message);

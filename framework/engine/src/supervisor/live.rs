@@ -48,6 +48,8 @@ pub struct LiveSink {
     buffered: Mutex<Vec<Buffered>>,
     /// None while no loop runs: before the start, between two clients, after the end.
     pulse: Mutex<Option<Pulse>>,
+    /// When something was last stored, of whatever partition.
+    stored: Mutex<Option<Instant>>,
     joined: AtomicBool,
     ended: AtomicBool,
     /// Its first partition, which is all of a ledger. Only a relay listens.
@@ -71,6 +73,7 @@ impl LiveSink {
             topics: AtomicUsize::new(0),
             buffered: Mutex::default(),
             pulse: Mutex::new(None),
+            stored: Mutex::new(None),
             joined: AtomicBool::new(false),
             ended: AtomicBool::new(false),
             held: watch::Sender::new(None),
@@ -102,6 +105,10 @@ impl LiveSink {
     pub(crate) fn beat(&self, slowest: Duration) {
         *self.pulse.lock().unwrap_or_else(PoisonError::into_inner) =
             Some(Pulse { at: Instant::now(), slowest });
+    }
+
+    pub(crate) fn has_stored(&self, now: Instant) {
+        *self.stored.lock().unwrap_or_else(PoisonError::into_inner) = Some(now);
     }
 
     /// The loops have ended: nothing is expected of them.
@@ -301,7 +308,10 @@ impl LiveSink {
             true => topics > 0 && topics >= self.topics.load(Ordering::Relaxed),
             false => stands.all(|(.., stands)| stands),
         };
-        if nothing_moves { Err(standing.join("\n")) } else { Ok(()) }
+        // All partitions have one database: one without records says nothing in its favour, only a commit does.
+        let stored = *self.stored.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_out = standstills.since(Cause::Database, now).is_some_and(|since| stored < Some(since));
+        if nothing_moves || is_out { Err(standing.join("\n")) } else { Ok(()) }
     }
 }
 

@@ -132,6 +132,7 @@ impl LogLines {
 
     pub(crate) fn stored(&mut self, place: &TopicPartition, records: usize) {
         self.moves(place);
+        self.live.has_stored(Instant::now());
         self.busy_since.get_or_insert_with(Instant::now);
         self.rows += records as u64;
         self.transactions += 1;

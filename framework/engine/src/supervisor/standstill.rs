@@ -255,6 +255,13 @@ impl Standstills {
         })
     }
 
+    /// When the latest standstill of this cause began, of those that have lasted.
+    pub(crate) fn since(&self, cause: Cause, now: Instant) -> Option<Instant> {
+        let of_it =
+            self.standing.iter().filter(|((_, found), standing)| *found == cause && standing.lasts(now));
+        of_it.map(|(_, standing)| standing.since).max()
+    }
+
     /// What has lasted, the sink as a whole first.
     pub(crate) fn lasting(&self, now: Instant) -> impl Iterator<Item = (&Scope, Cause, &str)> {
         let lasting = self.standing.iter().filter(move |(_, standing)| standing.lasts(now));

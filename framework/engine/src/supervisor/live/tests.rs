@@ -147,6 +147,21 @@ fn a_sink_is_not_ready_where_nothing_of_it_moves_and_says_why() {
 }
 
 #[test]
+fn an_idle_partition_does_not_speak_for_a_database_that_fails_another() {
+    let running = |partition| (partition, Shown { state: "running", stored: None, ends: None });
+    let live = live(&[running(0), running(1)]);
+    live.set_joined(true);
+    let [before, then, later, now] =
+        [0, 1, 2, 10].map(|seconds| Instant::now() + Duration::from_secs(seconds));
+    live.has_stored(before);
+    live.standstills().stands((&TopicPartition::new("t", 0)).into(), Cause::Database, "", "locked", then);
+    assert_eq!(live.ready_at(later), Ok(()), "it may pass");
+    assert_eq!(live.ready_at(now), Err("t/0: locked".to_owned()));
+    live.has_stored(later);
+    assert_eq!(live.ready_at(now), Ok(()), "the other writer commits");
+}
+
+#[test]
 fn a_sink_all_of_whose_topics_are_missing_does_not_work() {
     let live = live(&[]);
     live.set_joined(true);
