@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use oncesink_test_support::process::Launch;
 use oncesink_test_support::scrape::Http;
 use oncesink_test_support::{eventually, eventually_within};
 use rdkafka::consumer::{BaseConsumer, Consumer};
@@ -86,30 +85,6 @@ async fn nothing_is_called_caught_up_while_a_partition_is_blocked_and_the_sink_i
     assert_eq!(said, 1, "{}", process.text());
 }
 
-async fn status(rig: &Rig) -> String {
-    ended(rig.command(&["status"]).run(PATIENCE).await).done()
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn status_tells_of_a_partition_whose_row_was_deleted_and_its_command_doubles_nothing() {
-    let mut rig = Rig::new("still_deleted", 2).await;
-    rig.produce(EACH).await;
-    rig.run_until_end().await;
-    rig.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
-    let told = status(&rig).await;
-    let line = told.lines().find(|line| line.contains(&format!("{}/1", rig.topic))).expect(&told);
-    assert!(line.contains("  stuck  ") && line.contains("its row was deleted"), "{told}");
-    let (_, reset) = line.split_once("oncesink ").expect(line);
-    let reset = reset.replace("OFFSET", &EACH.to_string());
-    let reset = Vec::from_iter(reset.split_whitespace());
-    let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &rig.config());
-    ended(launch.args(reset).run(PATIENCE).await).done();
-    rig.produce(EACH).await;
-    rig.run_until_end().await;
-    rig.all_once().await;
-    assert!(!status(&rig).await.contains("stuck"));
-}
-
 /// No state can be written into the rows then, and the partition of the other writer has nothing to fail with.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_grant_on_the_offsets_that_is_taken_away_is_told_although_one_partition_is_idle() {
@@ -126,7 +101,7 @@ async fn a_grant_on_the_offsets_that_is_taken_away_is_told_although_one_partitio
     let says = "permission denied for table kafka_offsets. GRANT what is lacking";
     process.wait_for_line(move |line| line.text.contains(says), PATIENCE).await;
     readyz_says(&http, 503, says).await;
-    let told = status(&rig).await;
+    let told = ended(rig.command(&["status"]).run(PATIENCE).await).done();
     let line = told.lines().find(|line| line.contains("  blocked  ")).expect(&told);
     rig.schema.execute(line.split_once("Run: ").expect(line).1).await;
     rig.all_once().await;

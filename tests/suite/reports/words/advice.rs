@@ -246,3 +246,21 @@ async fn a_topic_that_was_created_again_is_read_from_its_beginning_by_the_comman
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn status_tells_of_a_partition_whose_row_was_deleted_and_its_command_doubles_nothing() {
+    let mut rig = Rig::new("row_deleted", 2).await;
+    rig.produce(10).await;
+    rig.run_until_end().await;
+    rig.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
+    let config = rig.config();
+    let told = carry_out(&config, "oncesink status").await.done();
+    let line = told.lines().find(|line| line.contains(&format!("{}/1", rig.topic))).expect(&told);
+    assert!(line.contains("  stuck  ") && line.contains("its row was deleted"), "{told}");
+    let reset = &line[line.find("oncesink ").expect(line)..];
+    carry_out(&config, &reset.replace("OFFSET", "10")).await.done();
+    rig.produce(10).await;
+    rig.run_until_end().await;
+    rig.all_once().await;
+    assert!(!carry_out(&config, "oncesink status").await.done().contains("stuck"));
+}
