@@ -264,8 +264,11 @@ fn listeners(
     all.join(",")
 }
 
-/// Every line makes a start, a first group, a rebalance or a loss quicker, or the broker smaller.
+/// A line without a reason of its own makes a start, a first group, a rebalance or a loss quicker, or the broker smaller.
 const TUNING: &[(&str, &str)] = &[
+    // Tests give records times as old as 1970; retention would take those from whichever test runs when it looks, 30 s after the start and every five
+    // minutes. A century and not -1, so that a topic which we make to keep its records for ever still differs from the default.
+    ("log.retention.hours", "876000"),
     ("controller.listener.names", "CONTROLLER"),
     ("auto.create.topics.enable", "false"),
     ("offsets.topic.num.partitions", "1"),
