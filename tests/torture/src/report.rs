@@ -229,6 +229,8 @@ impl Report {
     /// Writes down what is needed to look into it.
     fn keep(&mut self, logs: &[(String, String)], kafka: &KafkaCluster) {
         let folder = self.folder();
+        // An earlier run of the same seed may have left its logs.
+        let _ = std::fs::remove_dir_all(&folder);
         std::fs::create_dir_all(&folder).expect("a folder for the logs");
         let failures = ("failures".to_owned(), self.failures.join("\n"));
         for (name, text) in logs.iter().chain([&failures]) {
