@@ -67,6 +67,7 @@ async fn commits_without_an_answer() {
         snare.over().await;
         pipe.all_once().await;
     }
+    assert!(!process.text().contains("has not confirmed"), "{}", process.text());
 
     let snare = network.hold("doubt", EndTxn);
     pipe.produce(10).await;
@@ -74,6 +75,8 @@ async fn commits_without_an_answer() {
     network.silence("doubt");
     snare.release();
     says(&process, "in doubt").await;
+    let named = format!("has not confirmed the transaction that ends with {}/", pipe.output);
+    assert!(process.text().contains(&named), "{}", process.text());
     network.pass("doubt");
     pipe.produce(10).await;
     pipe.all_once().await;

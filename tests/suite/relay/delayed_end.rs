@@ -33,3 +33,28 @@ async fn a_commit_without_an_answer_is_looked_up_in_the_ledger() {
         shop.once(1..=number).await;
     }
 }
+
+/// By these a person finds a transaction that the brokers have split.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_commit_that_is_not_confirmed_names_its_last_records() {
+    let (shop, cluster) = <Shop>::across("named").await;
+    let relay = shop.run();
+    shop.write(1..=1).await;
+    shop.once(1..=1).await;
+    let says = "has not confirmed the transaction that ends with ";
+    assert!(!relay.text().contains(says), "{}", relay.text());
+    cluster.network().cut_end("oncesink", Cut::AfterBroker);
+    let again: Vec<_> = (0..3).map(|_| cluster.network().hold("oncesink", ApiKey::EndTxn)).collect();
+    shop.write(2..=2).await;
+    let line = logs(&relay, says).await;
+    again.iter().for_each(|snare| snare.discard());
+    shop.once(1..=2).await;
+    let published = shop.published().await;
+    let event =
+        published.iter().max_by_key(|event| (event.timestamp, event.offset)).expect("the second event");
+    let ledger = shop.kafka.read_committed(&shop.ledger()).await.pop().expect("its record in the ledger");
+    for (topic, read) in [(shop.topic(), event), (shop.ledger(), &ledger)] {
+        let place = format!("{topic}/{}@{}", read.partition, read.offset);
+        assert!([",", "."].iter().any(|end| line.contains(&format!("{place}{end}"))), "{place} in {line}");
+    }
+}

@@ -10,6 +10,7 @@
 //! Must not: be kept waiting within a transaction. One that runs out of time is fenced.
 
 mod client;
+mod doubt;
 mod words;
 
 use std::collections::{BTreeMap, HashSet};
@@ -19,6 +20,7 @@ use rdkafka::producer::Producer as _;
 use rdkafka::{Offset, TopicPartitionList};
 
 use self::client::{Client, Native, Reports};
+use self::doubt::Doubt;
 pub use self::words::{GroupOffset, Header, Member, Outgoing, Trouble, Verdict};
 use super::ffi::transaction as native;
 use super::{ErrorCode, PropertySource, Secrets};
@@ -162,8 +164,12 @@ impl Transaction {
         if let Err(trouble) = self.flush().await {
             return (Verdict::Aborted(trouble), self.abort().await);
         }
+        let doubt = Doubt::of(self.ends());
         match self.timed(|native| native::commit(native.client(), TRANSACTION_TIMEOUT)).await {
-            Ok(()) => (Verdict::Committed, self.survivor()),
+            Ok(()) => {
+                doubt.dispel();
+                (Verdict::Committed, self.survivor())
+            }
             Err(trouble) => (Verdict::InDoubt(trouble), None),
         }
     }
