@@ -4,8 +4,10 @@
 //! its port still free when it is started again.
 
 use std::collections::VecDeque;
-use std::net::{Ipv4Addr, TcpListener, UdpSocket};
+use std::net::{Ipv4Addr, UdpSocket};
 use std::sync::{Mutex, PoisonError};
+
+use tokio::net::TcpSocket;
 
 const FIRST: u16 = 10_100;
 const COUNT: u16 = 20_000;
@@ -23,7 +25,7 @@ pub(crate) fn free() -> u16 {
         let random = uuid::Uuid::new_v4().as_u128() % u128::from(COUNT);
         let port = FIRST + u16::try_from(random).expect("below COUNT");
         let Ok(promise) = UdpSocket::bind((Ipv4Addr::LOCALHOST, port)) else { continue };
-        if TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok() {
+        if probe(port).is_ok() {
             let mut given = GIVEN.lock().unwrap_or_else(PoisonError::into_inner);
             given.push_back(promise);
             if given.len() > PROMISED {
@@ -33,4 +35,26 @@ pub(crate) fn free() -> u16 {
         }
     }
     panic!("no free port between {FIRST} and {}", FIRST + COUNT);
+}
+
+/// Fails where somebody listens. It must not listen itself: a child that another thread forks just then has a copy of the socket until it runs its program,
+/// and would keep the port from whoever we give it to.
+fn probe(port: u16) -> std::io::Result<TcpSocket> {
+    let socket = TcpSocket::new_v4()?;
+    socket.set_reuseaddr(true)?;
+    socket.bind((Ipv4Addr::LOCALHOST, port).into())?;
+    Ok(socket)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_probe_that_lingers_keeps_nobody_out_and_one_who_listens_is_found() {
+        let port = free();
+        let _copy = probe(port).expect("a free port");
+        let _server = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, port)).expect("listening beside it");
+        assert!(probe(port).is_err());
+    }
 }
