@@ -1,4 +1,4 @@
-# The image has no shell and no package manager: it is the one folder that scripts/package lays out (docs/install.md).
+# The image has no shell and no package manager: it is the one folder that scripts/package lays out (docs/start/install.md).
 FROM docker.io/library/rust:1.95.0-bookworm AS build
 WORKDIR /src
 COPY . .

@@ -1,4 +1,4 @@
-# A playground: orders go from Kafka into Postgres, watched by Prometheus and Grafana (docs/install.md).
+# A playground: orders go from Kafka into Postgres, watched by Prometheus and Grafana (docs/start/install.md).
 # Not for production: nothing asks for a password, and so every port is open to this host alone.
 name: oncesink
 

@@ -1,4 +1,4 @@
-# Alerts for oncesink; docs/metrics.md says what to do about each.
+# Alerts for oncesink; docs/reference/metrics.md says what to do about each.
 # After a change: promtool test rules rules.test.yml
 # Most leave out the label `instance`: a partition that moves to another process is the same trouble.
 groups:

@@ -4,7 +4,7 @@
 //! something new. Either all of it is there once, and the offset with it, or nothing is.
 //!
 //! What a hook must not do is end that transaction, or go on after an error as if there had been none: then rows and offset would part. It is found, and ends the
-//! sink by name; see the table in `docs/writing-a-connector.md`. `ignore_errors = true` is that mistake, left in to show what becomes of it.
+//! sink by name; see the table in `docs/guides/writing-a-connector.md`. `ignore_errors = true` is that mistake, left in to show what becomes of it.
 //!
 //! ```toml
 //! [sinks.bookings]

@@ -11,8 +11,8 @@ SECONDS = 60
 
 
 def documented(beginning):
-    """The one command of docs/install.md that begins so."""
-    lines = Path("docs/install.md").read_text().splitlines()
+    """The one command of docs/start/install.md that begins so."""
+    lines = Path("docs/start/install.md").read_text().splitlines()
     (line,) = (line for line in lines if line.startswith(f"$ {beginning}"))
     return line.removeprefix("$ ").removeprefix("sudo ")
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from program import DATE
 
 # Under their paths in the tree, so that the links between them hold.
-MANUAL = ["*.md", "connectors/*/README.md", "deploy/**/*", "docs/*", "examples/**/*", "migrations/**/*"]
+MANUAL = ["*.md", "connectors/*/README.md", "deploy/**/*", "docs/**/*", "examples/**/*", "migrations/**/*"]
 
 
 def write(folder, program, papers):

@@ -29,7 +29,8 @@ fn bytes(text: &str) -> Option<Vec<u8>> {
 #[tokio::test]
 async fn every_example_gives_its_rows() {
     for page in ["formats", "configuration"] {
-        let text = std::fs::read_to_string(format!("{}/docs/{page}.md", env!("CARGO_MANIFEST_DIR"))).unwrap();
+        let text =
+            std::fs::read_to_string(format!("{}/docs/guides/{page}.md", env!("CARGO_MANIFEST_DIR"))).unwrap();
         let blocks: Vec<(&str, &str)> =
             text.split("```").skip(1).step_by(2).map(|block| block.split_once('\n').unwrap()).collect();
         let examples: Vec<_> =

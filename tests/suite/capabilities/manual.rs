@@ -1,4 +1,4 @@
-//! `docs/capabilities.md` is what the table says, and nothing else: `ONCESINK_WRITE_MANUAL=1 cargo test -p oncesink-cli --test suite -- capabilities::manual` writes it.
+//! `docs/reference/capabilities.md` is what the table says, and nothing else: `ONCESINK_WRITE_MANUAL=1 cargo test -p oncesink-cli --test suite -- capabilities::manual` writes it.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -19,7 +19,7 @@ MySQL means MySQL 8 and MariaDB from 10.11 on. What a column takes from a record
 [Postgres](../connectors/postgres/README.md), [MySQL](../connectors/mysql/README.md) and
 [SQLite](../connectors/sqlite/README.md).
 
-Every [format](formats.md), text and CSV among them, and `flatten` work on each database.
+Every [format](../guides/formats.md), text and CSV among them, and `flatten` work on each database.
 
 `-` means that the database has no such thing. The note says what takes its place.
 ";
@@ -216,7 +216,7 @@ fn manual() -> String {
 
 #[test]
 fn the_manual_is_what_the_table_says() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/capabilities.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/reference/capabilities.md");
     let text = manual();
     if std::env::var_os("ONCESINK_WRITE_MANUAL").is_some() {
         std::fs::write(&path, &text).expect("writing the manual");
@@ -225,6 +225,6 @@ fn the_manual_is_what_the_table_says() {
     let differs = text.lines().zip(there.lines()).find(|(now, then)| now != then);
     assert!(
         text == there,
-        "docs/capabilities.md is not what the table says, first here: {differs:?}. Write it again: ONCESINK_WRITE_MANUAL=1 cargo test -p oncesink-cli --test suite -- capabilities::manual"
+        "docs/reference/capabilities.md is not what the table says, first here: {differs:?}. Write it again: ONCESINK_WRITE_MANUAL=1 cargo test -p oncesink-cli --test suite -- capabilities::manual"
     );
 }

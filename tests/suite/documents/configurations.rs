@@ -6,7 +6,7 @@ use oncesink_test_support::process::Launch;
 use crate::harness::PATIENCE;
 
 /// Its blocks are a manifest and a file for a connector of its own, and are run by `example::docs`.
-const APART: &str = "docs/writing-a-connector.md";
+const APART: &str = "docs/guides/writing-a-connector.md";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_configuration_of_the_documents_is_one() {

@@ -1,9 +1,9 @@
-//! The list in `docs/metrics.md` is that of the code.
+//! The list in `docs/reference/metrics.md` is that of the code.
 
 use oncesink::metrics::{Kind, Metric, catalog};
 use oncesink_test_support::documents::{Page, root};
 
-const PAGE: &str = "docs/metrics.md";
+const PAGE: &str = "docs/reference/metrics.md";
 const MARK: &str = "<!-- From here on: ONCESINK_WRITE_MANUAL=1 scripts/test documents::metrics -->\n";
 
 fn row(metric: &Metric) -> String {

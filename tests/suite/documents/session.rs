@@ -1,4 +1,4 @@
-//! The session of `docs/getting-started.md`, line by line: each command is run, and what it says is compared with what is written, but for figures and names of the
+//! The session of `docs/start/quickstart.md`, line by line: each command is run, and what it says is compared with what is written, but for figures and names of the
 //! test's own.
 
 use std::path::Path;
@@ -14,7 +14,7 @@ use oncesink_test_support::process::{Launch, Process};
 use super::first;
 use crate::harness::PATIENCE;
 
-const PAGE: &str = "docs/getting-started.md";
+const PAGE: &str = "docs/start/quickstart.md";
 
 /// A command and the lines behind it.
 struct Step<'p> {

@@ -1,4 +1,4 @@
-//! `docs/writing-a-connector.md`: what it shows are the examples, and what it types does what it says.
+//! `docs/guides/writing-a-connector.md`: what it shows are the examples, and what it types does what it says.
 
 use std::path::{Path, PathBuf};
 
@@ -10,7 +10,7 @@ use oncesink_test_support::process::Launch;
 use super::example;
 use crate::harness::PATIENCE;
 
-const DOCS: &str = include_str!("../../../docs/writing-a-connector.md");
+const DOCS: &str = include_str!("../../../docs/guides/writing-a-connector.md");
 
 /// The fenced blocks of a language, each without its fence.
 fn blocks(language: &str) -> Vec<&'static str> {

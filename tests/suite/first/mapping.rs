@@ -4,7 +4,7 @@ use oncesink_test_support::documents::Page;
 
 use super::Folder;
 
-const PAGE: &str = "docs/testing-a-mapping.md";
+const PAGE: &str = "docs/guides/testing-a-mapping.md";
 const TEST: &str = "oncesink test --records records.jsonl --rows rows.jsonl";
 
 /// A file whose connections are all in the environment of another machine.

@@ -30,7 +30,7 @@ async fn until<P: Home>(rig: &Rig<P>) -> i64 {
 
 /// A statement of the manual, for this rig.
 fn documented<P: Home>(rig: &Rig<P>, nth: usize) -> String {
-    let page = Page::read("docs/completeness.md");
+    let page = Page::read("docs/operations/completeness.md");
     let statement = page.blocks("sql")[nth].trim_end().trim_end_matches(';');
     statement.replace("oncesink-orders", "orders").replace("orders", &rig.topic)
 }

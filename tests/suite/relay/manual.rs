@@ -1,4 +1,4 @@
-//! `docs/outbox.md`, as it is written.
+//! `docs/guides/outbox.md`, as it is written.
 
 use oncesink::config::{Config, Environment, Kind, Known, Librdkafka, RELAY_REFERENCE};
 use oncesink_test_support::documents::Page;
@@ -7,7 +7,7 @@ use super::*;
 use crate::harness::Mysql;
 
 fn block(language: &str, with: &str) -> String {
-    let page = Page::read("docs/outbox.md");
+    let page = Page::read("docs/guides/outbox.md");
     page.blocks(language).into_iter().find(|block| block.contains(with)).expect("the block").to_owned()
 }
 

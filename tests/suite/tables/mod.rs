@@ -93,7 +93,7 @@ async fn passed<H: Home>(rig: &Rig<H>, records: i64) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_example_of_the_manual_gives_its_rows() {
-    let page = oncesink_test_support::documents::Page::read("docs/tables.md");
+    let page = oncesink_test_support::documents::Page::read("docs/guides/schema-evolution.md");
     let rig =
         rig::<crate::harness::Sqlite>(&Vec::from_iter(page.blocks("toml")[0].lines().skip(1)).join(", "))
             .await;

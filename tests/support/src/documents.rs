@@ -4,7 +4,19 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// Folders with pages, below the root.
-const FOLDERS: [&str; 5] = ["", "docs", "examples", "tests/mutants", "tests/released"];
+const FOLDERS: [&str; 11] = [
+    "",
+    "docs",
+    "docs/concepts",
+    "docs/contributing",
+    "docs/guides",
+    "docs/operations",
+    "docs/reference",
+    "docs/start",
+    "examples",
+    "tests/mutants",
+    "tests/released",
+];
 
 /// A Markdown file.
 #[derive(Debug)]

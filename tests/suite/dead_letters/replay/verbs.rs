@@ -59,7 +59,7 @@ async fn the_session_of_the_manual_is_what_is_printed() {
     let records = values.map(|value| Record::to(0).value(value).timestamp(1_796_040_000_000));
     rig.kafka.produce(&rig.topic, records).await;
     rig.run_until_end().await;
-    let page = Page::read("docs/bad-records.md");
+    let page = Page::read("docs/operations/bad-records.md");
     let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let steps: Vec<&str> = page.blocks("console")[0].split("$ ").skip(1).collect();
     assert_eq!(steps.len(), 5);
