@@ -6,6 +6,8 @@ use oncesink_test_support::documents::{Page, pages, root};
 
 /// Columns of a line of prose. Tables, code and definitions of links may be longer.
 const WIDTH: usize = 100;
+/// The table of contents of the manual.
+const INDEX: &str = "docs/README.md";
 /// How the pages of the published crates name this repository.
 const PUBLISHED: &str = "https://github.com/oncesink/oncesink/blob/main/";
 
@@ -53,11 +55,13 @@ fn every_link_leads_somewhere() {
 }
 
 #[test]
-fn every_page_is_linked_from_the_readme() {
-    let readme = Page::read("README.md");
-    let links = links(&readme);
-    for page in pages().iter().filter(|page| page.name.starts_with("docs/")) {
-        assert!(links.contains(&page.name.as_str()), "{}", page.name);
+fn every_page_is_linked_from_the_index() {
+    assert!(links(&Page::read("README.md")).contains(&INDEX), "the README links to the index");
+    let index = Page::read(INDEX);
+    let links = links(&index);
+    for page in pages().iter().filter(|page| page.name != INDEX) {
+        let Some(path) = page.name.strip_prefix("docs/") else { continue };
+        assert!(links.contains(&path), "{INDEX} has no link to {path}");
     }
 }
 

@@ -33,6 +33,11 @@ async fn the_pipeline_works_as_written() {
         let said = folder.says(command, 0, "").await;
         assert!(shown.lines().all(|line| said.contains(line)), "{command}: {said}");
     }
+    let generated = folder.read("oncesink.toml");
+    for line in super::first(&readme, "toml").lines().filter(|line| !line.starts_with("target")) {
+        let line = line.replace("localhost:9092", servers.kafka().bootstrap()).replace("orders", &topic);
+        assert!(generated.contains(&line), "init did not write {line}:\n{generated}");
+    }
     assert!(folder.read("oncesink.sql").contains("\"placed_at\" timestamptz"));
     assert_eq!(schema.count(&topic).await, 2);
 }

@@ -2,9 +2,11 @@
 
 use std::process::Command;
 
+use oncesink_test_support::documents::Page;
+
 use crate::harness::{PATIENCE, Rig};
 
-/// What every system has, then the libraries of the README: zlib and OpenSSL.
+/// What every system has, then the libraries that the installation guide names: zlib and OpenSSL.
 const NAMED: [&str; 11] = [
     "linux-vdso",
     "ld-linux",
@@ -20,7 +22,7 @@ const NAMED: [&str; 11] = [
 ];
 
 #[test]
-fn only_libraries_that_the_readme_names_are_linked() {
+fn only_documented_libraries_are_linked() {
     let output = Command::new("ldd").arg(env!("CARGO_BIN_EXE_oncesink")).output().expect("running ldd");
     let listed = String::from_utf8_lossy(&output.stdout).into_owned();
     let libraries: Vec<&str> = listed.lines().filter_map(|line| line.split_whitespace().next()).collect();
@@ -31,11 +33,11 @@ fn only_libraries_that_the_readme_names_are_linked() {
         let name = library.rsplit('/').next().unwrap_or(library);
         assert!(
             NAMED.iter().any(|named| name.starts_with(named)),
-            "{name} is linked and the README does not name it"
+            "{name} is linked and the installation guide does not name it"
         );
     }
-    let readme = include_str!("../../../README.md").split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(readme.contains("Running needs the libraries of zlib and OpenSSL"), "the README names both");
+    let guide = Page::read("docs/start/install.md").text.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(guide.contains("needs the system's zlib and OpenSSL libraries"), "the guide names both");
 }
 
 /// Positive control for what the secured servers' test reads out of `check`.
