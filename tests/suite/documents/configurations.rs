@@ -11,7 +11,7 @@ const APART: &str = "docs/guides/writing-a-connector.md";
 #[tokio::test(flavor = "multi_thread")]
 async fn every_configuration_of_the_documents_is_one() {
     let folder = tempfile::tempdir().expect("a folder");
-    for file in ["kafka", "db", "ca.pem", "app.pem", "app.key"] {
+    for file in ["kafka", "db", "registry", "ca.pem", "app.pem", "app.key"] {
         std::fs::write(folder.path().join(file), "x").expect("a file");
     }
     let here = folder.path().display().to_string();

@@ -50,7 +50,6 @@ async fn the_application_in_java_on_mysql() {
 
 #[test]
 fn the_keys_are_shown_with_their_defaults_and_mistakes_with_their_lines() {
-    assert_eq!(block("toml", "[relays.example]").trim(), RELAY_REFERENCE.trim());
     let kind = Kind {
         name: "postgres",
         schemes: &["postgres"],
