@@ -13,7 +13,7 @@ pub(crate) fn of(sink: &SinkSection) -> Result<&'static dyn Dry, Failed> {
     let found = all.into_iter().find(|dry| sink.relay().is_none() && dry.target().kind() == sink.target.kind);
     found.ok_or_else(|| {
         Failed::configuration(format!(
-            "{}: this is for sinks into tables of postgres, mysql and sqlite",
+            "{}: this command supports only sinks that write to postgres, mysql or sqlite tables",
             sink.name
         ))
     })

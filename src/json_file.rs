@@ -19,7 +19,7 @@ pub(crate) struct Entry {
 pub(crate) fn text(path: &Path, flag: &str) -> Result<String, Failed> {
     let name = path.display().to_string();
     let bytes = std::fs::read(path).map_err(|error| {
-        Failed::configuration(format!("{name}: cannot be read: {error}; name another file with {flag}"))
+        Failed::configuration(format!("{name}: cannot be read: {error}; specify another file with {flag}"))
     })?;
     Ok(Config::decoded(bytes, &name)?.trim_start_matches('\u{feff}').to_owned())
 }
@@ -39,14 +39,17 @@ pub(crate) fn read(path: &Path, flag: &str) -> Result<Vec<Entry>, Failed> {
             let cause = error.to_string();
             let cause = cause.split(" at line ").next().unwrap_or_default();
             let at = format!("line {} column {}", line + error.line().saturating_sub(1), error.column());
-            Failed::configuration(format!("{name}:{line}: no JSON: {cause} at {at}. Write one JSON value a line: no comments, no NaN, no commas between lines"))
+            Failed::configuration(format!(
+                "{name}:{line}: invalid JSON: {cause} at {at}. Write one JSON value per line, without \
+                 comments, NaN, or commas between lines"
+            ))
         })?;
         entries.push(Entry { place: format!("{name}:{line}"), json: json.to_owned() });
         line += json.get().matches('\n').count();
         rest = &start[json.get().len()..];
     }
     if entries.is_empty() {
-        return Err(Failed::configuration(format!("{name} is empty; write one JSON value a line")));
+        return Err(Failed::configuration(format!("{name} is empty; write one JSON value per line")));
     }
     Ok(entries)
 }

@@ -42,7 +42,7 @@ pub(crate) fn start(json: bool) -> Result<(), Failed> {
     let for_people = io::stderr().is_terminal() && !json;
     OUTLET
         .open(if for_people { missing_for_people } else { missing })
-        .map_err(|error| Failed::preflight(format!("cannot begin to log: {error}")))?;
+        .map_err(|error| Failed::preflight(format!("cannot start logging: {error}")))?;
     let builder = tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_writer(|| Pen)
@@ -110,7 +110,10 @@ fn missing(lines: u64) -> Vec<u8> {
 }
 
 fn missing_words(lines: u64) -> String {
-    format!("{lines} lines of this log are missing here: they could not be written, or nobody read them")
+    format!(
+        "{lines} lines of this log are missing here: standard error could not be written or was not \
+         being read"
+    )
 }
 
 fn filter(directives: &str) -> Result<EnvFilter, String> {

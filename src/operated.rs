@@ -52,7 +52,7 @@ pub trait Operated: Store + Sized {
     /// refuses them all.
     fn refuses(choice: Choice) -> Option<&'static str> {
         let _ = choice;
-        Some("its store was written without; leave the key out")
+        Some("its store does not support this option; remove it")
     }
 
     /// The store of a sink's group; nothing is contacted yet. `group` stands in for the sink's own when a table is adopted, `who` acts. A store with keys of its
@@ -154,7 +154,7 @@ fn scheme<S: Operated>() -> &'static str {
 
 fn unsupported<S: Operated>(verb: &str) -> VerbError {
     VerbError::Unsupported(format!(
-        "the store of {} URLs has no {verb}: it was written without; nothing was done",
+        "the store for {} URLs does not support {verb}; nothing was done",
         scheme::<S>()
     ))
 }

@@ -25,7 +25,8 @@ impl Operated for Kafka {
 
     async fn migrate(&self, adopt: Option<Meaning>) -> Result<Vec<String>, VerbError> {
         if adopt.is_some() {
-            let why = "there is no table to adopt: a sink that writes to Kafka goes on from the offsets that its group has";
+            let why = "there is no table to adopt: a sink that writes to Kafka continues from the offsets of \
+                 its consumer group";
             return Err(VerbError::Unsupported(why.to_owned()));
         }
         Ok(Self::migrate(self).await?)
@@ -42,7 +43,8 @@ impl Operated for Kafka {
     }
 
     fn letters(&self) -> Result<Box<dyn Replayable<Self::Tx> + '_>, VerbError> {
-        let why = "its dead letters are records of the topic <sink>.dead-letters: read them with any consumer; nothing was done";
+        let why = "its dead letters are in the topic <sink>.dead-letters, which you can read with any Kafka \
+             consumer; nothing was done";
         Err(VerbError::Unsupported(why.to_owned()))
     }
 

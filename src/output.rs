@@ -42,7 +42,8 @@ impl Output {
 fn write(out: &mut impl Write, text: &str) -> Result<(), Failed> {
     match writeln!(out, "{text}").and_then(|()| out.flush()) {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(Failed::preflight(format!(
-            "the answer could not be written to standard output: {error}; what was asked is done"
+            "the result could not be written to standard output: {error}. The command itself was \
+             carried out"
         ))),
         _ => Ok(()),
     }

@@ -21,20 +21,25 @@ impl Place {
         let (sink, place) = match words {
             [place] => (None, place),
             [sink, place] => (Some(sink.clone()), place),
-            _ => return Err("a place is [SINK] TOPIC/PARTITION or [SINK] TOPIC".to_owned()),
+            _ => return Err("expected [SINK] TOPIC/PARTITION or [SINK] TOPIC".to_owned()),
         };
         let (topic, partition) = match place.rsplit_once('/') {
             None => (place.as_str(), None),
             Some((topic, number)) => {
                 let legal = !number.is_empty() && number.bytes().all(|b| b.is_ascii_digit());
                 let number: i32 = number.parse().ok().filter(|_| legal).ok_or_else(|| {
-                    format!("{number:?} in {place:?} is no partition; a place is TOPIC/PARTITION: orders/3")
+                    format!(
+                        "{number:?} in {place:?} is not a partition number. Write TOPIC/PARTITION, for \
+                         example orders/3"
+                    )
                 })?;
                 (topic, Some(number))
             }
         };
         if topic.is_empty() || topic.contains('/') {
-            return Err(format!("{place:?} names no topic; a place is TOPIC/PARTITION: orders/3"));
+            return Err(format!(
+                "{place:?} does not name a topic. Write TOPIC/PARTITION, for example orders/3"
+            ));
         }
         Ok(Self { sink, topic: topic.to_owned(), partition })
     }
@@ -50,7 +55,7 @@ pub(crate) fn sink<'c>(name: Option<&str>, config: &'c Config) -> Result<&'c Sin
     match (name, config.sinks.as_slice()) {
         (None, [only]) => Ok(only),
         (None, _) => Err(Failed::refused(format!(
-            "there are several sinks, name one of them first: {}",
+            "there are several sinks. Give one of them as the first argument: {}",
             names(config)
         ))),
         (Some(name), sinks) => {
@@ -60,7 +65,7 @@ pub(crate) fn sink<'c>(name: Option<&str>, config: &'c Config) -> Result<&'c Sin
 }
 
 fn no_sink(name: &str, config: &Config) -> Failed {
-    Failed::refused(format!("there is no sink {name:?}; there is {}", names(config)))
+    Failed::refused(format!("there is no sink {name:?}. The configured sinks are: {}", names(config)))
 }
 
 fn names(config: &Config) -> String {
@@ -174,8 +179,8 @@ mod tests {
             assert_eq!(told(config, words).as_deref(), Ok(expected), "{words}");
         }
         for (config, words, expected) in [
-            (&one, "x orders", "there is no sink \"x\"; there is orders"),
-            (&two, "", "there are several sinks, name one of them first: shop, web"),
+            (&one, "x orders", "there is no sink \"x\". The configured sinks are: orders"),
+            (&two, "", "there are several sinks. Give one of them as the first argument: shop, web"),
             (&two, "orders/0 orders/1", "there are several sinks"),
         ] {
             let refused = told(config, words).unwrap_err();

@@ -45,7 +45,8 @@ impl Registry {
             let known: Vec<&str> = self.relays.iter().map(|(kind, _)| kind.kind().name).collect();
             let (name, kind, known) = (&relay.name, &relay.target.kind, known.join(", "));
             Failed::configuration(format!(
-                "relays.{name}.source.kind: there is no relay for {kind:?}; known here: {known}"
+                "relays.{name}.source.kind: there is no relay for {kind:?}. The supported kinds are: \
+                 {known}"
             ))
         })
     }
@@ -75,7 +76,7 @@ impl Registry {
             || {
                 let known: Vec<&str> = self.sinks.iter().map(|kind| kind.kind().name).collect();
                 Failed::configuration(format!(
-                    "sinks.{}.target.kind: unknown kind {:?}; known here: {}",
+                    "sinks.{}.target.kind: unknown kind {:?}. The supported kinds are: {}",
                     sink.name,
                     sink.target.kind,
                     known.join(", ")
@@ -309,7 +310,7 @@ impl<S: Operated, K: Sink<S>> Typed<S, K> {
             Ok(becomes) => Ok(Ok(becomes)),
             Err(SinkError::Bad(bad)) => match bad.into_iter().next() {
                 Some(bad) => Ok(Err(bad)),
-                None => Err(Failure::fatal("the connector calls a record bad and does not say why").into()),
+                None => Err(Failure::fatal("the connector rejected a record without giving a reason").into()),
             },
             Err(failed) => Err(failed),
         });

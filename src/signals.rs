@@ -20,10 +20,10 @@ pub(crate) fn listen() -> Result<watch::Receiver<bool>, Failed> {
     let (stop, stopped) = watch::channel(false);
     tokio::spawn(async move {
         let name = signals.next().await;
-        tracing::info!("{name}: stopping; what is in flight may finish within the sinks' drain time");
+        tracing::info!("{name}: stopping; waiting up to the drain timeout for open transactions to finish");
         let _ = stop.send(true);
         let name = signals.next().await;
-        tracing::warn!("{name} again: ending at once");
+        tracing::warn!("{name} again: exiting immediately");
         logging::finish();
         // No destructors, no exit handlers: they could wait for the very thing that hangs.
         std::process::abort();
@@ -48,7 +48,9 @@ impl Signals {
 async fn reload(mut hangup: Signal) {
     while hangup.recv().await.is_some() {
         oncesink::kafka::reload_secrets();
-        tracing::info!("SIGHUP: certificates, tokens and secrets are read again; the configuration is not");
+        tracing::info!(
+            "SIGHUP: reloading certificates, tokens and secrets. The configuration file is not reloaded"
+        );
     }
 }
 

@@ -25,7 +25,7 @@ pub(crate) async fn notify(live: Arc<dyn Live>, mut stopped: watch::Receiver<boo
         if let Err(error) = sent
             && !std::mem::replace(&mut warned, true)
         {
-            tracing::warn!("NOTIFY_SOCKET = {socket}: systemd cannot be told: {error}; trying again");
+            tracing::warn!("NOTIFY_SOCKET = {socket}: cannot notify systemd: {error}; trying again");
         }
         tokio::select! {
             () = tokio::time::sleep(EVERY) => {}

@@ -19,7 +19,8 @@ use crate::exit::{Exit, Failed};
 
 /// The program that runs.
 pub(super) fn myself() -> Result<PathBuf, Failed> {
-    std::env::current_exe().map_err(|error| Failed::preflight(format!("this program's own file: {error}")))
+    std::env::current_exe()
+        .map_err(|error| Failed::preflight(format!("cannot find the oncesink executable: {error}")))
 }
 
 /// Binds this process to its parent, then becomes `oncesink` with the arguments.
@@ -35,12 +36,12 @@ pub(super) fn become_command(bound: &Bound) -> Result<Exit, Failed> {
 #[cfg(target_os = "linux")]
 fn bind(parent: i32) -> Result<(), Failed> {
     nix::sys::prctl::set_pdeathsig(Signal::SIGKILL)
-        .map_err(|error| Failed::preflight(format!("binding to the demo: {error}")))?;
+        .map_err(|error| Failed::preflight(format!("cannot set the parent-death signal: {error}")))?;
     // It may have died before it was asked about.
     if nix::unistd::getppid() == Pid::from_raw(parent) {
         return Ok(());
     }
-    Err(Failed::preflight("the demo that started this process is gone"))
+    Err(Failed::preflight("the demo that started this process has exited"))
 }
 
 #[cfg(not(target_os = "linux"))]
@@ -69,9 +70,11 @@ impl Child {
         let mut command = Command::new(myself()?);
         command.args(["demo", "child", "--parent", &std::process::id().to_string(), "--"]).args(arguments);
         command.stdin(Stdio::null()).stdout(log.0).stderr(log.1);
-        let child =
-            command.spawn().map_err(|error| Failed::preflight(format!("starting a child: {error}")))?;
-        let pid = i32::try_from(child.id()).map_err(|_| Failed::preflight("a pid beyond all pids"))?;
+        let child = command
+            .spawn()
+            .map_err(|error| Failed::preflight(format!("cannot start a child process: {error}")))?;
+        let pid = i32::try_from(child.id())
+            .map_err(|_| Failed::preflight("the child's process id is out of range"))?;
         Ok(Self { pid: Pid::from_raw(pid), ended: None })
     }
 

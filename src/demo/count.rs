@@ -57,7 +57,7 @@ impl Outcome {
         };
         let note = match self.naive_rows.duplicates {
             0 => "",
-            _ => "      <- what the usual order of commits costs; also proves that this count can see it",
+            _ => "  <- an ordinary consumer",
         };
         format!(
             "{:<8}{:>10}{:>10}{:>12}\n{}\n{}{note}\n",
@@ -78,19 +78,22 @@ impl Outcome {
         let Count { missing, duplicates, .. } = self.once_rows;
         if missing != 0 || duplicates != 0 {
             return Err(format!(
-                "oncesink lost {missing} rows and doubled {duplicates}: please report it, with demo.log"
+                "oncesink lost {missing} rows and duplicated {duplicates}. Please report this bug and \
+                 attach demo.log"
             ));
         }
         if self.naive_rows.duplicates == 0 {
             return Err(
-                "the naive order of commits shows no duplicate, so this run proves nothing: once more".into(),
+                "the naive consumer wrote no duplicates, so this run proves nothing. Run the demo again"
+                    .into(),
             );
         }
         let Killed { kills, inside } = self.once;
         let planned = plan.kills.max(KILLS_MIN);
         if kills < planned || inside < INSIDE_MIN {
             return Err(format!(
-                "only {kills} kills, {inside} of them inside a transaction, so this run proves little: once more"
+                "only {kills} kills, {inside} of them inside a transaction, so this run proves little. \
+                 Run the demo again"
             ));
         }
         Ok(())
@@ -131,7 +134,7 @@ mod tests {
             outcome().table(),
             "              rows   missing  duplicates\n\
              oncesink    60,000         0           0\n\
-             naive       63,118         0       3,118      <- what the usual order of commits costs; also proves that this count can see it\n"
+             naive       63,118         0       3,118  <- an ordinary consumer\n"
         );
     }
 
@@ -146,7 +149,7 @@ mod tests {
         assert_eq!(verdict(|_| ()), Ok(()));
         for (change, says) in [
             ((|o| o.once_rows.missing = 1) as fn(&mut Outcome), "lost 1"),
-            (|o| o.once_rows.duplicates = 1, "doubled 1"),
+            (|o| o.once_rows.duplicates = 1, "duplicated 1"),
             (|o| o.naive_rows.duplicates = 0, "no duplicate"),
             (|o| o.once.kills = 8, "only 8 kills"),
             (|o| o.once.inside = 1, "1 of them inside"),

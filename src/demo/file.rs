@@ -36,7 +36,9 @@ fn failed(name: &str, error: &std::io::Error) -> Failed {
 }
 
 fn foreign(name: &str) -> Failed {
-    Failed::preflight(format!("{name} is there already and no demo made it: run the demo in another folder"))
+    Failed::preflight(format!(
+        "{name} already exists and was not created by the demo. Run the demo in another directory"
+    ))
 }
 
 impl Files {
@@ -57,7 +59,7 @@ impl Files {
         }
         let lock = OpenOptions::new().create(true).append(true).open(CONFIGURATION);
         let lock = lock.map_err(|error| failed(CONFIGURATION, &error))?;
-        lock.try_lock().map_err(|_| Failed::preflight("another demo runs in this folder"))?;
+        lock.try_lock().map_err(|_| Failed::preflight("another demo is running in this directory"))?;
         for (name, table) in [DATABASE, NAIVE_DATABASE].into_iter().zip(&load.tables) {
             for beside in BESIDE {
                 remove(&format!("{name}{beside}"))?;
@@ -89,9 +91,9 @@ pub(super) fn configuration(brokers: &str, batch: i64, Ledger { name, .. }: Ledg
         "{HEAD}
 [kafka]
 brokers = \"{brokers}\"
-# The demo kills every second or two; by default a group waits 10 s for a member that died.
+# The demo kills the sink every second or two. By default, a group waits 10 s for a dead member.
 session.timeout.ms = \"{SESSION_MS}\"
-# The mock holds back an answer without records for as long as it is allowed to.
+# The embedded broker delays an empty fetch response for the whole of this time.
 fetch.wait.max.ms = \"20\"
 
 [http]

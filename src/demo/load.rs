@@ -75,7 +75,7 @@ impl Load {
         if values.len() < RECORDS_MIN {
             let size = PARTITION_BYTES * PARTITIONS as usize / RECORDS_MIN / 1000;
             return Err(wrong(format!(
-                "its records are too large for the mock Kafka; take some of less than {size} kB"
+                "its records are too large for the embedded broker; use records smaller than {size} kB"
             )));
         }
         let [all, used, sent] =
@@ -88,7 +88,7 @@ impl Load {
         )];
         if rows.len() < entries.len() {
             notes.push(format!(
-                "left out, since they do not become one row each: {}",
+                "records skipped because they do not produce exactly one row: {}",
                 entries.len() - rows.len()
             ));
         }
@@ -146,7 +146,7 @@ fn with_a_row<'e>(
                 SinkError::Bad(bad) => bad.into_iter().map(|bad| bad.message).collect(),
                 other => other.to_string(),
             };
-            Failed::configuration(format!("{}: a bad record: {why}. Take it out for the demo", entry.place))
+            Failed::configuration(format!("{}: bad record: {why}. Remove it to run the demo", entry.place))
         })?;
         values.extend((effects.len() == 1).then(|| entry.json.get()));
     }

@@ -61,7 +61,8 @@ fn show(demo: &Demo, output: Output) -> Result<Exit, Failed> {
     files.configure(&file::configuration(cluster.brokers(), batch, ledger, &load.section))?;
     if !output.json {
         let words = format!(
-            "mock Kafka in this process: topic {name}, {PARTITIONS} partitions, {} {name}.  SQLite {DATABASE}: no key that could hide a duplicate",
+            "Source: embedded Kafka broker, topic {name}, {PARTITIONS} partitions, {} {name}\n\
+             Target: SQLite file {DATABASE}, with no unique key that could hide a duplicate",
             progress::grouped(plan.orders)
         );
         output.print(&(), &[&load.notes[..], &[words]].concat().join("\n"))?;
@@ -80,14 +81,14 @@ fn show(demo: &Demo, output: Output) -> Result<Exit, Failed> {
     // By whatever the demo was started with: scripts/demo builds a command that is in nobody's path.
     let command = std::env::var("DEMO_COMMAND").unwrap_or_else(|_| "oncesink demo".to_owned());
     let look = if demo.records.is_some() { "records LIMIT 5" } else { "kafka_offsets" };
-    let lines = outcome.table() + &format!("look: {command} query \"SELECT * FROM {look}\"\n");
+    let lines = outcome.table() + &format!("Inspect the result: {command} query \"SELECT * FROM {look}\"\n");
     output.print(&json!(outcome), &lines)?;
     outcome.verdict(&plan).map_err(Failed::refused)?;
     Ok(Exit::Done)
 }
 
 fn joined<T>(side: std::thread::Result<Result<T, Failed>>) -> Result<T, Failed> {
-    side.unwrap_or_else(|_| Err(Failed::refused("the demo's own thread ended by a panic")))
+    side.unwrap_or_else(|_| Err(Failed::refused("a thread of the demo panicked")))
 }
 
 /// Makes the tables of the offsets, by the verb that everybody uses.
@@ -98,7 +99,7 @@ fn migrate(files: &Files) -> Result<(), Failed> {
     if status.success() {
         return Ok(());
     }
-    Err(Failed::preflight(format!("oncesink migrate ended with {status}; {} says why", file::LOG)))
+    Err(Failed::preflight(format!("oncesink migrate failed with {status}; see {} for details", file::LOG)))
 }
 
 fn counted(plan: &Plan, ledger: Ledger) -> Result<Outcome, Failed> {

@@ -59,7 +59,7 @@ pub(super) fn run(naive: &Naive) -> Result<Exit, Failed> {
     // Its commits reach the disk as the sink's do.
     let options = tables::options(path).synchronous(SqliteSynchronous::Full);
     let mut connection = runtime.block_on(options.connect()).map_err(|error| tables::failed(path, &error))?;
-    let kafka = |error: KafkaError| Failed::preflight(format!("the mock Kafka: {error}"));
+    let kafka = |error: KafkaError| Failed::preflight(format!("embedded Kafka broker: {error}"));
     let topic = if naive.whole { RECORDS.name } else { ORDERS.name };
     let consumer = consumer(&naive.brokers, topic).map_err(kafka)?;
     let mut left = left(&consumer, topic).map_err(kafka)?;
@@ -117,7 +117,7 @@ fn fetch(consumer: &BaseConsumer, most: usize, whole: bool) -> Result<Fetched, K
             Row::Whole([key, value].map(|bytes| String::from_utf8_lossy(bytes).into_owned()))
         } else {
             let order = serde_json::from_slice(value);
-            Row::Order(order.map_err(|error| KafkaError::ClientCreation(format!("no order: {error}")))?)
+            Row::Order(order.map_err(|error| KafkaError::ClientCreation(format!("invalid order: {error}")))?)
         });
         fetched.next.insert(message.partition(), message.offset() + 1);
     }

@@ -40,7 +40,7 @@ pub(super) fn order(number: i64) -> String {
 
 /// A cluster in this process with all records, spread over the partitions in turn.
 pub(super) fn produce(load: &Load) -> Result<MockCluster, Failed> {
-    let failed = |error| Failed::preflight(format!("the mock Kafka: {error}"));
+    let failed = |error| Failed::preflight(format!("embedded Kafka broker: {error}"));
     let cluster = MockCluster::start().map_err(failed)?;
     cluster.create_topic(load.ledger.name, PARTITIONS).map_err(failed)?;
     for ((number, value), partition) in (0..).zip(&load.values).zip((0..PARTITIONS).cycle()) {

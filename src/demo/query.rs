@@ -17,11 +17,11 @@ pub(super) fn run(path: &Path, sql: &str, output: Output) -> Result<Exit, Failed
     if !path.exists() {
         let name = path.display();
         return Err(Failed::refused(format!(
-            "there is no {name} in this folder; make it with: oncesink demo"
+            "there is no {name} in this directory. To create it, run: oncesink demo"
         )));
     }
     if !is_single(sql) {
-        return Err(Failed::refused("one statement at a time"));
+        return Err(Failed::refused("give only one statement at a time"));
     }
     let rows = tables::runtime()?.block_on(async {
         let mut connection = tables::options(path).read_only(true).connect().await?;

@@ -104,7 +104,7 @@ impl<'a> Side<'a> {
             bar.rows(rows);
             match ended {
                 Some(Ended::Code(0)) => return Ok(Came::ToTheEnd),
-                Some(ended) => return Err(self.trouble(&format!("ended by itself: {ended:?}"))),
+                Some(ended) => return Err(self.trouble(&format!("exited unexpectedly: {ended:?}"))),
                 None if target.is_some_and(|target| rows >= target) => return Ok(Came::ToTheTarget),
                 None if since.elapsed() > STUCK => {
                     return Err(self.trouble(&format!("wrote nothing for {} s", STUCK.as_secs())));
@@ -115,8 +115,8 @@ impl<'a> Side<'a> {
     }
 
     fn trouble(&self, what: &str) -> Failed {
-        let name = if self.shows_duplicates { "the naive loop" } else { "oncesink run" };
-        Failed::refused(format!("{name} {what}; {LOG} holds what it said"))
+        let name = if self.shows_duplicates { "the naive consumer" } else { "oncesink run" };
+        Failed::refused(format!("{name} {what}; see {LOG} for its output"))
     }
 }
 

@@ -99,7 +99,7 @@ impl Look {
 
     fn number(&mut self, sql: &str) -> Result<i64, Failed> {
         let number = self.runtime.block_on(sqlx::query_scalar(sql).fetch_one(&mut self.reading));
-        number.map_err(|error| Failed::preflight(format!("looking at the rows: {error}")))
+        number.map_err(|error| Failed::preflight(format!("cannot count the rows: {error}")))
     }
 
     /// Whether somebody holds the write lock, which is to say: stands inside a transaction that writes.

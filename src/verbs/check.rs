@@ -125,7 +125,7 @@ async fn registry(context: &Context) -> Vec<Finding> {
         Err(why) if one_answers => Finding::warning("registry", url, why),
         verdict => {
             let how = if url.starts_with("https") { "TLS" } else { "not encrypted" };
-            Finding::new("registry", url, verdict.map(|()| format!("answers; {how}")))
+            Finding::new("registry", url, verdict.map(|()| format!("reachable; {how}")))
         }
     };
     verdicts.into_iter().map(finding).collect()
@@ -243,8 +243,8 @@ async fn stopped(context: &Context, sink: &SinkSection) -> String {
     };
     match rows.iter().filter(|row| row.is_halted()).count() {
         0 => String::new(),
-        1 => format!("; 1 partition is stopped: {}", command_hints::command("status")),
-        more => format!("; {more} partitions are stopped: {}", command_hints::command("status")),
+        1 => format!("; 1 partition is stopped, see: {}", command_hints::command("status")),
+        more => format!("; {more} partitions are stopped, see: {}", command_hints::command("status")),
     }
 }
 
@@ -254,9 +254,11 @@ async fn renamed(context: &Context, sink: &SinkSection, targets: &[(Arc<str>, St
         let (topic, target) = targets.iter().find(|(topic, _)| *topic == row.place.topic)?;
         let here = format!("{}: {target}", sink.name);
         let there = row.sink.filter(|there| *there != here)?;
-        let reset = command_hints::command(format!("reset {} {topic} --to stored --reason \"...\"", sink.name));
+        let reset =
+            command_hints::command(format!("reset {} {topic} --to stored --reason \"...\"", sink.name));
         Some(format!(
-            "the offset of {} belongs to {there:?}, here it is {here:?}. A second sink needs a group of its own. After a rename, to go on: {reset}",
+            "the offset of {} belongs to {there:?}, but this configuration has {here:?}. A second sink \
+             needs its own consumer group. If you renamed the sink or its table, run: {reset}",
             row.place
         ))
     })
@@ -353,12 +355,13 @@ async fn event_ids(context: &Context, sink: &SinkSection, topic: &str) -> Option
     let records = sample::in_turn(&parts, SAMPLED);
     let bad: Vec<BadRecord> = records.iter().filter_map(|record| dedupe.refuses(record)).collect();
     let (all, good) = (records.len(), records.len() - bad.len());
-    let first = bad.first().map(|first| format!("; first without {first}")).unwrap_or_default();
+    let first = bad.first().map(|first| format!("; the first without an id is {first}")).unwrap_or_default();
     let mut said = format!("{dedupe}; {good} of {all} sampled records have an id{first}");
     let unlike = dedupe.unlike_copies(&records);
     if unlike > 0 {
         said += &format!(
-            "; {unlike} would be left out as copies although their values differ: is this the id of an event?"
+            "; {unlike} would be dropped as duplicates although their values differ. Check that this \
+             id identifies a single event"
         );
     }
     let finding = Finding::new("dedupe", topic, if good == 0 && all > 0 { Err(said) } else { Ok(said) });
@@ -400,7 +403,7 @@ async fn mapping(context: &Context, sink: &SinkSection, topic: &str) -> Option<F
             return Some(Finding::new(
                 "mapping",
                 place,
-                Ok(format!("no record to look at yet; {}", outlook.way)),
+                Ok(format!("no records to sample yet; {}", outlook.way)),
             ));
         }
         some => sample::counted(some),

@@ -69,10 +69,12 @@ impl TopicNow {
             command_hints::command(format_args!("reset {sink} {topic} --to earliest --reason \"...\""));
         match self {
             Self::Absent => format!(
-                "topic {topic}: does not exist any more; when it is created again, nothing of it is read before: {reset}"
+                "topic {topic}: does not exist any more. If it is created again, it will not be read \
+                 until you run: {reset}"
             ),
             _ => format!(
-                "topic {topic}: it was deleted and created again since its offsets were stored; nothing of it is read before: {reset}"
+                "topic {topic}: it was deleted and created again since its offsets were stored. It \
+                 will not be read until you run: {reset}"
             ),
         }
     }

@@ -106,7 +106,8 @@ fn of_group<'c>(context: &'c Context, group: &str) -> Result<&'c SinkSection, Fa
     }
     let groups: Vec<&str> = sinks.iter().map(|sink| sink.group.as_str()).collect();
     Err(Failed::refused(format!(
-        "no sink has group {group:?}, so nobody would read on from the adopted offsets; there is {}",
+        "no sink has group {group:?}, so the adopted offsets would not be used. The configured groups \
+         are: {}",
         groups.join(", ")
     )))
 }

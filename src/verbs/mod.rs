@@ -78,7 +78,7 @@ pub(crate) fn place(words: &[String]) -> Result<Place, Failed> {
 pub(crate) fn partition(place: &Place) -> Result<TopicPartition, Failed> {
     match place.partition {
         Some(partition) => Ok(TopicPartition::new(place.topic.as_str(), partition)),
-        None => Err(Failed::configuration(format!("{place}: name one partition: {place}/0"))),
+        None => Err(Failed::configuration(format!("{place}: specify one partition, for example {place}/0"))),
     }
 }
 
@@ -97,7 +97,10 @@ pub(crate) fn after(done: &[String], failed: Failed) -> Failed {
     if done.is_empty() {
         return failed;
     }
-    Failed { message: format!("{}; done before that: {}", failed.message, done.join("; ")), ..failed }
+    Failed {
+        message: format!("{}. Completed before the error: {}", failed.message, done.join("; ")),
+        ..failed
+    }
 }
 
 /// A moved partition for machines.
@@ -127,7 +130,7 @@ pub(crate) fn moved_line(moved: &Moved) -> String {
         (Some(old), Some(new)) if old == new => format!("{place}: stays at offset {new}"),
         (Some(old), Some(new)) => format!("{place}: from offset {old} to {new}"),
         (None, Some(new)) => format!("{place}: begins at offset {new}"),
-        (Some(old), None) => format!("{place}: stood at offset {old} and is gone from the topic"),
+        (Some(old), None) => format!("{place}: was at offset {old} and no longer exists in the topic"),
         (None, None) => format!("{place}: nothing to do"),
     }
 }
@@ -155,7 +158,7 @@ mod tests {
         assert_eq!(moved(Some(1), Some(2)), "t/1: from offset 1 to 2");
         assert_eq!(moved(Some(2), Some(2)), "t/1: stays at offset 2");
         assert_eq!(moved(None, Some(2)), "t/1: begins at offset 2");
-        assert_eq!(moved(Some(2), None), "t/1: stood at offset 2 and is gone from the topic");
+        assert_eq!(moved(Some(2), None), "t/1: was at offset 2 and no longer exists in the topic");
     }
 
     #[test]

@@ -61,7 +61,8 @@ pub(crate) async fn without_rows(
         (
             place,
             format!(
-                "its row was deleted, and what it wrote is in its table still. To go on behind that: {reset}"
+                "its row was deleted from the offsets table, but the rows that it wrote are still in \
+                 the target table. To continue after them, run: {reset}"
             ),
         )
     });
@@ -92,7 +93,7 @@ pub(crate) async fn absent(monitor: &Monitor, topic: &str) -> String {
         Ok(Some(near)) => format!(". Did you mean {near}?"),
         _ => String::new(),
     };
-    format!("topic {topic} does not exist; run waits for it, and reads it from its beginning{meant}")
+    format!("topic {topic} does not exist; run waits for it and then reads it from the beginning{meant}")
 }
 
 /// Why the group would refuse the sink, if it would.

@@ -105,7 +105,10 @@ async fn a_store_without_verbs_says_so_for_each_of_them() {
     ] {
         let failed = stage.run("", line).await.unwrap_err();
         assert_eq!(failed.exit, Exit::Refused, "{line}: {failed}");
-        assert!(failed.message.contains(&format!("plain URLs has no {verb}: ")), "{line}: {failed}");
+        assert!(
+            failed.message.contains(&format!("plain URLs does not support {verb}; ")),
+            "{line}: {failed}"
+        );
     }
     let failed = stage.run("colour = 1\n", "check").await.unwrap_err();
     assert!(failed.message.contains("unknown key \"colour\" in [sinks.o.target]"), "{failed}");

@@ -57,14 +57,15 @@ pub(crate) async fn run(context: &Context, reset: &Reset) -> Result<Exit, Failed
 fn check_line(reset: &Reset, sink: &SinkSection, places: &[Place]) -> Result<(), Failed> {
     if places.is_empty() {
         return Err(Failed::configuration(format!(
-            "name the topics of {}: {}",
+            "specify the topics to reset. Sink {} reads: {}",
             sink.name,
             sink.topics.join(" ")
         )));
     }
     if let (None, Some(group)) = (reset.to, &sink.start_group) {
         return Err(Failed::configuration(format!(
-            "{}: start = \"group:{group}\" holds for the first start only; say where to go with --to",
+            "{}: start = \"group:{group}\" applies only to the first start. Specify the new position \
+             with --to",
             sink.name
         )));
     }
@@ -81,7 +82,7 @@ fn check_line(reset: &Reset, sink: &SinkSection, places: &[Place]) -> Result<(),
         }
         if reset.to == Some(Target::Stored) && place.partition.is_some() {
             return Err(Failed::configuration(format!(
-                "--to stored is for all partitions of a topic: {}",
+                "--to stored applies to all partitions of a topic. Specify only the topic: {}",
                 place.topic
             )));
         }
@@ -186,15 +187,19 @@ async fn refuse_doubles(
             order.topic.target.strip_prefix(&format!("{}: ", sink.name)).unwrap_or(&order.topic.target);
         let (rows, first) = match sink.target.cluster() {
             Some(_) => ("records", ""),
-            None => {
-                ("rows", "remove their rows first (no others: older records may have left the topic), and ")
-            }
+            None => (
+                "rows",
+                "first delete their rows (only those, because older records may have expired from \
+                 the topic), then ",
+            ),
         };
         let stored =
             command_hints::command(format_args!("reset {} {topic} --to stored --reason \"...\"", sink.name));
         return Err(Failed::refused(format!(
-            "{}: {}: {table} holds {rows}, and up to {again} records that were written already would be written again; nothing was changed. To go on from the stored \
-             offsets, after a rename too: {stored}. To have them written again, {first}add --write-again",
+            "sink {}: resetting {} would write up to {again} records a second time, and {table} \
+             already contains {rows}; nothing was changed. To continue from the stored offsets, for \
+             example after a rename, run: {stored}. To write the records again, {first}add \
+             --write-again",
             sink.name, order.place
         )));
     }
@@ -205,7 +210,8 @@ async fn holds_rows(context: &Context, sink: &SinkSection, topic: &str) -> Resul
     let holds = context.registry.of(sink)?.holds_rows(sink, topic, &who()).await;
     holds.map_err(|error| {
         Failed::preflight(format!(
-            "{}: whether the table of {topic} holds rows cannot be seen, and they would be written again (--write-again accepts it): {error}",
+            "sink {}: could not check whether the table for topic {topic} contains rows that this \
+             reset would write again (add --write-again to reset anyway): {error}",
             sink.name
         ))
     })
@@ -265,7 +271,7 @@ fn within(place: &TopicPartition, offset: i64, ends: &Ends) -> Result<i64, Faile
         return Ok(offset);
     }
     Err(Failed::refused(format!(
-        "{place}: offset {offset} is not there, {} to {} is possible; nothing was changed",
+        "{place}: offset {offset} is out of range; the valid offsets are {} to {}; nothing was changed",
         ends.log_start, ends.high_watermark
     )))
 }

@@ -28,8 +28,8 @@ pub(crate) async fn run(context: &Context, resume: &Resume) -> Result<Exit, Fail
         let moved = answer(sink, store.resume(partition, resume.reason.as_deref()).await);
         let moved = moved.map_err(|failed| after(&lines, failed))?;
         lines.push(match moved.new {
-            Some(offset) => format!("{}: {} tries again at offset {offset}", sink.name, moved.place),
-            None => format!("{}: {} tries again", sink.name, moved.place),
+            Some(offset) => format!("{}: {} resumes at offset {offset}", sink.name, moved.place),
+            None => format!("{}: {} resumes", sink.name, moved.place),
         });
         rows.push(MovedRow::from(&moved));
     }

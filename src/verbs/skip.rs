@@ -20,9 +20,9 @@ pub(crate) async fn run(context: &Context, skip: &Skip) -> Result<Exit, Failed> 
     let moved = answer(sink, store.skip(&partition, skip.expect, &skip.reason).await)?;
     let next = match sink.target.cluster() {
         Some(_) => "start the sink again",
-        None => "a running owner goes on within two seconds",
+        None => "a running sink continues within two seconds",
     };
-    let line = format!("{}: left out {partition}@{}; {next}", sink.name, skip.expect);
+    let line = format!("{}: skipped {partition}@{}; {next}", sink.name, skip.expect);
     context.output.print(&json!({ "sink": sink.name, "skipped": MovedRow::from(&moved) }), &line)?;
     Ok(Exit::Done)
 }

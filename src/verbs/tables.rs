@@ -53,13 +53,16 @@ pub(super) async fn preview(context: &Context, mut sinks: Vec<&SinkSection>) -> 
             let tables = tables.unwrap_or_else(|failure| Err(failure.to_string()));
             let tables =
                 tables.map_err(|why| Failed::preflight(format!("{}: topic {topic}: {why}", sink.name)))?;
-            let rows = if tables.is_empty() { ", none with a row to learn from" } else { "" };
+            let rows = if tables.is_empty() { ", none of which has a row to infer columns from" } else { "" };
             text += &comment(&format!("{}: {} of {topic}{rows}", sink.name, sample::counted(records.len())));
             for (table, sql) in tables {
                 match all.iter().find(|known| known.sink == sink.name && known.table == table) {
                     Some(known) if known.sql == sql => {}
                     Some(_) => text.extend(
-                        ["These would have it otherwise:"].into_iter().chain(sql.lines()).map(comment),
+                        ["These records suggest a different definition:"]
+                            .into_iter()
+                            .chain(sql.lines())
+                            .map(comment),
                     ),
                     None => {
                         text += &sql;
@@ -79,11 +82,14 @@ pub(super) async fn migration_text(context: &Context, sink: &SinkSection) -> Opt
     sink.sink_config::<Keys>().ok().filter(Keys::manage_tables)?;
     let text = foreseen(context, sink).await.unwrap_or_else(|failed| {
         let ddl = command_hints::command("preview --ddl");
-        comment(&format!("cannot be told now ({ddl} needs no database): {}", failed.message))
+        comment(&format!(
+            "the statements cannot be determined now ({ddl} works without the database): {}",
+            failed.message
+        ))
     });
     Some(
         comment(&format!(
-            "{}: what it runs by itself, as far as its oldest and newest records tell",
+            "{}: statements that the sink will run automatically, based on the oldest and newest records",
             sink.name
         )) + &text,
     )
@@ -173,6 +179,6 @@ pub(super) async fn forget_dropped(
     tables.note(&gone).await.map_err(|failure| at(sink, failure))?;
     Ok(gone
         .iter()
-        .map(|one| format!("{}: table {} is gone, and will be made anew", sink.name, one.table))
+        .map(|one| format!("{}: table {} was dropped and will be created again", sink.name, one.table))
         .collect())
 }

@@ -94,25 +94,29 @@ impl Cluster {
         let wanted = self.least(c"transaction.state.log.replication.factor").await?;
         let least = self.monitor.topic_number(LOG, c"min.insync.replicas").await?;
         let least = least.or(self.least(c"transaction.state.log.min.isr").await?);
-        let remedy = "Set transaction.state.log.replication.factor = 3 and transaction.state.log.min.isr = 2 on three brokers or more; a log that exists \
-                      needs kafka-reassign-partitions.sh and kafka-configs.sh";
+        let remedy = "Set transaction.state.log.replication.factor = 3 and transaction.state.log.min.isr = 2 on \
+             a cluster of at least three brokers. If the transaction log already exists, change it \
+             with kafka-reassign-partitions.sh and kafka-configs.sh";
         let copies = match (self.monitor.output(LOG).await?, wanted) {
             (Output::Writable { replicas, in_sync, .. }, _) => Copies { replicas, in_sync, least },
             (Output::Missing, Some(wanted)) if wanted > self.brokers => {
                 return Ok(Fix(format!(
-                    "it cannot be made, so no transaction can begin: transaction.state.log.replication.factor is {wanted}, and brokers that are up: {}. \
-                     Start more of them, or lower it and transaction.state.log.min.isr",
+                    "it cannot be created, so no transaction can begin: \
+                     transaction.state.log.replication.factor is {wanted}, but the number of live \
+                     brokers is {}. Start more brokers, or lower that setting and \
+                     transaction.state.log.min.isr",
                     self.brokers
                 )));
             }
             (_, Some(replicas)) => Copies { replicas, in_sync: replicas.min(self.brokers), least },
             (_, None) => {
                 return Ok(Warn(format!(
-                    "its replication cannot be seen ({SEE_BROKERS}); with too few copies the loss of a broker can tear a transaction. {remedy}"
+                    "its replication factor cannot be read ({SEE_BROKERS}). With too few replicas, the \
+                     loss of a broker can leave a transaction partly committed. {remedy}"
                 )));
             }
         };
-        Ok(copies.verdict("tear a transaction", remedy))
+        Ok(copies.verdict("leave a transaction partly committed", remedy))
     }
 
     async fn timeout(&self, tried: &IdAnswer) -> Looked {
@@ -120,12 +124,15 @@ impl Cluster {
         let most = self.least(c"transaction.max.timeout.ms").await?;
         Ok(if *tried == IdAnswer::TooLong || most.is_some_and(|most| (most as u128) < ours) {
             Fix(format!(
-                "{key} is below our {ours} ms, so no transaction can begin. Raise it on every broker"
+                "{key} is below the {ours} ms that oncesink needs, so no transaction can begin. Raise \
+                 it on every broker"
             ))
         } else if *tried == IdAnswer::Given || most.is_some() {
-            Well(format!("{key} allows our {ours} ms"))
+            Well(format!("{key} allows the {ours} ms that oncesink needs"))
         } else {
-            Warn(format!("{key} cannot be seen ({SEE_BROKERS}); below {ours} no transaction can begin"))
+            Warn(format!(
+                "{key} cannot be read ({SEE_BROKERS}). If it is below {ours}, no transaction can begin"
+            ))
         })
     }
 
@@ -133,7 +140,8 @@ impl Cluster {
         let (right, may) = match (tried, id.strip_suffix('*')) {
             (IdAnswer::Failed(why), _) => {
                 return Ok(Fix(format!(
-                    "no producer gets an id: {why}. The transaction log must be there and have leaders"
+                    "could not get a producer id: {why}. The transaction log must exist, and each of \
+                     its partitions must have a leader"
                 )));
             }
             (_, Some(prefix)) => (Right::IdsFrom(prefix), Some(*tried != IdAnswer::Refused)),
@@ -143,8 +151,9 @@ impl Cluster {
             Some(true) => Well("may be used".to_owned()),
             Some(false) => Fix(right.missing(&self.properties)),
             None => Warn(format!(
-                "the right to it cannot be tried without fencing a producer that runs, unless transaction.max.timeout.ms is seen to be a limit \
-                 ({SEE_BROKERS}). No transaction can begin without it: {}",
+                "permission to use this id was not tested, because the test could fence a running \
+                 producer. A safe test needs a readable, finite transaction.max.timeout.ms \
+                 ({SEE_BROKERS}). No transaction can begin without this permission: {}",
                 right.grant(&self.properties)
             )),
         })
@@ -162,13 +171,13 @@ impl Cluster {
     async fn topic(&self, topic: &str) -> Looked {
         Ok(match self.monitor.output(topic).await? {
             Output::Missing => {
-                Fix("it does not exist, and writing to a topic does not make it. Create it".to_owned())
+                Fix("it does not exist, and oncesink does not create output topics. Create it".to_owned())
             }
             Output::Refused => Fix(Right::Topic(topic).missing(&self.properties)),
             Output::Writable { replicas, in_sync, .. } => {
                 let least = self.monitor.topic_number(topic, c"min.insync.replicas").await?;
                 let remedy = "Give it 3 replicas (kafka-reassign-partitions.sh) and min.insync.replicas = 2 (kafka-configs.sh)";
-                Copies { replicas, in_sync, least }.verdict("take records that were committed", remedy)
+                Copies { replicas, in_sync, least }.verdict("lose committed records", remedy)
             }
         })
     }
@@ -176,8 +185,9 @@ impl Cluster {
 
 fn readers() -> Verdict {
     Warn(
-        "brokers do not tell how others read. Sinks of oncesink read what is committed; Java's consumers by default read aborted records too, and so see \
-         doubles. Set isolation.level = read_committed in every reader"
+        "the isolation level of other consumers cannot be checked. oncesink reads only committed \
+         records, but Java consumers also read aborted records by default and therefore see \
+         duplicates. Set isolation.level = read_committed in every consumer"
             .to_owned(),
     )
 }
@@ -195,7 +205,8 @@ impl Copies {
         let Self { replicas, in_sync, least } = *self;
         let Some(least) = least else {
             return Warn(format!(
-                "replication {replicas}; min ISR cannot be seen (grant DescribeConfigs on the topic), and below 2 the loss of a broker can {harm}. {remedy}"
+                "replication {replicas}; min ISR cannot be read (grant DescribeConfigs on the topic). \
+                 If it is below 2, the loss of a broker can {harm}. {remedy}"
             ));
         };
         let facts = format!("replication {replicas}, min ISR {least}");
@@ -204,7 +215,7 @@ impl Copies {
             Fix(format!("{facts}, in sync {in_sync}: nothing can be written. Bring the missing brokers back"))
         } else if replicas < least {
             Warn(format!(
-                "{facts}: brokers either refuse every write or keep fewer copies than that. {remedy}"
+                "{facts}: brokers either refuse every write or keep fewer replicas than min ISR. {remedy}"
             ))
         } else if least < 2 {
             Warn(format!("{facts}: the loss of one broker can {harm}. {remedy}"))

@@ -46,13 +46,14 @@ async fn sqlite_the_table_has_its_shape_and_the_file_can_be_looked_into() {
     assert_eq!(code, 0, "{}", process.text());
     assert_eq!(
         masked(&out),
-        "mock Kafka in this process: topic orders, N partitions, N orders.  SQLite demo.db: no key that could hide a duplicate\n\
+        "Source: embedded Kafka broker, topic orders, N partitions, N orders\n\
+         Target: SQLite file demo.db, with no unique key that could hide a duplicate\n\
          oncesink  ████████████████████ N/N N kills with SIGKILL, N of them inside a transaction\n\
          naive     ████████████████████ N/N N kills; writes rows, then commits to Kafka\n\
          \u{20}             rows   missing  duplicates\n\
          oncesink N N N\n\
-         naive N N N      <- what the usual order of commits costs; also proves that this count can see it\n\
-         look: oncesink demo query \"SELECT * FROM kafka_offsets\"\n"
+         naive N N N  <- an ordinary consumer\n\
+         Inspect the result: oncesink demo query \"SELECT * FROM kafka_offsets\"\n"
     );
     let oncesink = out.lines().rfind(|line| line.starts_with("oncesink")).expect("a line");
     assert_eq!(oncesink.split_whitespace().collect::<Vec<_>>(), ["oncesink", "3,000", "0", "0"]);
@@ -74,7 +75,7 @@ async fn sqlite_a_file_that_no_demo_made_is_left_alone() {
         let launch = demo(&[]).file(name, text);
         let process = launch.start();
         assert_eq!(process.wait_exit(PATIENCE).await, 3, "{}", process.text());
-        assert!(process.text().contains(&format!("{name} is there already and no demo made it")));
+        assert!(process.text().contains(&format!("{name} already exists and was not created by the demo")));
         let names: Vec<_> =
             fs::read_dir(process.folder()).expect("a folder").filter_map(Result::ok).collect();
         assert_eq!(names.len(), 1, "{names:?}");

@@ -34,7 +34,7 @@ impl Chosen<'_> {
         });
         let counts: Vec<Value> = counts.collect();
         let (sink, status) = (&self.sink.name, self.selection.status.as_deref().unwrap_or_default());
-        let more = if total > first.len() as i64 { "; --limit names more of them" } else { "" };
+        let more = if total > first.len() as i64 { "; use --limit to list more" } else { "" };
         let text = format!(
             "{}{}{sink}: {total} {status}{more}",
             columns(&first, &["letter", "reason", "table", "column"]),

@@ -23,7 +23,8 @@ pub(crate) async fn run(context: &Context, verb: &DeadLetters) -> Result<Exit, F
     if sink.relay().is_some() {
         let name = &sink.name;
         return Err(Failed::refused(format!(
-            "{name} is a relay: its dead events are the rows of oncesink_dead_events"
+            "{name} is a relay and has no dead letters. Events that it could not publish are in the \
+             table oncesink_dead_events"
         )));
     }
     let store = context.store(sink)?;
@@ -52,9 +53,11 @@ impl Chosen<'_> {
         for named in &self.selection.places {
             let why = match named {
                 (topic, Some(partition), Some(offset)) => {
-                    format!("{topic}/{partition}@{offset} is no dead letter")
+                    format!("{topic}/{partition}@{offset} is not a dead letter")
                 }
-                (topic, ..) if !place::reads(self.sink, topic) => format!("it does not read a topic {topic}"),
+                (topic, ..) if !place::reads(self.sink, topic) => {
+                    format!("this sink does not read topic {topic}")
+                }
                 _ => continue,
             };
             let mut alone = Selection::default();
@@ -62,7 +65,7 @@ impl Chosen<'_> {
             if self.told(self.letters.count(&alone).await)?.is_empty() {
                 let name = &self.sink.name;
                 let list = oncesink::command_hints::command(format_args!("dead-letters list {name}"));
-                return Err(Failed::refused(format!("{name}: {why}. See: {list}")));
+                return Err(Failed::refused(format!("{name}: {why}. To list the dead letters, run: {list}")));
             }
         }
         Ok(())
@@ -114,5 +117,7 @@ fn placed<'c>(context: &'c Context, words: &[String]) -> Result<(&'c SinkSection
 }
 
 fn no_letter(what: &str) -> Failed {
-    Failed::configuration(format!("{what}: one dead letter is TOPIC/PARTITION@OFFSET: orders/3@18271"))
+    Failed::configuration(format!(
+        "{what}: specify a dead letter as TOPIC/PARTITION@OFFSET, for example orders/3@18271"
+    ))
 }

@@ -23,7 +23,8 @@ impl Chosen<'_> {
         let replayed = report.replayed;
         if let Some(failure) = report.failure.take() {
             let message = format!(
-                "{}; at least {replayed} replayed before that. When it is mended, the same command goes on and writes none twice",
+                "{}; at least {replayed} replayed before the error. Fix the cause and run the same \
+                 command again. It will not write any record twice",
                 at(sink, failure)
             );
             return Err(Failed::new(Exit::Fatal, message));
@@ -56,7 +57,7 @@ fn text(sink: &str, report: &Report) -> String {
             lines.push(format!("{place}@{offset}: {obstacle}"));
         }
     }
-    let more = if lines.len() < report.left.len() { "; --json names them all" } else { "" };
+    let more = if lines.len() < report.left.len() { "; use --json to list them all" } else { "" };
     let left: Vec<String> = counts.iter().map(|(code, count)| format!(", {count} left ({code})")).collect();
     lines.push(format!("{sink}: {} replayed{}{more}", report.replayed, left.concat()));
     lines.join("\n")

@@ -45,20 +45,25 @@ pub(super) fn translate(settings: &mut Settings, draft: &mut Draft) {
 fn target(settings: &mut Settings, draft: &mut Draft, user_key: &str) -> Result<(), String> {
     let url = settings.get(URL).ok_or("is missing")?;
     let (address, query) = url.split_once('?').unwrap_or((&url, ""));
-    let (kind, address) = match address.strip_prefix("jdbc:").and_then(|rest| rest.split_once(':')) {
-        _ if address.contains("${") => return Err("refers to a config provider; write it out".to_owned()),
-        Some(("postgresql", address)) if address.starts_with("//") => ("postgres", address),
-        Some(("mysql" | "mariadb", address)) if address.starts_with("//") => ("mysql", address),
-        Some(("sqlite", path)) => ("sqlite", path),
-        _ => return Err(
-            "there are targets for jdbc:postgresql://, jdbc:mysql://, jdbc:mariadb:// and jdbc:sqlite: only"
-                .to_owned(),
-        ),
-    };
+    let (kind, address) =
+        match address.strip_prefix("jdbc:").and_then(|rest| rest.split_once(':')) {
+            _ if address.contains("${") => {
+                return Err("refers to a config provider; replace the reference with its value".to_owned());
+            }
+            Some(("postgresql", address)) if address.starts_with("//") => ("postgres", address),
+            Some(("mysql" | "mariadb", address)) if address.starts_with("//") => ("mysql", address),
+            Some(("sqlite", path)) => ("sqlite", path),
+            _ => return Err(
+                "the supported URLs are jdbc:postgresql://, jdbc:mysql://, jdbc:mariadb:// and jdbc:sqlite:"
+                    .to_owned(),
+            ),
+        };
     let mut given = parameters(query)?;
     // The drivers differ in which of the two wins.
     let mut login = |name: &str, key| match (given.remove(name), settings.get(key)) {
-        (Some(one), Some(other)) if one != other => Err(format!("has another {name} than {key}; remove one")),
+        (Some(one), Some(other)) if one != other => {
+            Err(format!("contains a {name} that differs from {key}; remove one of them"))
+        }
         (in_url, beside) => Ok(beside.map(|value| (key, value)).or(in_url.map(|value| (URL, value)))),
     };
     let (user, password) = (login("user", user_key)?, login("password", "connection.password")?);
@@ -102,7 +107,7 @@ fn translated(kind: &str, mut given: Parameters) -> Result<Vec<(&'static str, St
     if left.is_empty() {
         Ok(ours)
     } else {
-        Err(format!("these parameters have no like here: {}", left.join(", ")))
+        Err(format!("these parameters are not supported: {}", left.join(", ")))
     }
 }
 

@@ -53,7 +53,7 @@ pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, brokers: Opt
 
 fn group(settings: &mut Settings, draft: &mut Draft) {
     let Some(name) = settings.get("name") else {
-        return settings.refuse("name", "is missing; the connector's offsets are found by it");
+        return settings.refuse("name", "is missing; it is needed to find the connector's offsets");
     };
     let words: Vec<&str> =
         name.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
@@ -82,19 +82,22 @@ fn property(settings: &mut Settings, draft: &mut Draft, key: &str) {
         "isolation.level" => settings.replace(key, "always read_committed"),
         "ssl.truststore.type" if is_pem => settings.replace(key, "certificates are always PEM"),
         "ssl.truststore.location" if is_pem => settings.take(key, draft.kafka.set("ssl.ca.location", value)),
-        "ssl.endpoint.identification.algorithm" if value.is_empty() => settings.take(key, draft.kafka.set(name, "none")),
+        "ssl.endpoint.identification.algorithm" if value.is_empty() => {
+            settings.take(key, draft.kafka.set(name, "none"))
+        }
         _ if name.starts_with("ssl.truststore.") || name.starts_with("ssl.key") => settings.refuse(
             key,
-            "Java's stores are not read. Export PEM files, and name them in [kafka] afterwards: ssl.ca.location, ssl.certificate.location, ssl.key.location",
+            "Java keystores are not supported. Export PEM files and, after the import, set \
+             ssl.ca.location, ssl.certificate.location and ssl.key.location in [kafka]",
         ),
         _ if FORCED_PROPERTIES.contains(&name) || TUNING.iter().any(|begin| name.starts_with(begin)) => {
-            settings.replace(key, "oncesink's own value");
+            settings.replace(key, "oncesink uses its own value");
         }
         _ if Librdkafka.check(name, &value).is_ok() => {
             draft.kafka.set(name, value);
             settings.take(key, format!("{name} in [kafka]"));
         }
-        _ => settings.refuse(key, "librdkafka has no such property, or no such value for it"),
+        _ => settings.refuse(key, "librdkafka does not support this property or this value"),
     }
 }
 
@@ -105,7 +108,11 @@ fn login(settings: &mut Settings, draft: &mut Draft, key: &str, jaas: &str) {
     };
     let is_known = jaas.contains("PlainLoginModule") || jaas.contains("ScramLoginModule");
     let (true, Some(user), Some(password)) = (is_known, option("username"), option("password")) else {
-        return settings.refuse(key, "only a quoted username and password of PLAIN or SCRAM, without backslashes, are read. Write any other login into [kafka] afterwards");
+        return settings.refuse(
+            key,
+            "only PLAIN and SCRAM can be imported, with a quoted username and password that contain no \
+             backslashes. Configure any other authentication in [kafka] after the import",
+        );
     };
     draft.kafka.set("sasl.username", settings.secret(key, user, "KAFKA_USER"));
     draft.kafka.set("sasl.password", settings.secret(key, password, "KAFKA_PASSWORD"));

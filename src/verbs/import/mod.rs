@@ -52,7 +52,8 @@ pub(crate) fn run(import: &Import, path: &Path, registry: &Registry, output: Out
         .map(|one| vec![one.setting.clone(), one.verdict.to_owned(), one.says.clone()])
         .collect();
     let (file, migrate, check) = (path.display().to_string(), command("migrate"), command("check"));
-    let lines = format!("{}wrote {file}. Next: {migrate}, stop the connector, {check}", table(&rows));
+    let lines =
+        format!("{}wrote {file}. Next, run {migrate}, stop the connector, and run {check}", table(&rows));
     output.print(&json!({ "file": file, "settings": verdicts }), &lines)?;
     Ok(Exit::Done)
 }
@@ -76,7 +77,9 @@ fn translate(settings: &mut Settings, brokers: Option<&str>, registry: &Registry
     let environment = settings.variables().map(|name| (name.to_owned(), "secret".to_owned())).collect();
     let config = Config::parse(&text, "the new file", &environment, &known).map_err(Failed::from);
     config.and_then(|config| registry.check(&config)).map_err(|failed| {
-        Failed::configuration(format!("these settings do not work here, and nothing was written:\n{failed}"))
+        Failed::configuration(format!(
+            "these settings result in an invalid configuration, so nothing was written:\n{failed}"
+        ))
     })?;
     Ok(text)
 }
@@ -100,7 +103,7 @@ fn maker(settings: &mut Settings) -> Option<Maker> {
 fn create(path: &Path, text: &str) -> Result<(), Failed> {
     let failed = |error: std::io::Error| match error.kind() {
         ErrorKind::AlreadyExists => {
-            Failed::refused(format!("{} exists already; name another file with --config", path.display()))
+            Failed::refused(format!("{} already exists. Specify another file with --config", path.display()))
         }
         _ => Failed::preflight(format!("{} cannot be written: {error}", path.display())),
     };

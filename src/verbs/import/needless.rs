@@ -20,15 +20,18 @@ const NEEDLESS: [(&[&str], &str); 10] = [
             "max.retries",
             "retry.backoff.ms",
         ],
-        "an outage is waited for, however long",
+        "oncesink retries until the database is available again",
     ),
-    (&["errors.log.", "trim.sensitive.log"], "bad records are logged, never their content"),
+    (&["errors.log.", "trim.sensitive.log"], "bad records are logged without their contents"),
     (&["errors.deadletterqueue."], "dead letters go to the table oncesink_dead_letters, not to a topic"),
-    (&["use.reduction.buffer"], "the records of a key in a batch are always folded"),
-    (&["dialect.", "hibernate.dialect", "mssql.", "table.types"], "the database's catalog says how to write"),
-    (&["header.converter"], "headers are read as they stand"),
+    (&["use.reduction.buffer"], "records with the same key are always merged within a batch"),
+    (
+        &["dialect.", "hibernate.dialect", "mssql.", "table.types"],
+        "oncesink reads what it needs from the database catalog",
+    ),
+    (&["header.converter"], "headers are read without conversion"),
     (&["config.action.reload"], "secrets in files are read again at each connection"),
-    (&["predicates"], "no transform that is taken uses it"),
+    (&["predicates"], "no imported transform uses it"),
 ];
 
 pub(super) fn judge(settings: &mut Settings) {
@@ -37,9 +40,9 @@ pub(super) fn judge(settings: &mut Settings) {
     }
     for key in settings.open("") {
         if settings.has(&key) {
-            settings.refuse(&key, "has no like here, or is no setting of this connector");
+            settings.refuse(&key, "is not supported, or is not a setting of this connector");
         } else {
-            settings.replace(&key, "nothing: it is empty");
+            settings.replace(&key, "ignored, because it is empty");
         }
     }
 }

@@ -27,7 +27,7 @@ fn json(text: &str, name: &str) -> Result<Settings, String> {
         serde_json::from_str(text).map_err(|error| format!("{name}: this is not JSON: {error}"))?;
     let config = whole.get("config").unwrap_or(&whole).as_object();
     let config = config.ok_or_else(|| {
-        format!("{name}: expected the object of one connector, as GET /connectors/NAME gives it")
+        format!("{name}: expected the JSON object of one connector, as returned by GET /connectors/NAME")
     })?;
     let mut settings = Settings::new(name);
     let outer = whole.get("name").map(|value| ("name", value));
@@ -62,7 +62,7 @@ fn properties(text: &str, name: &str) -> Result<Settings, String> {
         let (key, rest) = line.split_at(ends.unwrap_or(line.len()));
         let value = rest.trim_start().strip_prefix(['=', ':']).unwrap_or(rest);
         let (key, value) = unescaped(key).zip(unescaped(value)).ok_or_else(|| {
-            format!("{at}: \\u needs the four hexadecimal digits of a character; a backslash itself is written twice")
+            format!("{at}: \\u must be followed by four hexadecimal digits. Write a literal backslash twice")
         })?;
         settings.add(&key, &value, &at);
     }

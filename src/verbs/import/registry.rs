@@ -46,7 +46,10 @@ pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, converter: &
     } else if !draft.registry.is_empty() && draft.registry != keys {
         settings.refuse(converter, "keys and values must have the same registry and login");
     }
-    settings.replace(converter, "its format is recognised; null stays null, whatever its default");
+    settings.replace(
+        converter,
+        "the format is detected automatically; null is not replaced by the field's default",
+    );
     draft.registry = keys;
 }
 
@@ -56,15 +59,16 @@ fn setting(settings: &mut Settings, keys: &mut Keys, key: &str, name: &str) {
     let taken: Vec<(&'static str, &str)> = match (name, value.as_str()) {
         ("url", url) => vec![("url", url)],
         ("bearer.auth.token", token) => vec![("token", token)],
-        ("basic.auth.user.info", both) => {
-            match login(both) {
-                Some((name, password)) => vec![("username", name), ("password", password)],
-                None => return settings.refuse(
+        ("basic.auth.user.info", both) => match login(both) {
+            Some((name, password)) => vec![("username", name), ("password", password)],
+            None => {
+                return settings.refuse(
                     key,
-                    "expected NAME:PASSWORD; each may be a reference to a config provider, not both in one",
-                ),
+                    "expected NAME:PASSWORD. Each part may refer to a config provider, but one \
+                     reference cannot supply both",
+                );
             }
-        }
+        },
         ("ssl.truststore.location", file) if is_pem => vec![("ca", file)],
         ("ssl.keystore.location", file) if is_pem => vec![("certificate", file), ("key", file)],
         ("ssl.truststore.type" | "ssl.keystore.type", "PEM") => {
@@ -75,15 +79,19 @@ fn setting(settings: &mut Settings, keys: &mut Keys, key: &str, name: &str) {
             return settings.replace(key, "the login in [schema_registry]");
         }
         ("use.latest.version", "false") => {
-            return settings.replace(key, "a record is read by its own schema");
+            return settings.replace(key, "each record is read with the schema that it was written with");
         }
         _ if NEEDLESS.iter().any(|begin| name.starts_with(begin)) => {
-            return settings.replace(key, "nothing: not needed");
+            return settings.replace(key, "not needed");
         }
         _ if name.starts_with("ssl.") => {
-            return settings.refuse(key, "Java's stores are not read. Export PEM files, and name them in [schema_registry] afterwards: ca, certificate, key");
+            return settings.refuse(
+                key,
+                "Java keystores are not supported. Export PEM files and, after the import, set ca, \
+                 certificate and key in [schema_registry]",
+            );
         }
-        _ => return settings.refuse(key, "has no like in [schema_registry]"),
+        _ => return settings.refuse(key, "is not supported in [schema_registry]"),
     };
     for (ours, value) in &taken {
         keys.insert(ours, settings.secret(key, value, &format!("REGISTRY_{}", ours.to_uppercase())));

@@ -25,7 +25,13 @@ pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, maker: Maker
     // Debezium's sink opens change events by itself. Inserted by that format, their deletes would become rows.
     let may_be_whole = maker == Maker::Debezium && !chain.is_flat;
     if may_be_whole && !by_key {
-        settings.remark("insert.mode", format!("{line}, of flat records. For whole change events add the transform ExtractNewRecordState and import again"));
+        settings.remark(
+            "insert.mode",
+            format!(
+                "{line}, for flat records. If the topic has full change events, add the transform \
+             ExtractNewRecordState and import again"
+            ),
+        );
     }
     settings.take("insert.mode", line);
     let has_events = chain.unwraps || (may_be_whole && by_key);
@@ -51,7 +57,7 @@ impl Rows<'_> {
             let word = if truncates && !self.chain.unwraps { "apply" } else { "skip" };
             self.settings.take("truncate.enabled", self.draft.rows.set("truncate", word));
         }
-        self.settings.replace("truncate.enabled", "nothing: flat records have no truncates");
+        self.settings.replace("truncate.enabled", "ignored, because flat records have no truncate events");
         if let Some(rows) = &self.chain.rows {
             self.draft.rows.set("rows", rows.as_str());
         }
@@ -68,7 +74,8 @@ impl Rows<'_> {
             if self.settings.get(key).is_some_and(|list| list.contains(':')) {
                 self.settings.refuse(
                     key,
-                    "fields by topic are not carried over; name them in the section of each topic afterwards",
+                    "per-topic field lists are not supported; list the fields in each topic's table \
+                     mapping after the import",
                 );
             }
         }
@@ -87,7 +94,11 @@ impl Rows<'_> {
         let Some(delimiter) = &self.chain.flatten else { return };
         // A name in such a list may stand for an object, or for a field within one.
         if self.chain.is_closed || !self.chain.gone.is_empty() {
-            self.settings.refuse("transforms", "Flatten is not carried over where fields are listed or renamed; name them in columns afterwards");
+            self.settings.refuse(
+                "transforms",
+                "Flatten is not supported when fields are listed or renamed; map them in columns after \
+                 the import",
+            );
         }
         self.draft.rows.set("flatten", delimiter.as_str());
     }
@@ -145,7 +156,10 @@ impl Rows<'_> {
 
     fn record_key(&mut self, fields: &mut Vec<String>) -> Result<&'static str, String> {
         if self.chain.key_field.as_ref().is_some_and(|field| *fields != [field.as_str()]) {
-            return Err("behind ExtractField$Key the key column must bear the name of that field".to_owned());
+            return Err(
+                "after ExtractField$Key, the key column must have the same name as the extracted field"
+                    .to_owned(),
+            );
         }
         if !self.chain.value_key.is_empty() {
             if fields.is_empty() {
@@ -156,7 +170,7 @@ impl Rows<'_> {
         self.reads_key = true;
         let converter = self.settings.get("key.converter").unwrap_or_default();
         if fields.is_empty() && (is_number(&converter) || !self.by_key) {
-            return Err("name the key's columns in the setting for the key fields".to_owned());
+            return Err("list the key columns in pk.fields or primary.key.fields".to_owned());
         }
         for field in fields.iter().filter(|_| is_number(&converter) || !self.by_key) {
             if is_number(&converter) {
@@ -189,21 +203,24 @@ impl Rows<'_> {
         for key in ["key.converter", "value.converter"] {
             let is_key = key == "key.converter";
             match self.settings.get(key).as_deref() {
-                _ if is_key && !self.reads_key => self.settings.replace(key, "nothing: the key is not read"),
+                _ if is_key && !self.reads_key => self.settings.replace(key, "ignored, because the key is not read"),
                 None => self.settings.remark(
                     key,
-                    "the worker's, which was not seen (--worker); Avro and Protobuf need [schema_registry]",
+                    "set in the worker's properties, which were not given (see --worker); Avro and \
+                     Protobuf need [schema_registry]",
                 ),
                 Some(JSON) => self.settings.replace(
                     key,
-                    "JSON is recognised, with or without a schema; null stays null, whatever its default",
+                    "JSON is detected automatically, with or without a schema; null is not replaced by \
+                     the field's default",
                 ),
                 Some(class) if is_key && (is_number(class) || class.ends_with(".StringConverter")) => {
-                    self.settings.take(key, "a bare key")
+                    self.settings.take(key, "the key is a single value")
                 }
 Some(class) if class.ends_with(".StringConverter") => self.text(key),
 Some(class) if registry::is_converter(class) => registry::translate(self.settings, self.draft, key),
-Some(class) => self.settings.refuse(key, format!("{class}: it has no like here; these have: JsonConverter, StringConverter, and Confluent's for Avro, Protobuf and JSON Schema")),
+Some(class) => self.settings.refuse(key, format!("{class}: this converter is not supported. The supported converters are JsonConverter, \
+     StringConverter, and Confluent's converters for Avro, Protobuf and JSON Schema")),
 }
             self.settings.replace_all(key, &format!("see {key}"));
         }
@@ -214,11 +231,12 @@ Some(class) => self.settings.refuse(key, format!("{class}: it has no like here; 
         if self.maker != Maker::Confluent || self.chain.is_flat {
             return self.settings.refuse(
                 key,
-                "strings are carried over only from Confluent's sink, without transforms of the value",
+                "string values can be imported only from Confluent's sink, and only without value \
+                 transforms",
             );
         }
         let Some(column) = self.settings.get(COLUMN) else {
-            return self.settings.refuse(COLUMN, "is missing; name the column that has the strings");
+            return self.settings.refuse(COLUMN, "is missing; set it to the column that stores the strings");
         };
         self.chain.add(&column, "from", "value");
         self.settings.take(COLUMN, "the column of the whole value");
@@ -228,7 +246,12 @@ Some(class) => self.settings.refuse(key, format!("{class}: it has no like here; 
     fn zone(&mut self) {
         let key = self.named(self.settings.either("use.time.zone", "database.time_zone"), "db.timezone");
         if self.settings.get(key).is_some_and(|zone| !["UTC", "Etc/UTC", "GMT"].contains(&zone.as_str())) {
-            self.settings.refuse(key, "the connector moves times into this zone, and zone here only says where times without one are from, so new rows could be hours off. Import without it, and compare oncesink preview with old rows");
+            self.settings.refuse(
+                key,
+                "the connector converts times to this zone, but oncesink uses zone only to interpret \
+                 times that have no offset, so new rows could be hours off. Import without this \
+                 setting, and compare the output of oncesink preview with existing rows",
+            );
         }
         self.settings.take(key, self.draft.rows.set("zone", "UTC"));
     }
@@ -247,7 +270,7 @@ Some(class) => self.settings.refuse(key, format!("{class}: it has no like here; 
         if adds && self.chain.is_closed && !self.chain.excludes {
             self.settings.replace(
                 evolve,
-                "by you: with a list of fields, no column is added to a table that is there",
+                "add columns yourself: with a list of fields, no column is added to an existing table",
             );
         }
         let mut lines = Vec::new();
@@ -259,15 +282,18 @@ Some(class) => self.settings.refuse(key, format!("{class}: it has no like here; 
         }
         for key in [creates.then_some(create), adds.then_some(evolve)].into_iter().flatten() {
             if is_text {
-                self.settings.replace(key, "by you: strings have no schema");
+                self.settings.replace(key, "create and alter tables yourself: strings have no schema");
             } else if lines.is_empty() {
-                self.settings.replace(key, "by you: fields that are left out would get columns too");
+                self.settings.replace(
+                    key,
+                    "create and alter tables yourself: otherwise, excluded fields would get columns too",
+                );
             } else {
                 self.settings.take(key, lines.join(", "));
             }
         }
         for key in ["auto.create", "auto.evolve", "schema.evolution"] {
-            self.settings.take(key, "nothing");
+            self.settings.take(key, "no effect");
         }
     }
 

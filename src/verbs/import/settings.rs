@@ -86,7 +86,10 @@ impl Settings {
         let value = self.get(key)?;
         let word = words.iter().copied().find(|word| word.eq_ignore_ascii_case(&value));
         if word.is_none() {
-            self.refuse(key, format!("{value:?} has no like here; these have: {}", words.join(", ")));
+            self.refuse(
+                key,
+                format!("{value:?} is not supported. The supported values are: {}", words.join(", ")),
+            );
         }
         word
     }
@@ -175,7 +178,8 @@ impl Settings {
         let lines: String =
             refused.map(|one| format!("\n{}: {}: {}", one.at, one.setting, one.says)).collect();
         Failed::configuration(format!(
-            "refused, and nothing was written. Change or remove these settings in a copy, and import that:{lines}"
+            "some settings cannot be imported, so nothing was written. Change or remove them in a copy \
+             of the file, and import the copy:{lines}"
         ))
     }
 }

@@ -11,7 +11,9 @@ use super::transforms::Chain;
 const ANY: &str = "qxq";
 /// Wildcards that match no dot.
 const WILDCARDS: [&str; 4] = ["[^.]+", "[^.]*", r"\w+", r"\w*"];
-const NO_RULE: &str = "its tables cannot be named by the parts of a topic between dots. List the topics in topics, or write every dot as \\. and every open part as [^.]+ (in these files a backslash is written twice)";
+const NO_RULE: &str = "table names cannot be derived from the dot-separated parts of these topic names. List the topics \
+     in topics, or write every dot as \\. and every variable part as [^.]+ (in these files a backslash \
+     is written twice)";
 
 /// How the connector gets from a topic to its table.
 struct Naming<'c> {
@@ -58,7 +60,7 @@ pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, maker: Maker
     let names =
         draft.tables.iter().map(|(_, table)| format!("table = {table:?}")).collect::<Vec<_>>().join(", ");
     if naming.format.contains("${source.") {
-        settings.replace(key, format!("{names}: right if each topic is named after its one source table"));
+        settings.replace(key, format!("{names}: correct if each topic is named after a single source table"));
     }
     settings.take(key, &names);
     if maker == Maker::Aiven {
@@ -75,7 +77,7 @@ fn quotes(settings: &mut Settings, maker: Maker) -> bool {
     };
     settings.replace(
         key,
-        "names are compared exactly; a column that is spelled otherwise than its field needs columns.NAME",
+        "names must match exactly; use columns.NAME if a column and its field are spelled differently",
     );
     settings.word(key, &words).map_or(default, |word| word == words[0])
 }
@@ -114,13 +116,14 @@ impl Naming<'_> {
         }
         if table.contains("${") {
             return Err(format!(
-                "{:?} asks for what a topic's name does not tell; write that part out",
+                "{:?} uses a placeholder that cannot be derived from the topic name; replace it with \
+                 its value",
                 self.format
             ));
         }
         if table.matches('.').count() > 1 {
             return Err(
-                "gives a table's name with more than one dot; it must be table or schema.table".to_owned()
+                "results in a table name with more than one dot; it must be table or schema.table".to_owned()
             );
         }
         Ok(if self.folds { table.to_lowercase() } else { table })
@@ -130,7 +133,7 @@ impl Naming<'_> {
     fn template(&self, regex: &str) -> Result<String, String> {
         if !self.mapping.is_empty() {
             return Err(
-                "does not go with topics.to.tables.mapping here; list the topics in topics".to_owned()
+                "cannot be combined with topics.to.tables.mapping; list the topics in topics".to_owned()
             );
         }
         if !self.format.contains("${") {

@@ -15,13 +15,16 @@ fn imported(more: &str) -> Result<(String, String), String> {
 #[test]
 fn what_has_no_like_is_refused_by_name() {
     for (more, says) in [
-        ("frobnicate=1", "c.properties:5: frobnicate: has no like"),
-        ("pk.mode=record_key", "pk.mode: has no like"),
+        ("frobnicate=1", "c.properties:5: frobnicate: is not supported"),
+        ("pk.mode=record_key", "pk.mode: is not supported"),
         (
             "transforms=m\ntransforms.m.type=@MaskField$Value\ntransforms.m.fields=pin",
             ":6: transforms.m.type: org.apache.kafka.connect.transforms.MaskField$Value",
         ),
-        ("transforms=m\ntransforms.m.type=com.acme.Enrich", "com.acme.Enrich: it has no like"),
+        (
+            "transforms=m\ntransforms.m.type=com.acme.Enrich",
+            "com.acme.Enrich: this transform is not supported",
+        ),
         ("transforms=f\ntransforms.f.type=@Flatten$Value\nfield.include.list=a.b", "Flatten is not"),
         ("value.converter=a.StringConverter", "only from Confluent's"),
         ("transforms=m", "without a type"),
@@ -40,16 +43,16 @@ fn what_has_no_like_is_refused_by_name() {
             "schema.registry.url: is missing",
         ),
         ("connector.class=io.confluent.connect.jdbc.JdbcSourceConnector", "connector.class: must be"),
-        ("connection.url=jdbc:oracle:thin:app/hunter2@db", "there are targets for"),
-        ("connection.url=jdbc:postgresql://db/shop?sslpassword=hunter2", "no like here: sslpassword"),
+        ("connection.url=jdbc:oracle:thin:app/hunter2@db", "the supported URLs are"),
+        ("connection.url=jdbc:postgresql://db/shop?sslpassword=hunter2", "not supported: sslpassword"),
         ("consumer.override.ssl.keystore.password=hunter2", "PEM"),
-        ("insert.mode=merge", "\"merge\" has no like"),
+        ("insert.mode=merge", "\"merge\" is not supported"),
         ("insert.mode=upsert", "need a key"),
         ("delete.enabled=true", "deletes need"),
         ("use.time.zone=Asia/Tokyo", "hours off"),
         ("topics.regex=a.*", "exactly one"),
         ("topics=\ntopics.regex=shop\\\\..*", "[^.]+"),
-        ("collection.name.format=${source.db}", "write that part out"),
+        ("collection.name.format=${source.db}", "replace it with its value"),
         ("name=", "name: is missing"),
         ("batch.size=2000000", "batch.rows"),
     ] {
@@ -139,7 +142,7 @@ fn converters_with_a_registry_become_its_section() {
     for (more, says) in [
         (keys, "the same registry"),
         ("~.basic.auth.user.info=hunter2", "NAME:PASSWORD"),
-        ("~.use.latest.version=true", "no like"),
+        ("~.use.latest.version=true", "is not supported"),
         ("~.schema.registry.ssl.truststore.location=/a.jks", "Export PEM"),
     ] {
         assert!(with(more).is_err_and(|said| said.contains(says) && !said.contains("hunter2")), "{more}");

@@ -88,10 +88,10 @@ pub(super) fn read(settings: &mut Settings) -> Chain {
             }
         }
     }
-    settings.take("transforms", "each as its type says");
+    settings.take("transforms", "see the type of each transform");
     for key in settings.open("transforms.") {
         if !prefixes.iter().any(|prefix| key.starts_with(prefix)) {
-            settings.replace(&key, "nothing: this transform is not listed in transforms");
+            settings.replace(&key, "ignored, because this transform is not listed in transforms");
         }
     }
     chain
@@ -101,17 +101,20 @@ impl Chain {
     fn follow(&mut self, class: &str, options: &mut Options<'_>) -> Like {
         let name = class.strip_prefix(APACHE).unwrap_or(class);
         if options.get("predicate").is_some() {
-            return Err(
-                "predicates are not carried over; sections with when and mode = \"skip\" choose records"
-                    .to_owned(),
-            );
+            return Err("predicates are not supported, except RecordIsTombstone on a Filter. To filter \
+                 records, add a table mapping with when and mode = \"skip\""
+                .to_owned());
         }
         if name.ends_with("$Value") && !self.value_key.is_empty() {
-            return Err("it is not carried over behind ValueToKey; put it in front".to_owned());
+            return Err(
+                "this transform is not supported after ValueToKey; move it before ValueToKey".to_owned()
+            );
         }
         if name.ends_with("$Value") && self.flatten.is_some() {
             return Err(
-                "it is not carried over behind Flatten; name nested fields in columns afterwards".to_owned()
+                "this transform is not supported after Flatten; map nested fields in columns after the \
+                 import"
+                    .to_owned(),
             );
         }
         let like = match name {
@@ -120,7 +123,9 @@ impl Chain {
                 self.key_field = Some(options.required("field")?);
                 return Ok("the key's field of that name");
             }
-            UNWRAP | "ExtractField$Value" if self.is_flat => Err("it is carried over only as the first transform of the value".to_owned()),
+            UNWRAP | "ExtractField$Value" if self.is_flat => {
+                Err("this transform is supported only as the first transform of the value".to_owned())
+            }
             UNWRAP => self.unwrap(options),
             "ExtractField$Value" => self.extract(options),
             "ReplaceField$Value" => self.replace_fields(options),
@@ -134,8 +139,14 @@ impl Chain {
                 self.flatten = Some(options.get("delimiter").unwrap_or_else(|| ".".to_owned()));
                 Ok("flatten")
             }
-            "Cast$Value" => Err("it has no like here; a column's type says how its field is read, and what does not fit is a bad record".to_owned()),
-            _ => Err("it has no like here; columns, when, sql or a connector of your own may do its job".to_owned()),
+            "Cast$Value" => {
+                Err("this transform is not supported. oncesink converts each field to the type of its \
+                 column, and rejects a record whose value does not fit"
+                    .to_owned())
+            }
+            _ => Err("this transform is not supported. You may be able to replace it with the options \
+                 columns, when or sql, or with a custom connector"
+                .to_owned()),
         };
         self.is_flat = true;
         like
@@ -143,9 +154,8 @@ impl Chain {
 
     fn route(&mut self, options: &mut Options<'_>) -> Like {
         let regex = Regex::new(&format!("^(?:{})$", options.required("regex")?));
-        let regex = regex.map_err(
-            |_| "its regex is not valid here, where there is no look-around and no back reference",
-        )?;
+        let regex =
+            regex.map_err(|_| "its regex is not valid. Look-around and backreferences are not supported")?;
         // Java ends `$1_x` behind the digit.
         let numbered = |text: String, group| text.replace(&format!("${group}"), &format!("${{{group}}}"));
         let replacement = (0..10).fold(options.required("replacement")?.replace('\\', ""), numbered);
@@ -163,7 +173,11 @@ impl Chain {
         self.unwraps = true;
         self.drops_deletes = match (mode, older, drops_tombstones) {
             (Some("rewrite" | "rewrite-with-tombstone"), ..) | (None, Some("rewrite"), _) => {
-                return Err("rewritten deletes are not carried over; delete = \"soft:COLUMN\" marks rows in a boolean or a timestamp".to_owned());
+                return Err(
+                    "rewriting deletes is not supported. Use delete = \"soft:COLUMN\" to mark deleted \
+                     rows in a boolean or timestamp column"
+                        .to_owned(),
+                );
             }
             (Some("drop"), ..) | (None, Some("drop"), None) | (None, Some("drop") | None, Some("true")) => {
                 true
@@ -194,7 +208,7 @@ impl Chain {
     fn extract(&mut self, options: &mut Options<'_>) -> Like {
         let field = options.required("field")?;
         if field == "after" {
-            return Err(format!("deletes would be passed over; for change events name {UNWRAP} instead"));
+            return Err(format!("deletes would be lost. For change events, use {UNWRAP} instead"));
         }
         self.rows = Some(path("value", &field));
         Ok("rows")
@@ -236,7 +250,8 @@ impl Chain {
 
     fn convert_time(&mut self, options: &mut Options<'_>) -> Like {
         if options.required("target.type")? != "Timestamp" || options.get("format").is_some() {
-            return Err("only numbers to Timestamp are carried over; a time column reads ISO 8601 by itself"
+            return Err("only the conversion of numbers to Timestamp is supported. Date and time columns \
+                 accept ISO 8601 strings without a transform"
                 .to_owned());
         }
         let unit = match options
@@ -285,9 +300,10 @@ impl Chain {
     }
 }
 
-pub(super) const EXCLUDED: &str = "unknown_fields = \"ignore\": every field without a column is left out, and an excluded one that has a column is written";
+pub(super) const EXCLUDED: &str = "unknown_fields = \"ignore\": every field without a column is dropped, but an excluded field that \
+     has a column is still written";
 pub(super) const ROUTED: &str =
-    "a column can take the topic's own name only, not the one that a router gave it";
+    "a column can store only the original topic name, not the name that a router produces";
 
 pub(super) fn path(within: &str, field: &str) -> String {
     if field.contains(['.', '[']) { format!("{within}.\"{field}\"") } else { format!("{within}.{field}") }

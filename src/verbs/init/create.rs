@@ -42,10 +42,13 @@ async fn create<S: Operated>(
     let outcome = async {
         let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
         for Topic { proposal, .. } in topics {
-            execute(&mut tx, &proposal.sql).await.map_err(|error| Failure::fatal(format!(
-                "CREATE TABLE {}: {error}. Without --create the files are written, for a table that you have or make yourself",
-                proposal.table
-            )))?;
+            execute(&mut tx, &proposal.sql).await.map_err(|error| {
+                Failure::fatal(format!(
+                    "CREATE TABLE {}: {error}. To use an existing table, or to create it yourself, run \
+                 init without --create",
+                    proposal.table
+                ))
+            })?;
             done.push(format!("created {}", proposal.table));
         }
         if commits {

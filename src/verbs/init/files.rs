@@ -10,7 +10,7 @@ use crate::exit::Failed;
 pub(super) fn must_be_new(paths: &[&Path]) -> Result<(), Failed> {
     match paths.iter().find(|path| path.symlink_metadata().is_ok()) {
         Some(path) => Err(Failed::refused(format!(
-            "{} is there already; move it away, or name another file with --config",
+            "{} already exists. Move it, or specify another file with --config",
             path.display()
         ))),
         None => Ok(()),
@@ -25,7 +25,7 @@ impl NewFiles {
     pub(super) fn write(&mut self, path: &Path, text: &str) -> Result<(), Failed> {
         let failed = |error| {
             Failed::preflight(format!(
-                "{}: cannot be written: {error}; name another file with --config",
+                "{}: cannot be written: {error}; specify another file with --config",
                 path.display()
             ))
         };

@@ -94,7 +94,7 @@ fn next_steps(init: &Init, target: &Target, sql: &Path) -> Vec<String> {
     }
     if !init.create {
         next.extend([
-            format!("read {}, and run it in the database", sql.display()),
+            format!("review {} and run it in the database", sql.display()),
             command("migrate"),
             command("check"),
         ]);
@@ -120,8 +120,8 @@ fn rehearse(sink: &SinkSection, topic: &mut Topic) -> Result<(), Failed> {
 }
 
 const SQL_HEAD: &str = "\
--- Written by `oncesink init` from a sample of the records. The types are wide on purpose:
--- narrow them, and add NOT NULL and indexes, where you know more than the sample shows.
+-- Written by `oncesink init` from a sample of the records. The types are deliberately wide.
+-- Narrow them, and add NOT NULL constraints and indexes, to suit your data.
 ";
 
 /// Without topics it only says how Kafka and the database are reached.
@@ -136,21 +136,24 @@ fn configuration(init: &Init, target: &str, topics: &[Topic]) -> String {
         .map(|url| format!("\n[schema_registry]\nurl = {}\n", toml_string(url)))
         .collect();
     let mut text = format!(
-        "# Written by `oncesink init`. `oncesink config --resolved` shows all keys that are in force.
+        "# Written by `oncesink init`. Run `oncesink config` to see all options, including the defaults.
 [kafka]
 brokers = {brokers}
 {registry}
 [sinks.{name}]
 topics = [{listed}]
 target = {target}
-# Every database that reads these topics needs a group of its own.
+# Every database that reads these topics needs its own consumer group.
 group = \"oncesink-{name}\"
-start = \"earliest\"          # where nothing is stored yet; or \"latest\", or a time
-on_bad_record = \"stop\"      # its partition waits for you; \"dead-letter\" keeps it aside and goes on
+start = \"earliest\"          # used until an offset is stored; or \"latest\", or a timestamp
+on_bad_record = \"stop\"      # stop the partition; \"dead-letter\" saves the record and continues
 "
     );
     for Topic { name: topic, proposal, .. } in topics {
-        text += &format!("\n# Records are {}. A field goes to the column of its name.\n", proposal.format);
+        text += &format!(
+            "\n# Records are {}. Each field is written to the column with the same name.\n",
+            proposal.format
+        );
         text.extend(
             proposal.notes.iter().map(|note| format!("# Note: {}\n", note.replace(char::is_control, " "))),
         );

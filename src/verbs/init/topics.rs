@@ -52,17 +52,17 @@ pub(super) async fn look(config: &Config, asked: &[String]) -> Result<(Vec<Topic
             let meant =
                 monitor.meant(&name).await.ok().flatten().map(|near| format!(". Did you mean {near}?"));
             return Err(Failed::preflight(format!(
-                "topic {name} does not exist, or may not be read{}",
+                "topic {name} does not exist, or you are not authorized to read it{}",
                 meant.unwrap_or_default()
             )));
         };
         let records: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
         let proposal = match records.len() {
-            0 => Err("it has no record to learn from; send one first".to_owned()),
+            0 => Err("it has no records to infer a table from; produce one first".to_owned()),
             _ if !sink.schemas.has_registry()
                 && records.iter().any(|record| matches!(record.framed_value(), Ok(Some(_)))) =>
             {
-                Err("its records name schemas of a registry; add --registry URL".to_owned())
+                Err("its records refer to schemas in a schema registry; add --registry URL".to_owned())
             }
             _ => {
                 let propose = || dry.propose(&Wish { topic: &name, taken: &taken, ledger: None }, &records);
@@ -80,7 +80,7 @@ pub(super) async fn look(config: &Config, asked: &[String]) -> Result<(Vec<Topic
             Err(why) if asked.iter().any(|named| *named == *name) => {
                 return Err(Failed::preflight(format!("topic {name}: {why}")));
             }
-            Err(why) => left_out.push(format!("{name} is left out: {why}")),
+            Err(why) => left_out.push(format!("{name} was skipped: {why}")),
         }
     }
     if topics.is_empty() {
@@ -102,7 +102,8 @@ async fn names(monitor: &Monitor, kafka: &KafkaSection, asked: &[String]) -> Res
     if asked.is_empty() && names.len() > UNNAMED_MAX {
         let some = names[..UNNAMED_MAX].join(", ");
         return Err(Failed::configuration(format!(
-            "there are {} topics; name yours behind init, or a regex such as '^shop': {some}, ...",
+            "the cluster has {} topics. Pass the topics that you want to init, by name or as a regex \
+             such as '^shop'. The first topics are: {some}, ...",
             names.len()
         )));
     }

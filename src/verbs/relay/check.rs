@@ -81,7 +81,7 @@ async fn offsets(context: &Context, sink: &SinkSection) -> Result<String, String
             return Err(TopicNow::Recreated.advice(&sink.name, &row.place.topic));
         }
         if row.is_halted() || row.state.as_deref() == Some("blocked") {
-            return Err(format!("when it last tried: {}", row.state_reason.unwrap_or_default()));
+            return Err(format!("the last attempt failed: {}", row.state_reason.unwrap_or_default()));
         }
     }
     let said = [Some(found.server_version), found.encryption, Some(format!("offsets in {}", found.offsets))];
@@ -103,7 +103,11 @@ fn events(
         }
     }
     let Some((position, why)) = first_bad else {
-        let unknown = if topics.is_empty() { "; its topics can be checked once events wait" } else { "" };
+        let unknown = if topics.is_empty() {
+            "; its topics can be checked once the outbox contains events"
+        } else {
+            ""
+        };
         return Finding::new("outbox", &outbox.table, Ok(format!("{}{unknown}", Waiting::of(sink, outbox))));
     };
     let bad = format!("the event at position {position} cannot be published: {why}");

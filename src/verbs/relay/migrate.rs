@@ -43,7 +43,7 @@ async fn make_ledger(context: &Context, sink: &SinkSection) -> Result<bool, Fail
         topics::create(&kafka.current().map_err(Failed::configuration)?, &ledger, &LEDGER_SETTINGS).await;
     made.map_err(|trouble| {
         Failed::preflight(format!(
-            "creating topic {ledger}: {trouble}. For who may: {}",
+            "could not create topic {ledger}: {trouble}. An administrator can create it with: {}",
             by_hand(context, sink)
         ))
     })

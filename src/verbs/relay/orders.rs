@@ -12,7 +12,8 @@ pub(crate) async fn skip(context: &Context, sink: &SinkSection, skip: &Skip) -> 
     let (name, position) = (&sink.name, skip.expect);
     answer(sink, context.relay(sink)?.skip(position, &skip.reason).await)?;
     let line = format!(
-        "{name}: at its next try the relay moves the event at position {position} to oncesink_dead_events, unless it can be published by then"
+        "{name}: on its next attempt, the relay moves the event at position {position} to \
+         oncesink_dead_events, unless it can be published by then"
     );
     context.output.print(&json!({ "relay": name, "skipped": position }), &line)?;
     Ok(Exit::Done)
@@ -30,7 +31,8 @@ pub(crate) async fn refuse_skip(context: &Context, sink: &SinkSection) -> Result
     let name = &sink.name;
     let event = command(format_args!("skip {name} --expect POSITION --reason \"...\""));
     Err(Failed::refused(format!(
-        "{name}: its ledger has not stopped at a bad record; nothing was changed. To leave out an event: {event}"
+        "{name}: the ledger topic is not stopped at a bad record; nothing was changed. To skip an \
+         outbox event, run: {event}"
     )))
 }
 
@@ -39,8 +41,10 @@ pub(crate) async fn refuse_reset(context: &Context, sink: &SinkSection) -> Resul
     let found = context.relay(sink)?.inspect(1).await.map_err(|failure| at(sink, failure))?;
     let Some((first, _)) = found.backlog.positions else { return Ok(()) };
     Err(Failed::refused(format!(
-        "{}: without those records of the ledger nobody knows whether the first rows of {} (from position {first} on, one transaction as a rule) are published; \
-         nothing was changed. Look for their event ids at the end of their topics, delete the rows that are there, and add --write-again",
+        "{}: this reset would skip ledger records, so the relay could not determine whether the first \
+         rows of {} were already published (starting at position {first}, usually one transaction); \
+         nothing was changed. Look for their event ids at the end of their topics, delete the rows \
+         that were published, and repeat the command with --write-again",
         sink.name, found.table
     )))
 }

@@ -21,7 +21,7 @@ use crate::json_file::{self, Entry};
 use crate::output::Output;
 use crate::{logging, place};
 
-const UNKNOWN: &str = "defaults, constraints, triggers, grants, and the rows that are there";
+const UNKNOWN: &str = "defaults, constraints, triggers, grants, and existing rows";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Test {
@@ -104,7 +104,8 @@ fn try_all(sink: &SinkSection, tables: &[Declared], parts: &[Part]) -> Result<Tr
             if matches!(&effects, Err(SinkError::Bad(bad)) if bad.iter().any(|bad| bad.code() == BadRecord::UNKNOWN_SCHEMA))
             {
                 return Err(Failed::configuration(format!(
-                    "record {} of --records names a schema, and test asks no registry; write it as JSON, or try the topic with oncesink preview",
+                    "record {} of --records refers to a schema, but test does not contact the schema \
+                     registry. Write the record as JSON, or use oncesink preview on the topic",
                     nth + 1
                 )));
             }
@@ -136,7 +137,8 @@ fn compare(records: &[Entry], tried: &Tried, rows: &Path, output: Output) -> Res
     let all = counted(records.len());
     if expected.len() != records.len() {
         return Err(Failed::refused(format!(
-            "{} is for {}, not for {all}; it needs a line for each, [] for one that is skipped",
+            "{} has results for {}, but --records has {all}. It needs one line per record; write [] \
+             for a record that is skipped",
             rows.display(),
             counted(expected.len())
         )));

@@ -13,7 +13,8 @@ use super::Test;
 use crate::exit::Failed;
 use crate::json_file::Entry;
 
-const WHOLE: &str = "with --whole a line is an object of value, and if needed key, key_hex, headers (an object), topic, partition, offset and timestamp (milliseconds)";
+const WHOLE: &str = "with --whole, each line must be an object with the member value and, optionally, key, key_hex, \
+     headers (an object), topic, partition, offset and timestamp (milliseconds)";
 
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -47,7 +48,7 @@ pub(super) fn of(entries: &[Entry], test: &Test, sink: &SinkSection) -> Result<V
         line.part(
             topic.ok_or_else(|| {
                 format!(
-                    "name a topic of sink {}, as with --topic; it reads {}",
+                    "specify a topic of sink {} with --topic; it reads {}",
                     sink.name,
                     sink.topics.join(", ")
                 )
@@ -76,11 +77,11 @@ impl Line<'_> {
                 value::bytes(hex.get(), &Form { reading: Some(Reading::Hex), zone: None })
                     .map_err(|fault| format!("key_hex is {}", fault.what))?,
             ),
-            _ => return Err("key and key_hex exclude each other".to_owned()),
+            _ => return Err("key and key_hex cannot be used together".to_owned()),
         };
         let offset = self.offset.unwrap_or(nth);
         if !(0..i64::MAX).contains(&offset) {
-            return Err("offset is none that Kafka has: they count from 0".to_owned());
+            return Err("offset is out of range; Kafka offsets start at 0".to_owned());
         }
         let headers: Vec<_> = self.headers.iter().map(|(name, value)| (name, value.map(bytes))).collect();
         let headers = headers.iter().map(|(name, value)| (name.as_bytes(), value.as_deref()));

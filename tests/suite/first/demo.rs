@@ -20,10 +20,10 @@ async fn a_file_that_will_not_do_is_named_before_anything_starts() {
     for (content, says) in [
         ("\n", "mine.jsonl is empty"),
         ("{\0}\0", "this is UTF-16"),
-        ("{\"a\":1}\n\n{\"a\":}", "mine.jsonl:3: no JSON"),
-        ("{\"a\":1}\n7", "mine.jsonl:2: a bad record: not a JSON object"),
+        ("{\"a\":1}\n\n{\"a\":}", "mine.jsonl:3: invalid JSON"),
+        ("{\"a\":1}\n7", "mine.jsonl:2: bad record: not a JSON object"),
         ("{}", "no record has a row with fields"),
-        (&format!("{{\"a\":\"{}\"}}", "x".repeat(50_000)), "less than 40 kB"),
+        (&format!("{{\"a\":\"{}\"}}", "x".repeat(50_000)), "smaller than 40 kB"),
     ] {
         folder.write("mine.jsonl", content).says(DEMO, 2, says).await;
         assert_eq!(folder.files(), 1);

@@ -131,7 +131,7 @@ async fn without_names_every_topic_is_taken_or_told() {
         )
         .await;
     assert!(
-        said.contains("empty is left out: it has no record")
+        said.contains("empty was skipped: it has no record")
             && said.contains("1 of 2; the first: bad record 1-a.b/0@1"),
         "{said}"
     );
@@ -151,7 +151,7 @@ async fn no_file_and_no_table_is_overwritten() {
     let (_cluster, init) = cluster(&[("orders", &[ONE])]);
     for name in ["oncesink.toml", "oncesink.sql"] {
         let folder = Folder::new();
-        folder.write(name, "mine").says(&init, 1, &format!("{name} is there already")).await;
+        folder.write(name, "mine").says(&init, 1, &format!("{name} already exists")).await;
         assert_eq!((folder.read(name).as_str(), folder.files()), ("mine", 1));
     }
     let (home, folder) = (Schema::make("init").await, Folder::new());

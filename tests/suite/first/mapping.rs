@@ -49,7 +49,7 @@ async fn every_difference_fails_and_no_spelling_does() {
             "records.jsonl:1 differs from rows.jsonl:1 in add.balance",
         ),
         ("rows.jsonl", "\"id\":7,", "", 1, "in upsert.id"),
-        ("rows.jsonl", "\n", "\n[]\n", 1, "is for 3 records, not for 2"),
+        ("rows.jsonl", "\n", "\n[]\n", 1, "has results for 3 records, but --records has 2"),
         ("oncesink.toml", "epoch-s", "epoch-ms", 1, "in upsert.paid_at"),
         ("oncesink.toml", "value.paid", "value.payed", 1, "value.payed is in none of 2"),
         ("oncesink.sql", "12,2", "3,2", 1, "because   field \"balance\""),
@@ -72,11 +72,13 @@ async fn bad_input_is_named() {
         ("oncesink.sql", "PRIMARY KEY", "", "has no primary key"),
         ("oncesink.toml", "table =", "tabel =", "oncesink.toml:9"),
         ("oncesink.toml", "'payments'", "'a', 'b'", "--topic; it reads a, b"),
-        ("records.jsonl", "\n", ",\n", "records.jsonl:1: no JSON"),
+        ("records.jsonl", "\n", ",\n", "records.jsonl:1: invalid JSON"),
     ] {
         documented(file, from, to).says(TEST, 2, says).await;
     }
-    documented("rows.jsonl", "", "").says(&format!("{TEST} --whole"), 2, "with --whole a line is").await;
+    documented("rows.jsonl", "", "")
+        .says(&format!("{TEST} --whole"), 2, "with --whole, each line must be")
+        .await;
 }
 
 #[tokio::test]

@@ -87,5 +87,5 @@ async fn mistakes_in_the_keys_are_told() {
 async fn check_doubts_an_id_that_different_events_share() {
     let rig = rig::<Sqlite>("shared_id", PLAIN, "").await;
     rig.kafka.produce(&rig.topic, [event(0, 1, 1), event(0, 1, 1), event(0, 1, 2)]).await;
-    says(&rig, "check", 0, "; 1 would be left out as copies").await;
+    says(&rig, "check", 0, "; 1 would be dropped as duplicates").await;
 }

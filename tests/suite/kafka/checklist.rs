@@ -54,7 +54,7 @@ async fn each_missing_right_comes_with_the_command_that_gives_it() {
         pipe.kafka.acls(&Vec::from_iter(command.split(' '))).await;
         lines_to_fix(&pipe, Vec::is_empty).await;
     }
-    pipe.expect("check", 0, "min ISR cannot be seen").await;
+    pipe.expect("check", 0, "min ISR cannot be read").await;
     pipe.produce(5).await;
     pipe.expect("run --until-end", 0, "").await;
 }
@@ -98,6 +98,6 @@ async fn brokers_on_which_no_transaction_can_begin_are_to_be_fixed() {
     let options = KafkaOptions::one().set("transaction.state.log.replication.factor", "3");
     let cluster = KafkaCluster::start(options.set("transaction.max.timeout.ms", "5000")).await;
     let pipe = Pipe::on(&cluster, "k_never").await.with_output(&[]).await;
-    let text = pipe.expect("check", 3, "log FIX it cannot be made").await;
+    let text = pipe.expect("check", 3, "log FIX it cannot be created").await;
     assert!(text.contains("timeout FIX") && !text.contains("exactly once into"), "{text}");
 }

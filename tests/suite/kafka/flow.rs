@@ -69,7 +69,7 @@ async fn offsets_are_moved_only_while_the_group_has_no_members() {
             pipe.expect(verb, REFUSED, "has members").await;
         }
         end(process).await;
-        pipe.expect("reset IN IN --to earliest --reason again", REFUSED, "would be written again").await;
+        pipe.expect("reset IN IN --to earliest --reason again", REFUSED, "a second time").await;
         pipe.expect(again, 0, "from offset 5 to 0").await;
         pipe.expect("run --until-end", 0, "").await;
         assert_eq!(pipe.decided(&pipe.output).await.len(), 20);

@@ -69,7 +69,11 @@ async fn init_asks_the_registry_and_test_says_that_it_does_not() {
     folder.says("oncesink preview", 0, "seq = 2").await;
     let record = r#"echo '{"value":"\u0000\u0000\u0000\u0000\u0001"}' > records"#;
     folder
-        .says(&format!("{record}; oncesink test --records records --whole --print"), 2, "asks no registry")
+        .says(
+            &format!("{record}; oncesink test --records records --whole --print"),
+            2,
+            "does not contact the schema registry",
+        )
         .await;
 }
 

@@ -20,7 +20,7 @@ async fn one_that_was_deleted_stops_the_relay_until_a_reset() {
     // Those may have gone through the new ledger before its id was seen, and of an empty outbox a reset asks nothing. These wait for certain.
     shop.write(7..=9).await;
     let reset = ["reset", &shop.name, &shop.ledger(), "--to", "earliest", "--reason", "x", "--write-again"];
-    shop.says(&reset[..7], REFUSED, "nobody knows whether the first rows").await;
+    shop.says(&reset[..7], REFUSED, "could not determine whether the first rows").await;
     shop.says(&reset, 0, "to 0").await;
     shop.once(1..=9).await;
     ends(&relay).await;
@@ -60,12 +60,8 @@ async fn a_stranger_with_our_id_or_in_our_ledger_is_named() {
         shop.once(1..=last).await;
     }
     let place = format!("{}/0", shop.ledger());
-    shop.says(
-        &["skip", &place, "--expect", "0", "--reason", "x"],
-        REFUSED,
-        "has not stopped at a bad record",
-    )
-    .await;
+    shop.says(&["skip", &place, "--expect", "0", "--reason", "x"], REFUSED, "is not stopped at a bad record")
+        .await;
     let offset = shop.kafka.produce(&shop.ledger(), [Record::to(0).value("x")]).await[0];
     logs(&relay, "no relay wrote it").await;
     shop.write(last + 1..=last + 1).await;
@@ -75,6 +71,6 @@ async fn a_stranger_with_our_id_or_in_our_ledger_is_named() {
         |state| state == &["stopped"],
     )
     .await;
-    shop.says(&["skip", &place, "--expect", &offset.to_string(), "--reason", "x"], 0, "left out").await;
+    shop.says(&["skip", &place, "--expect", &offset.to_string(), "--reason", "x"], 0, "skipped").await;
     shop.once(1..=last + 1).await;
 }

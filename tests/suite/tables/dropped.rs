@@ -20,7 +20,7 @@ async fn a_dropped_table_is_made_anew_only_after_a_reset<H: Home>() {
     let sink = rig.run();
     logs(&sink, "was in use and is gone").await;
     assert_eq!((&*columns(&rig, "made").await, rig.stored(0).await), ("", 1));
-    says(&rig, &format!("reset {} --to earliest --reason r", rig.topic), 0, "will be made anew").await;
+    says(&rig, &format!("reset {} --to earliest --reason r", rig.topic), 0, "will be created again").await;
     passed(&rig, 2).await;
     assert_eq!(rows(&rig, "made", "id").await, "1 2");
 }

@@ -175,7 +175,7 @@ async fn a_third_partys_program_has_every_verb() {
 
     stage.verb("check").await.failed(3, "Run: file_store migrate");
     stage.verb("run --until-end").await.failed(3, "Run: file_store migrate");
-    stage.verb("migrate --print").await.failed(1, "lines URLs has no migrate --print");
+    stage.verb("migrate --print").await.failed(1, "lines URLs does not support migrate --print");
     let made = stage.verb("migrate").await.done();
     assert!(made.contains("created ") && stage.directory().join("manifests").is_dir(), "{made}");
     assert!(stage.verb("migrate").await.done().contains("nothing to do"));

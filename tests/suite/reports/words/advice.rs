@@ -66,9 +66,7 @@ async fn after_a_rename_the_log_leads_on_from_the_stored_offsets<P: Place>() {
         assert!(code == 3 && said.iter().any(|line| line.text.contains(go_on.as_str())), "{said:#?}");
         // Meant for an empty table, which this is not.
         let stands = 100 + 20 * (round - 1);
-        carry_out(config, start_over)
-            .await
-            .failed(1, &format!("up to {stands} records that were written already"));
+        carry_out(config, start_over).await.failed(1, &format!("up to {stands} records a second time"));
         carry_out(config, go_on).await.done();
         let distinct = format!("(SELECT DISTINCT partition_id, seq FROM \"{table}\") AS d");
         eventually_within(PATIENCE, || rig.schema.count(&distinct), |count| *count == rig.expected()).await;
@@ -88,7 +86,7 @@ async fn a_reset_does_not_double_rows_without_a_word<P: Place>() {
     for (place, again) in [(topic.clone(), 40), (format!("{topic}/1"), 20)] {
         let refused = reset(&format!("reset {place} --to earliest --reason x")).await;
         assert!(refused.err.contains("--write-again"), "{}", refused.err);
-        refused.failed(1, &format!("up to {again} records that were written already would be written again"));
+        refused.failed(1, &format!("up to {again} records a second time"));
     }
     reset(&format!("reset {topic}/1 --to 15 --reason x")).await.failed(1, "up to 5 records");
     assert_eq!((rig.stored(0).await, rig.stored(1).await), (20, 20), "nothing was changed");
@@ -122,7 +120,7 @@ async fn insert_ignore_is_no_cover_where_no_index_knows_a_record<P: Home>() {
     // A row from elsewhere is no reason to refuse.
     rig.run_until_end().await;
     let reset = ["reset", &topic, "--to", "earliest", "--reason", "x"];
-    ended(rig.command(&reset).run(PATIENCE).await).failed(1, "up to 5 records that were written already");
+    ended(rig.command(&reset).run(PATIENCE).await).failed(1, "up to 5 records a second time");
     let renamed = rig.config().replace(&format!("group = \"{topic}\""), &format!("group = \"{topic}-new\""));
     ended(launch(&renamed, &["run", "--until-end"]).run(PATIENCE).await).failed(3, "holds rows already");
     assert_eq!(rig.schema.count(&topic).await, 6);
@@ -175,7 +173,7 @@ async fn after_a_rename_it_goes_on_from_the_stored_offsets_on_sqlite() {
     let status = async || ended(launch(&config, &["status"]).run(PATIENCE).await).done();
     let told = async || status().await.contains(&commands[0]).then_some(());
     eventually(PATIENCE, told).await;
-    carry_out(&config, &commands[1]).await.failed(1, "up to 50 records that were written already");
+    carry_out(&config, &commands[1]).await.failed(1, "up to 50 records a second time");
     carry_out(&config, &commands[0]).await.done();
     eventually_within(
         PATIENCE,

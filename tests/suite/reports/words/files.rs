@@ -74,7 +74,7 @@ async fn sighup_ends_nothing() {
     let process = room.shell("exec $oncesink run").start();
     room.rows_reach(10).await;
     process.hang_up();
-    process.wait_for_line(|line| line.text.contains("SIGHUP: certificates"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("SIGHUP: reloading certificates"), PATIENCE).await;
     process.hang_up();
     room.produce(10..20);
     room.rows_reach(20).await;
@@ -94,7 +94,7 @@ async fn resume_takes_several_places_or_a_whole_sink_and_says_what_is_true() {
         ["resume s", "resume", "resume orders/0", "resume orders orders/0", "resume s orders/0 orders"]
     {
         room.file.execute(stop).await;
-        assert_eq!(room.verb(line).await.done(), "s: orders/0 tries again at offset 3", "{line}");
+        assert_eq!(room.verb(line).await.done(), "s: orders/0 resumes at offset 3", "{line}");
     }
     room.file.execute(stop).await;
     room.verb("resume orders/0 orders/1").await.failed(1, "orders/1 has no stored offset");

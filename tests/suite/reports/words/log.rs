@@ -56,7 +56,7 @@ async fn an_answer_that_cannot_be_written_is_an_error_and_one_that_nobody_wants_
     let room = Room::new("answer", 1).await;
     for verb in ["status", "config --resolved", "config --resolved --json"] {
         let full = ended(room.shell(&format!("exec $oncesink {verb} >/dev/full")).run(PATIENCE).await);
-        full.failed(3, "the answer could not be written to standard output: No space left on device");
+        full.failed(3, "the result could not be written to standard output: No space left on device");
         let script = format!("{{ {{ sleep 0.2; $oncesink {verb}; echo code $? >&3; }} | true; }} 3>&1");
         assert_eq!(ended(room.shell(&script).run(PATIENCE).await).done(), "code 0", "{verb}");
     }
