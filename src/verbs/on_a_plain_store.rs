@@ -111,7 +111,7 @@ async fn a_store_without_verbs_says_so_for_each_of_them() {
         );
     }
     let failed = stage.run("colour = 1\n", "check").await.unwrap_err();
-    assert!(failed.message.contains("unknown key \"colour\" in [sinks.o.target]"), "{failed}");
+    assert!(failed.message.contains("unknown option \"colour\" in [sinks.o.target]"), "{failed}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

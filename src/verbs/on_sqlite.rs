@@ -143,7 +143,7 @@ async fn skip_resume_and_reset_work_on_a_sqlite_file_beside_a_running_sink() {
     assert_eq!(stage.run("check").await.unwrap(), Exit::Preflight, "the topic was created again");
     let failed = stage.run("skip t/0 --expect 3 --reason x").await.unwrap_err();
     assert_eq!(failed.exit, Exit::Refused, "{failed}");
-    assert!(failed.message.contains("t/0 stands at offset 2, not at 3"), "{failed}");
+    assert!(failed.message.contains("t/0 is at offset 2, not at 3"), "{failed}");
     assert_eq!(stage.run("resume t/0").await.unwrap(), Exit::Done);
     assert_eq!(stage.run("resume t/0").await.unwrap_err().exit, Exit::Refused);
     assert_eq!(stage.run("skip t/0 --expect 2 --reason x").await.unwrap_err().exit, Exit::Refused);

@@ -59,12 +59,20 @@ impl Account {
         remarks.extend(self.without_schema.clone().map(|text| ("schema".to_owned(), text)));
         if !self.unmet.is_empty() {
             let sections = names::list(self.unmet.iter().map(String::as_str));
-            remarks.push(("when".to_owned(), format!("when: no record that was looked at fits {sections}; unless such records are rare, compare place and value with them")));
+            remarks.push((
+                "when".to_owned(),
+                format!(
+                    "when: no sampled record matches {sections}; unless such records are rare, compare the \
+                 field path and the value in the condition with the records"
+                ),
+            ));
         }
         if !self.left_out.is_empty() {
             let names = names::list(self.left_out.iter().map(String::as_str));
             let text = format!(
-                "nothing takes {names}: unknown_fields = \"error\" would make such records bad, \"ignore\" says that it is meant so, \"column:<json column>\" keeps them"
+                "no column is mapped to {names}: set unknown_fields = \"error\" to reject such records, \
+                 \"ignore\" to drop these fields without this warning, or \"column:<json column>\" to keep \
+                 them"
             );
             remarks.push((format!("unknown_fields {names}"), text));
         }

@@ -84,7 +84,8 @@ impl<'r> DeadLetter<'r> {
         let LetterRoom { bytes: most, limit } = room;
         (bytes > *most).then(|| BadRecord {
             message: format!(
-                "{}. It cannot be kept as a dead letter either: it has {bytes} bytes, and {most} is the most by {limit}",
+                "{}. It cannot be kept as a dead letter either: it has {bytes} bytes, but at most {most} \
+                 are allowed by {limit}",
                 self.bad.message
             ),
             ..self.bad.clone()

@@ -350,7 +350,7 @@ impl fmt::Display for SinkError {
         match self {
             Self::Bad(records) => match records.first() {
                 Some(first) if records.len() == 1 => write!(f, "bad record {first}"),
-                Some(first) => write!(f, "{} bad records, the first {first}", records.len()),
+                Some(first) => write!(f, "{} bad records, the first is {first}", records.len()),
                 None => f.write_str("no bad record"),
             },
             Self::Failed(failure) => failure.fmt(f),

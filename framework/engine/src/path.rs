@@ -31,7 +31,8 @@ impl Path {
     pub fn parse(text: &str) -> Result<Self, String> {
         let unknown = || {
             format!(
-                "unknown path {text:?}; known: value.<field>, key.<field>, header.<name>, topic, partition, offset, timestamp"
+                "unknown path {text:?}; expected one of: value.<field>, key.<field>, header.<name>, topic, \
+                 partition, offset, timestamp"
             )
         };
         let names = names(text).ok_or_else(unknown)?;
@@ -93,8 +94,8 @@ fn into_an_array(text: &str, first: &str, names: &[String], index: Option<usize>
     let array: Vec<&str> = names.iter().take(index.unwrap_or(0)).map(String::as_str).collect();
     let array = [&[first], array.as_slice(), &[name.split('[').next().unwrap_or_default()]].concat();
     format!(
-        "{text}: a path leads through objects, not into arrays. {:?} takes the whole array, into a column of JSON; a field that is called {name} itself stands in \
-         single quotes around its double ones: '{}'",
+        "{text}: a field path cannot index into an array. {:?} maps the whole array to a JSON column. If \
+         the field is really named {name}, put it in double quotes and the path in single quotes: '{}'",
         array.join("."),
         text.replacen(name, &format!("\"{name}\""), 1)
     )
@@ -151,7 +152,7 @@ mod tests {
         for (text, array) in [("value.lines[0].qty", "\"value.lines\""), ("key.a.tags[*]", "\"key.a.tags\"")]
         {
             let refusal = Path::parse(text).unwrap_err();
-            assert!(refusal.contains("not into arrays") && refusal.contains(array), "{refusal}");
+            assert!(refusal.contains("cannot index into an array") && refusal.contains(array), "{refusal}");
         }
         assert!(Path::parse("value.lines[0].qty").unwrap_err().ends_with(r#"'value."lines[0]".qty'"#));
         let quoted = Path::parse("value.\"lines[0]\".qty");

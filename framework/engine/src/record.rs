@@ -100,8 +100,7 @@ impl<'a> Record<'a> {
         serde_json::from_slice(value).map_err(|error| {
             let what = field(&error).unwrap_or_else(|| format!("{} error", category(&error)));
             let (line, column) = (error.line(), error.column());
-            let message =
-                format!("not the JSON that is expected here ({what} at line {line} column {column})");
+            let message = format!("invalid or unexpected JSON ({what} at line {line} column {column})");
             self.bad(Reason::InvalidJson, message)
         })
     }

@@ -98,7 +98,7 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     /// Why the record is bad; `Fatal` where a sink cannot say.
     fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError> {
         let _ = record;
-        let message = format!("the connector {:?} cannot show what a record becomes", Self::KIND);
+        let message = format!("the connector {:?} does not support previewing records", Self::KIND);
         Err(crate::Failure::fatal(message).into())
     }
 

@@ -67,7 +67,11 @@ pub trait Tables: Send + Sync {
 /// # Errors
 /// `Fatal` where it has none.
 pub fn of<S: Store>(store: &S) -> Result<Box<dyn Tables + '_>, Failure> {
-    store.tables().ok_or_else(|| Failure::fatal("the sink makes or extends tables, and its store cannot"))
+    store.tables().ok_or_else(|| {
+        Failure::fatal(
+            "the sink is configured to create or alter tables, but its store does not support that",
+        )
+    })
 }
 
 impl Alteration {
@@ -83,7 +87,7 @@ impl Alteration {
 
     /// Why it is not done, and the statements for whoever can do it.
     pub fn refused(&self, why: impl std::fmt::Display) -> Failure {
-        let what = if self.creates { "made" } else { "extended" };
+        let what = if self.creates { "created" } else { "altered" };
         let message = format!("table {} cannot be {what}: {why}. The statement: {}", self.table, self.line());
         Failure::new(Class::SickObject, message)
     }
@@ -103,8 +107,9 @@ pub fn none_dropped(managed: &[Managed], in_use: &[(String, String)]) -> Result<
             return Err(Failure::new(
                 Class::SickObject,
                 format!(
-                    "table {table} was in use and is gone, or may no longer be seen. It is not made anew, since it would lack the rows before the stored offsets. \
-                     Bring it back, or fill a new one from Kafka: {reset}"
+                    "table {table} was in use and is gone, or is no longer visible to this user. It is not \
+                     created again, because it would lack the rows before the stored offsets. Restore it, \
+                     or fill a new one from Kafka with: {reset}"
                 ),
             ));
         }
@@ -137,7 +142,7 @@ impl Rounds {
         if let Some((alteration, outcome)) = self.tried.take().filter(|(tried, _)| needed.contains(tried)) {
             return Err(match outcome {
                 Ok(()) => alteration
-                    .refused("the database takes the statement, and its catalog does not show the result"),
+                    .refused("the database accepted the statement, but its catalog does not show the change"),
                 Err(failure) if is_passing(&failure) => failure.context(&alteration.line()),
                 Err(failure) => alteration.refused(failure),
             });

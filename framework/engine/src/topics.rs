@@ -55,14 +55,14 @@ impl Topics {
     pub(crate) fn add(&mut self, text: &str) -> Result<(), String> {
         if text.starts_with('^') {
             if self.patterns.iter().any(|pattern| &*pattern.text == text) {
-                return Err(format!("{text:?} is named twice"));
+                return Err(format!("{text:?} is listed twice"));
             }
             self.patterns.push(Pattern { text: text.into(), regex: regex(text)? });
             return Ok(());
         }
         check_name(text)?;
         if self.names.iter().any(|name| &**name == text) {
-            return Err(format!("{text:?} is named twice"));
+            return Err(format!("{text:?} is listed twice"));
         }
         self.names.push(text.into());
         Ok(())
@@ -102,27 +102,28 @@ impl Topics {
 fn regex(text: &str) -> Result<Regex, String> {
     let length = text.chars().count();
     if length > NAME_MAX {
-        return Err(format!("a pattern has at most {NAME_MAX} characters, this one has {length}"));
+        return Err(format!("a pattern can have at most {NAME_MAX} characters, but this one has {length}"));
     }
     Regex::new(text).map_err(|error| {
         // The crate draws the place over several lines; the last one says what is wrong.
         let words = error.to_string();
         let reason = words.lines().last().unwrap_or_default().trim_start_matches("error: ").to_owned();
-        format!("{text:?} is no regex: {reason}")
+        format!("{text:?} is not a valid regex: {reason}")
     })
 }
 
 pub(crate) fn check_name(topic: &str) -> Result<(), String> {
     if topic.len() > NAME_MAX {
         return Err(format!(
-            "a topic's name has at most {NAME_MAX} characters, this one has {}",
+            "a topic name can have at most {NAME_MAX} characters, but this one has {}",
             topic.len()
         ));
     }
     let legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
     if topic.is_empty() || topic == "." || topic == ".." || !topic.chars().all(legal) {
         return Err(format!(
-            "{topic:?} is no name of a topic: letters, digits, '.', '_' and '-' are possible; a regex begins with ^"
+            "{topic:?} is not a valid topic name: use only letters, digits, '.', '_' and '-', or begin a \
+             regex with ^"
         ));
     }
     Ok(())
@@ -162,17 +163,17 @@ mod tests {
     #[test]
     fn what_is_neither_is_told() {
         for (listed, expected) in [
-            (["t", "t"], "\"t\" is named twice"),
-            (["^t", "^t"], "\"^t\" is named twice"),
-            (["t", "a topic"], "\"a topic\" is no name of a topic: letters"),
-            (["t", ""], "\"\" is no name of a topic"),
-            (["t", "^t("], "\"^t(\" is no regex: unclosed group"),
-            (["t", "^(?=x)"], "\"^(?=x)\" is no regex: look-around"),
+            (["t", "t"], "\"t\" is listed twice"),
+            (["^t", "^t"], "\"^t\" is listed twice"),
+            (["t", "a topic"], "\"a topic\" is not a valid topic name: use only letters"),
+            (["t", ""], "\"\" is not a valid topic name"),
+            (["t", "^t("], "\"^t(\" is not a valid regex: unclosed group"),
+            (["t", "^(?=x)"], "\"^(?=x)\" is not a valid regex: look-around"),
         ] {
             let error = Topics::parse(listed).unwrap_err();
             assert!(error.starts_with(expected) && !error.contains('\n'), "{error}");
         }
         let long = format!("^{}", "x".repeat(249));
-        assert!(Topics::parse([long]).unwrap_err().contains("at most 249 characters, this one has 250"));
+        assert!(Topics::parse([long]).unwrap_err().contains("at most 249 characters, but this one has 250"));
     }
 }

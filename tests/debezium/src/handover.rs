@@ -76,7 +76,7 @@ async fn back(one: &mut Pipeline<'_>, connect: &Connect) {
     one.written_by(connect).await;
     one.says(&["run"], 3, "has Kafka Connect as a member").await;
     connect.order(&one.name, "stop").await;
-    one.check_comes_to("was moved on by another program").await;
+    one.check_comes_to("was advanced by another program").await;
     one.count("back").await;
 }
 

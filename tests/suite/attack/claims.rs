@@ -45,7 +45,7 @@ async fn books_that_are_emptied_while_the_sink_runs_do_not_begin_anew() {
     rig.all_once().await;
     rig.schema.execute_unguarded("TRUNCATE kafka_offsets, oncesink_topics").await;
     rig.produce(10).await;
-    process.wait_for_line(|line| line.text.contains("stopped: its row is missing"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("stopped: its offset row is missing"), PATIENCE).await;
     assert_eq!(rig.schema.count(&rig.topic).await, 10, "{}", process.text());
 }
 
@@ -57,5 +57,5 @@ async fn a_quiet_partition_whose_row_is_deleted_says_so_before_the_next_record()
     let process = rig.run();
     rig.all_once().await;
     rig.schema.execute_unguarded("DELETE FROM kafka_offsets").await;
-    process.wait_for_line(|line| line.text.contains("stopped: its row is missing"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("stopped: its offset row is missing"), PATIENCE).await;
 }

@@ -16,8 +16,8 @@ async fn all_mistakes_are_named_at_once() {
     assert_eq!(ended.code, 2);
     assert_eq!(
         ended.err,
-        "error: oncesink.toml:3: key \"topics\" is missing in [sinks.o]; write for instance: topics = [\"orders\"]\n\
-         oncesink.toml:4: unknown key \"topcis\" in [sinks.o]; did you mean \"topics\"?"
+        "error: oncesink.toml:3: option \"topics\" is missing in [sinks.o]; write for instance: topics = \
+         [\"orders\"]\noncesink.toml:4: unknown option \"topcis\" in [sinks.o]; did you mean \"topics\"?"
     );
 }
 
@@ -25,7 +25,7 @@ async fn all_mistakes_are_named_at_once() {
 async fn the_bundled_sinks_own_keys_are_read_too() {
     for verb in ["check", "run", "migrate", "status"] {
         let ended = run(&BAD.replace("topcis", "topics"), verb).await;
-        ended.failed(2, "oncesink.toml:5: unknown key \"colums\" in [sinks.o.target]");
+        ended.failed(2, "oncesink.toml:5: unknown option \"colums\" in [sinks.o.target]");
     }
 }
 
@@ -82,30 +82,30 @@ async fn the_resolved_configuration_can_be_read_again() {
     assert_eq!((&rows["value"], &rows["from"]), (&5000.into(), &"ONCESINK_SINKS__O__BATCH__ROWS".into()));
     assert!(!format!("{printed}{machines}").contains("hunter2"));
     run(GOOD, "config").await.failed(2, "--resolved");
-    run(BAD, "config --resolved").await.failed(2, "unknown key \"topcis\"");
+    run(BAD, "config --resolved").await.failed(2, "unknown option \"topcis\"");
 }
 
 #[tokio::test]
 async fn variables_that_are_wrong_name_the_nearest_key() {
     for (name, said) in [
-        ("ONCESINK_SINKS__O__TABEL__TABLE", "unknown key \"tabel\" in [sinks.o]; did you mean \"table\"?"),
+        ("ONCESINK_SINKS__O__TABEL__TABLE", "unknown option \"tabel\" in [sinks.o]; did you mean \"table\"?"),
         (
             "ONCESINK_SINKS__O__TABLE__TABEL",
-            "unknown key \"tabel\" in [sinks.o.table]; did you mean \"table\"?",
+            "unknown option \"tabel\" in [sinks.o.table]; did you mean \"table\"?",
         ),
         (
             "ONCESINK_SINKS__O__TARGET__PASWORD",
-            "unknown key \"pasword\" in [sinks.o.target]; did you mean \"password\"?",
+            "unknown option \"pasword\" in [sinks.o.target]; did you mean \"password\"?",
         ),
         (
             "ONCESINK_SINKS__O__TABLES__TT__TABLE",
-            "sinks.o.tables.\"tt\": no topic of this name stands in topics, and no pattern there matches it; did you mean \"t\"?",
+            "sinks.o.tables.\"tt\": this topic is not listed in topics, and no pattern there matches it; did you mean \"t\"?",
         ),
         (
             "ONCESINK_KAFKA__SECURITY__PROTCOL",
-            "unknown key \"security.protcol\" in [kafka]; did you mean \"security.protocol\"?",
+            "unknown option \"security.protcol\" in [kafka]; did you mean \"security.protocol\"?",
         ),
-        ("ONCESINK_SINK__O__DRAIN", "unknown key \"sink\" at the top; did you mean \"sinks\"?"),
+        ("ONCESINK_SINK__O__DRAIN", "unknown option \"sink\" at the top level; did you mean \"sinks\"?"),
     ] {
         let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", GOOD).env(name, "x");
         ended(launch.args(["check"]).run(PATIENCE).await).failed(2, &format!("{name}: {said}"));

@@ -58,7 +58,7 @@ async fn every_row_of_a_record_is_shown_and_rows_that_no_record_has_are_a_fix() 
     );
     rig.sink_lines = "table = [{ table = 'a', when = { 'value.tipe' = 'x' } }, { mode = 'skip' }]".to_owned();
     let (code, text) = said(&rig, "check").await;
-    assert!(code != 0 && text.contains("when: no record that was looked at fits section 1"), "{text}");
+    assert!(code != 0 && text.contains("when: no sampled record matches section 1"), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -57,7 +57,7 @@ async fn status_tells_offsets_and_lag() {
 async fn skip_wants_the_present_offset() {
     let bench = Bench::migrated("skip").await;
     bench.stopped_at(0, 3).await;
-    bench.run("skip @/0 --expect 2 --reason no").await.failed(1, "stands at offset 3, not at 2");
+    bench.run("skip @/0 --expect 2 --reason no").await.failed(1, "is at offset 3, not at 2");
     bench.run("skip @/1 --expect 2 --reason no").await.failed(1, "has no stored offset");
     bench
         .run("skip x @/0 --expect 3 --reason no")
@@ -71,7 +71,7 @@ async fn skip_wants_the_present_offset() {
     assert!(said.starts_with(&format!("o: skipped {}/0@3", bench.topic)), "{said}");
     assert_eq!(bench.row(0).await, "4 5 waiting");
     assert_eq!(bench.events().await, ["skipped 0 3 4 known"]);
-    bench.run("skip @/0 --expect 3 --reason again").await.failed(1, "stands at offset 4, not at 3");
+    bench.run("skip @/0 --expect 3 --reason again").await.failed(1, "is at offset 4, not at 3");
 }
 
 #[tokio::test]
@@ -95,7 +95,7 @@ async fn reset_moves_one_or_all_and_takes_over_the_identity() {
     bench.stopped_at(0, 3).await;
     bench.stopped_at(1, 2).await;
     for (line, code, said) in [
-        ("reset @/0 --to 1 --expect 2 --reason x", 1, "stands at offset 3, not at 2"),
+        ("reset @/0 --to 1 --expect 2 --reason x", 1, "is at offset 3, not at 2"),
         ("reset @/0 --to 6 --reason x", 1, "offset 6 is out of range; the valid offsets are 0 to 5"),
         ("reset @/2 --to 1 --reason x", 1, "the topic has 2 partitions"),
         ("reset nowhere/0 --to 1 --reason x", 1, "does not read topic \"nowhere\""),

@@ -78,7 +78,7 @@ async fn one_that_fails_later_does_not_end_the_other_and_4_is_for_all_of_them() 
     // Another process bears the same name in the group of the first sink only.
     let (head, second) = list.split_once("[sinks.second]").expect("two sinks");
     let usurper = launch(head, &["run"]).start();
-    says(&process, &["first: ended: ", "group.instance.id", "the other sink goes on"]).await;
+    says(&process, &["first: ended: ", "group.instance.id", "the other sink continues"]).await;
     rig.produce(10).await;
     rig.all_once().await;
     rig.rows_reach_in("copy", 40).await;

@@ -79,7 +79,7 @@ async fn a_locked_table_holds_up_its_own_topic_alone() {
     // However many attempts: one line at the begin, one at the end.
     let said = |text: &str| process.lines().iter().filter(|line| line.text.contains(text)).count();
     assert_eq!(said("trying again"), 1, "{}", process.text());
-    assert_eq!((said("flows again after"), said("partitions claimed")), (1, 1), "{}", process.text());
+    assert_eq!((said("recovered after"), said("partitions claimed")), (1, 1), "{}", process.text());
     two.rig.each_once().await;
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
@@ -97,7 +97,7 @@ async fn a_dropped_table_holds_up_its_own_topic_alone() {
         two.produce().await;
         two.rig.all_once().await;
     }
-    assert!(process.text().contains("trying again, the others flow on"), "{}", process.text());
+    assert!(process.text().contains("trying again, other partitions continue"), "{}", process.text());
     two.rig.schema.execute(&format!("ALTER TABLE elsewhere RENAME TO \"{}\"", two.second)).await;
     two.second_is_whole().await;
     two.rig.each_once().await;
@@ -163,7 +163,7 @@ async fn a_revoked_grant_holds_up_its_own_topic_alone() {
         two.produce().await;
         two.rig.all_once().await;
     }
-    assert!(process.text().contains("trying again, the others flow on"), "{}", process.text());
+    assert!(process.text().contains("trying again, other partitions continue"), "{}", process.text());
     two.rig.schema.execute(&format!("GRANT INSERT ON \"{}\" TO {role}", two.second)).await;
     two.second_is_whole().await;
     two.rig.each_once().await;
@@ -189,10 +189,10 @@ async fn a_locked_offset_row_holds_up_its_own_partition_alone<P: Place>() {
     let others = format!("{} WHERE partition_id <> 1", rig.topic);
     eventually_within(PATIENCE, || rig.schema.count(&others), |rows| *rows == 4 * EACH).await;
     assert_eq!((rig.stored(1).await, rig.schema.count(&rig.topic).await), (EACH, 5 * EACH));
-    let line = "is held by another transaction";
+    let line = "is locked by another transaction";
     process.wait_for_line(move |text| text.text.contains(line), PATIENCE).await;
     // A foreign session is never ended, however long it takes.
-    let said = "has been held by another transaction for";
+    let said = "has been locked by another transaction for";
     process.wait_for_line(move |line| line.text.contains(said), PATIENCE).await;
     P::run(&mut foreign, "COMMIT").await;
     rig.all_once().await;

@@ -19,7 +19,7 @@ async fn a_file_that_will_not_do_is_named_before_anything_starts() {
     folder.says(DEMO, 2, "mine.jsonl: cannot be read").await;
     for (content, says) in [
         ("\n", "mine.jsonl is empty"),
-        ("{\0}\0", "this is UTF-16"),
+        ("{\0}\0", "the file is UTF-16"),
         ("{\"a\":1}\n\n{\"a\":}", "mine.jsonl:3: invalid JSON"),
         ("{\"a\":1}\n7", "mine.jsonl:2: bad record: not a JSON object"),
         ("{}", "no record has a row with fields"),

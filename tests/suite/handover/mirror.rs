@@ -52,7 +52,7 @@ async fn after_the_way_back_the_stored_offsets_are_refused() {
     ends(rig.command(RUN), 3, &["has Kafka Connect as a member"]).await;
     drop(member);
     written_by(&rig, &rig.topic, 0, 10..15).await;
-    ends(rig.command(RUN), 3, &["/0 at 15 (stored: 10)", "give group a new name"]).await;
+    ends(rig.command(RUN), 3, &["/0 at 15 (stored: 10)", "set group to a new name"]).await;
     ends(with_file(&successor(&rig), RUN), 0, &[]).await;
     rig.each_once().await;
 }

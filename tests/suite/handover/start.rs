@@ -29,7 +29,7 @@ async fn it_goes_on_where_the_group_stopped_and_only_once<P: Home>() {
 #[tokio::test(flavor = "multi_thread")]
 async fn refusals_name_it_and_check_takes_nothing() {
     let (mut rig, _) = moving::<Schema>(1).await;
-    ends(rig.command(&["check"]), 0, &["begin where group", "4 offsets before"]).await;
+    ends(rig.command(&["check"]), 0, &["begin where group", "lag of 4 offsets"]).await;
     ends(rig.command(&["reset", &rig.topic, "--reason", "r"]), 2, &["--to"]).await;
     rig.sink_lines.clear();
     ends(rig.command(RUN), 3, &["start = \"group:connect-NAME\""]).await;
@@ -46,7 +46,7 @@ async fn no_offset_is_guessed() {
     let says = [
         "/0 is at 6 but its records before 8",
         "/1 is at 11 but its log ends at 10",
-        "/2 has records and was never",
+        "/2 has records but no committed offset",
     ];
     let misspelled = with_file(&rig.config().replace("connect-", "conect-"), RUN);
     tokio::join!(ends(rig.command(RUN), 3, &says), ends(misspelled, 3, &["has no offset for any topic"]));
@@ -111,14 +111,14 @@ async fn keys_that_cannot_be_followed_are_refused_with_their_line() {
     );
     let relay = "topic = 't'\nsource = { kind = 'postgres', url = 'postgres://db/shop' }";
     for (top, key, rest, says) in [
-        ("sinks", "start = 'group:'", table, "follows the colon"),
+        ("sinks", "start = 'group:'", table, "after the colon"),
         ("sinks", "start = 'connect-s'", table, "or a group like"),
-        ("sinks", "start = 'group:oncesink-s'", table, "own group"),
+        ("sinks", "start = 'group:oncesink-s'", table, "own consumer group"),
         ("sinks", "on_expired = 'group:g'", table, "unknown value"),
-        ("sinks", "start = 'group:g'", topic, "group as group"),
+        ("sinks", "start = 'group:g'", topic, "set group to that program's group"),
         ("sinks", "mirror_offsets = true", topic, "anyway"),
-        ("relays", "start = 'group:g'", relay, "unknown key"),
-        ("relays", "mirror_offsets = true", relay, "unknown key"),
+        ("relays", "start = 'group:g'", relay, "unknown option"),
+        ("relays", "mirror_offsets = true", relay, "unknown option"),
     ] {
         let file = format!("kafka.brokers = 'k:1'\n[{top}.s]\n{key}\n{rest}");
         ends(with_file(&file, &["config", "--resolved"]), 2, &["oncesink.toml:3", says]).await;

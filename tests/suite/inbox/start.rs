@@ -69,8 +69,8 @@ async fn mistakes_in_the_keys_are_told() {
     let mut rig = rig::<Sqlite>("mistakes", PLAIN, "").await;
     says(&rig, "config --resolved", 0, "dedupe_for = \"7 days\"").await;
     for (lines, words) in [
-        ("dedupe = \"id\"", "sinks.ledger.dedupe: \"id\" is no place of an event id"),
-        ("dedupe_for = \"1 h\"", "sinks.ledger.dedupe_for: does nothing alone"),
+        ("dedupe = \"id\"", "sinks.ledger.dedupe: \"id\" is not a valid location for an event id"),
+        ("dedupe_for = \"1 h\"", "sinks.ledger.dedupe_for: has no effect without dedupe"),
         (&format!("{DEDUPE}dedupe_for = \"0 s\""), "1 s to 3650 days"),
     ] {
         rig.sink_lines = lines.to_owned();

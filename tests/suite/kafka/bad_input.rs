@@ -15,11 +15,11 @@ async fn what_the_file_cannot_mean_is_refused() {
     let mut pipe = Pipe::without_output("k_file").await;
     for (keys, sink_lines, exit, says) in [
         ("topic = 'b', brokers = 'other'", "", 2, "a transaction cannot span two"),
-        ("topic = 'b', pooler = true", "", 2, "this is for databases"),
+        ("topic = 'b', pooler = true", "", 2, "this option applies only to databases"),
         ("topik = 'b'", "", 2, "topik"),
         ("topic = 'b'", "start = 'latest'", 2, "its offsets can expire"),
-        ("topic = '${topic}'", "", 3, "would come round for ever"),
-        ("topic = '${key}'", "", 3, "is no name of a topic"),
+        ("topic = '${topic}'", "", 3, "would be copied in an endless loop"),
+        ("topic = '${key}'", "", 3, "is not a valid topic"),
     ] {
         (pipe.target, pipe.sink_lines) = (format!("kind = 'kafka', {keys}"), sink_lines);
         pipe.expect("run", exit, says).await;
@@ -123,6 +123,6 @@ async fn a_transactional_id_that_another_program_takes_is_named() {
     }
 
     pipe.produce(5).await;
-    says(&process, "another producer has taken transactional.id oncesink-k_taken").await;
+    says(&process, "another producer has taken over transactional.id oncesink-k_taken").await;
     pipe.all_once().await;
 }

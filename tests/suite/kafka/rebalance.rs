@@ -25,7 +25,7 @@ async fn lost_and_joined() {
         let present = new.generation(Option::is_some).await;
         old.generation(|generation| *generation >= present).await;
         let late = old.commit(tx).await;
-        assert!(late.as_ref().is_err_and(|why| why.contains("shared out")), "{protocol:?}: {late:?}");
+        assert!(late.as_ref().is_err_and(|why| why.contains("has rebalanced")), "{protocol:?}: {late:?}");
 
         steps.retain(|step| !moved.contains(&step.place));
         old.write(&steps).await.expect("what it has kept");

@@ -118,11 +118,11 @@ async fn the_first_source_of_credentials_decides() {
     for (variables, words) in [
         ("ACCESS_KEY_ID=a", "set both"),
         (&format!("{KEYS}x"), "allows kafka-cluster:Connect"),
-        (&format!("{web}x"), "403 (AccessDenied). Look at AWS_ROLE_ARN"),
+        (&format!("{web}x"), "403 (AccessDenied). Check AWS_ROLE_ARN"),
         ("WEB_IDENTITY_TOKEN_FILE=pass", "without AWS_ROLE_ARN"),
         ("PROFILE=sso", "the AWS profile sso"),
         ("PROFILE=absent", "the AWS profile absent"),
-        (&pod, "403. Look at the role of the task"),
+        (&pod, "403. Check the role of the task"),
         (&format!("{pod}/old"), "expired at 2020"),
         ("EC2_METADATA_DISABLED=true", "there are no AWS credentials"),
     ] {

@@ -12,7 +12,7 @@ async fn a_login_that_cannot_work_is_refused_with_its_line() {
     let file = |more: &str| token(&format!("method = 'file', token.file = 't'{more}"));
     for (lines, words) in [
         (sasl("GSSAPI"), ":4: kafka: \"sasl.mechanism\": Kerberos (GSSAPI) needs Cyrus SASL"),
-        ("security.protocol = 'sasl_ssl'".to_owned(), "the default, Kerberos"),
+        ("security.protocol = 'sasl_ssl'".to_owned(), "its default, Kerberos"),
         (sasl("AWS_MSK_IAM"), "method = \"aws-msk-iam\""),
         (sasl("oauthbearer"), "write exactly OAUTHBEARER"),
         (token("method = 'odic'"), ":5: kafka: \"sasl.oauthbearer.method\": unknown value"),
@@ -24,7 +24,7 @@ async fn a_login_that_cannot_work_is_refused_with_its_line() {
         (oidc("https://a:s3cret@localhost", ""), "without user and password"),
         (oidc("https://localhost", ", client.secret = 's3cret', client.assertion.file = 'a'"), "either"),
         (file(", scope = 'a'"), "scope\": it has no effect with"),
-        (file(", extensions = 'logical_cluster=a'"), "letters only"),
+        (file(", extensions = 'logical_cluster=a'"), "only letters"),
         (file("").replace("OAUTHBEARER", "PLAIN"), "no effect without"),
         (file("").replace("SASL_SSL", "SSL"), "needs security.protocol"),
     ] {

@@ -31,7 +31,7 @@ async fn sighup_takes_a_new_certificate_and_no_broken_one() {
     std::fs::write(&certificate, secured.authority.issue("without its key", &[]).certificate).unwrap();
     process.hang_up();
     // All three: one that looked while the file is written back would find it half done.
-    let kept = async || process.text().matches("the Kafka client keeps what it has").count();
+    let kept = async || process.text().matches("the Kafka client keeps its current credentials").count();
     eventually_within(PATIENCE, kept, |clients| *clients >= 3).await;
     std::fs::write(&certificate, pem).unwrap();
     all.flow(&process).await;

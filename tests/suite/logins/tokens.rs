@@ -48,7 +48,7 @@ async fn an_issuer_that_is_away_is_named_and_waited_for() {
     all.flow(&process).await;
 
     issuer.state().is_away = true;
-    logs(&process, "is not renewed, and ends in").await;
+    logs(&process, "could not be renewed and expires in").await;
     readyz(&process, 503, &format!("ledger: {away}")).await;
     all.send().await;
     issuer.state().is_away = false;
@@ -64,21 +64,16 @@ async fn what_an_issuer_or_the_broker_refuses_is_named() {
     let with = |token: &str, more: &str| answering(format!(r#"{{"access_token": "{token}"{more}}}"#));
     let (secret, url, good) = (&*format!("secret = '{SECRET}'"), &*issuer.url, token(AUDIENCE, 3600));
     for (from, to, exit, words) in [
-        (
-            SECRET,
-            "wrong-s3cret",
-            3,
-            "401 (invalid_client: not Basic ***). Look at sasl.oauthbearer.client.id",
-        ),
+        (SECRET, "wrong-s3cret", 3, "401 (invalid_client: not Basic ***). Check sasl.oauthbearer.client.id"),
         (secret, "assertion.file = 'good'", 0, ""),
         (secret, "assertion.file = 'bad'", 3, "client.assertion.file and"),
-        ("/token'", "/other?key=s3cret'", 3, "404. Look at sasl.oauthbearer.token.endpoint.url"),
-        ("https.ca.location", "#", 3, "is not believed; https.ca.location"),
+        ("/token'", "/other?key=s3cret'", 3, "404. Check sasl.oauthbearer.token.endpoint.url"),
+        ("https.ca.location", "#", 3, "is not trusted; set https.ca.location"),
         ("https://127.0.0.1", "https://localhost", 3, "is not believed"),
         ("https.ca.location", "https.ca.location = 'bad' #", 3, "no certificate in PEM form"),
         (AUDIENCE, "another", 3, "the broker refuses the token"),
-        (url, &answering("<html>s3cret".to_owned()), 3, "answers without access_token"),
-        (url, &with("s3cret", ""), 3, "answers without expires_in"),
+        (url, &answering("<html>s3cret".to_owned()), 3, "lacks access_token"),
+        (url, &with("s3cret", ""), 3, "lacks expires_in"),
         (url, &with(&good, ""), 0, ""),
         (url, &with(&good, r#", "expires_in": "3599""#), 0, ""),
     ] {
@@ -94,8 +89,8 @@ async fn a_file_is_judged_and_read_again() {
     let good = token(AUDIENCE, 3600);
     for (text, exit, words) in [
         (format!("\u{feff}{good} \r\n"), 0, ""),
-        (format!("Bearer {good}"), 3, "the token alone"),
-        (format!("\"{good}\""), 3, "the token alone"),
+        (format!("Bearer {good}"), 3, "only the token"),
+        (format!("\"{good}\""), 3, "only the token"),
         ("e\0y\0".to_owned(), 3, "save it as UTF-8"),
         ("\n".to_owned(), 3, "it is empty"),
         (token(AUDIENCE, -60), 3, "expired at"),

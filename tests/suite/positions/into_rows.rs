@@ -60,7 +60,7 @@ async fn a_first_start_waits_for_a_table_that_is_locked<P: Place>() {
     };
     holder.execute(&lock.replace("{}", &rig.topic)).await.expect("a lock on the table");
     let process = rig.run();
-    says(&process, &["waiting for the database", "is locked by somebody else"]).await;
+    says(&process, &["waiting for the database", "is locked by another session"]).await;
     holder.execute(unlock).await.expect("letting go");
     rig.all_once().await;
     end(process).await;

@@ -166,7 +166,7 @@ async fn a_match_without_a_table_is_told_and_read_when_it_is_there() {
     super::rows_reach(&rig, &first, 10).await;
     let second = create(&rig, "in-b", 1).await;
     rig.kafka.produce(&second, numbered(0, 0, 0..10)).await;
-    says(&process, &[&second, "matches and is not read yet", "no table"]).await;
+    says(&process, &[&second, "matches but is not read yet", "no table"]).await;
     rig.kafka.produce(&first, numbered(0, 0, 10..20)).await;
     super::rows_reach(&rig, &first, 20).await;
     super::ledger(&rig, &second).await;
@@ -176,7 +176,7 @@ async fn a_match_without_a_table_is_told_and_read_when_it_is_there() {
     super::ledger(&rig, &third).await;
     rig.schema.execute(&format!("INSERT INTO \"{third}\" VALUES (0, 0, 'of somebody else', 1)")).await;
     rig.kafka.produce(&third, numbered(0, 0, 0..10)).await;
-    says(&process, &[&third, "matches and is not read yet", "holds rows already"]).await;
+    says(&process, &[&third, "matches but is not read yet", "holds rows already"]).await;
     end(process).await;
     assert_eq!(rig.schema.count(&format!("\"{third}\"")).await, 1);
 }

@@ -170,7 +170,7 @@ async fn a_missing_row_below_the_recorded_count_stops_its_partition_until_a_rese
     rig.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
     rig.produce(5).await;
     let process = rig.run();
-    says(&process, &[&format!("{}/1", rig.topic), "stopped", "its row is missing"]).await;
+    says(&process, &[&format!("{}/1", rig.topic), "stopped", "its offset row is missing"]).await;
     stands_at(&rig, &rig.topic, 0, 15).await;
     assert_eq!(column(&rig, &rig.topic, 1, "last_offset").await, None);
     assert_eq!(seqs(&rig, &rig.topic, 1).await.len(), 10);

@@ -22,7 +22,7 @@ async fn c143_a_client_that_brings_nothing_of_a_new_assignment_is_replaced() {
     fetches.empty().await;
     rig.produce(10).await;
 
-    says(&process, &["is behind", "making a new client"]).await;
+    says(&process, &["has lag", "creating a new client"]).await;
     rig.all_once().await;
     assert!(fetches.emptied() > 0);
     let replaced = metric(&process, &["oncesink_clients_replaced_total", "starved"]).await;

@@ -6,7 +6,7 @@ use super::{end, says};
 use crate::harness::Mocked;
 
 const PROMISE: &str = "a topic that is deleted and created again, since these brokers send no topic ids";
-const WARNING: &str = "tell no topic ids, as before Kafka 2.8";
+const WARNING: &str = "report no topic ids (Kafka before 2.8";
 
 /// What the stored offset is said to belong to.
 async fn topic_id(mocked: &Mocked) -> Option<String> {

@@ -29,8 +29,8 @@ async fn a_plain_join_under_load_doubles_and_loses_nothing() {
         rig.all_once().await;
         // No fault, so nobody was fenced, and the group took nothing by force.
         for process in [&first, &second] {
-            assert_eq!(said(process, "not ours any more"), 0, "{protocol}: {}", process.text());
-            assert_eq!(said(process, "partitions to the group"), 0, "{protocol}: {}", process.text());
+            assert_eq!(said(process, "another process claimed it"), 0, "{protocol}: {}", process.text());
+            assert_eq!(said(process, "partitions in a consumer group"), 0, "{protocol}: {}", process.text());
         }
     }
 }

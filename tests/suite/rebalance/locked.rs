@@ -51,7 +51,7 @@ async fn nine_flow_when_the_tenth_is_locked_before_the_claim() {
     nine_have(&rig, 1_100).await;
     assert_eq!(rig.stored(LOCKED).await, 100);
     // Past the time after which a frozen session of ours would be ended: the foreign one is not.
-    process.wait_for_line(|line| line.text.contains("has been held by another"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("has been locked by another"), PATIENCE).await;
     rig.produce(100).await;
     nine_have(&rig, 1_200).await;
     assert!(is_there(&rig, pid).await, "a foreign session was ended");
@@ -69,7 +69,7 @@ async fn nine_flow_when_the_tenth_is_locked_while_it_runs() {
     rig.produce(500).await;
     nine_have(&rig, 1_600).await;
     assert_eq!(rig.stored(LOCKED).await, 1_100);
-    process.wait_for_line(|line| line.text.contains("has been held by another"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("has been locked by another"), PATIENCE).await;
     rig.produce(100).await;
     nine_have(&rig, 1_700).await;
     assert!(is_there(&rig, pid).await, "a foreign session was ended");

@@ -10,7 +10,7 @@ async fn a_member_that_was_fenced_by_what_it_had_sent_before_joins_again() {
     let process = mocked.launch(&["run"]).start();
     mocked.rows_reach(100).await;
     mocked.cluster.mistakes_a_member().expect("the group's mistake");
-    process.wait_for_line(|line| line.text.contains("making a new client"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("creating a new client"), PATIENCE).await;
     mocked.produce(100..150);
     mocked.rows_reach(150).await;
     process.terminate();

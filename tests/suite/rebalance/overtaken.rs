@@ -44,7 +44,7 @@ async fn overtaken<P: Place>() {
         eventually_within(PATIENCE, || rig.group_transactions(), waits).await;
         P::run(&mut other, "COMMIT").await;
         rig.all_once().await;
-        if said(&process, "not ours any more") > 0 {
+        if said(&process, "another process claimed it") > 0 {
             return;
         }
     }

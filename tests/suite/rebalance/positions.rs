@@ -101,7 +101,7 @@ async fn c001_an_owner_that_others_have_overtaken_writes_nothing_of_theirs<P: Pl
     rig.produce(4).await;
     rig.all_once().await;
     assert!(
-        said(&process, "not ours any more") + said(&process, "changed from outside") > 0,
+        said(&process, "another process claimed it") + said(&process, "changed from outside") > 0,
         "{}",
         process.text()
     );

@@ -45,7 +45,7 @@ async fn a_fold_across_a_fenced_partition_is_made_again_without_it<P: Place>() {
             0,
             "key {seq} was written by a partition that is another's"
         );
-        if said(&process, "not ours any more") > 0 {
+        if said(&process, "another process claimed it") > 0 {
             return;
         }
     }

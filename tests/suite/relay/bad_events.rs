@@ -78,8 +78,8 @@ async fn dead_events_are_kept_whole_and_the_others_flow<P: Home>() {
     let reasons = [
         "aggregate_id is NULL",
         ".none does not exist",
-        "no name of a topic",
-        "no JSON object",
+        "topic name is invalid",
+        "not a JSON object",
         "named \"id\"",
     ];
     assert!(dead.len() == 5 && dead.iter().zip(reasons).all(|(dead, why)| dead.contains(why)), "{dead:?}");
@@ -108,7 +108,7 @@ async fn a_topic_that_is_missing_or_forbidden_is_waited_for() {
     };
     allow("Read").await;
     let relay = shop.run();
-    logs(&relay, &format!("position 1: the brokers do not allow us WRITE on topic {other}")).await;
+    logs(&relay, &format!("position 1: the brokers deny WRITE on topic {other}")).await;
     assert_eq!(shop.db.count("oncesink_outbox").await, 4);
     allow("Write").await;
     shop.once(1..=3).await;

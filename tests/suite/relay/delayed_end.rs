@@ -29,7 +29,7 @@ async fn a_commit_without_an_answer_is_looked_up_in_the_ledger() {
         again[0].caught().await;
         relay.wait_for_line_after(from, |line| line.text.contains("publishing: "), PATIENCE).await;
         again.iter().for_each(|snare| snare.discard());
-        relay.wait_for_line_after(from, |line| line.text.contains("flows again"), PATIENCE).await;
+        relay.wait_for_line_after(from, |line| line.text.contains("recovered"), PATIENCE).await;
         shop.once(1..=number).await;
     }
 }

@@ -52,7 +52,7 @@ async fn a_stranger_with_our_id_or_in_our_ledger_is_named() {
     shop.once([1]).await;
     // Again where the relay happened to open a producer behind the stranger's.
     let mut last = 1;
-    while !relay.text().contains("another program uses the transactional.id oncesink-relay-") {
+    while !relay.text().contains("another program is using the transactional.id oncesink-relay-") {
         assert!(last < 10, "{}", relay.text());
         let _stranger = shop.producer().await;
         last += 1;

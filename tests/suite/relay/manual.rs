@@ -65,7 +65,7 @@ fn the_keys_are_shown_with_their_defaults_and_mistakes_with_their_lines() {
     let least = "[relays.example]\nsource.kind = 'postgres'\nsource.url = 'postgres://app@db/shop'\ntopic = '${aggregate_type}.events'";
     assert_eq!(read(least).unwrap(), read(RELAY_REFERENCE).unwrap());
     for (line, words) in [
-        ("writers = 2", "f:6: unknown key \"writers\" in [relays.example]"),
+        ("writers = 2", "f:6: unknown option \"writers\" in [relays.example]"),
         ("source.pasword = 'x'", "\"password\""),
         ("on_bad_event = 'skip'", "unknown value"),
         ("columns.aggregate_type = ''", "f:5: relays.example.topic: ${aggregate_type} needs a column"),

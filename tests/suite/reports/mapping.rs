@@ -59,7 +59,7 @@ async fn a_flood_of_bad_records_stops_its_partition_until_a_person_speaks<P: Pla
     let place = format!("{}/0", rig.topic);
     says(
         &process,
-        &[&place, "stopped", "for one reason (unknown_field)", "colour", "oncesink resume ledger"],
+        &[&place, "stopped", "for the same reason (unknown_field)", "colour", "oncesink resume ledger"],
     )
     .await;
     let stored = rig.stored(0).await;
@@ -69,7 +69,7 @@ async fn a_flood_of_bad_records_stops_its_partition_until_a_person_speaks<P: Pla
     process.kill9();
 
     let process = rig.run();
-    let why = "for one reason (unknown_field)";
+    let why = "for the same reason (unknown_field)";
     says(&process, &[&place, "stopped", why, "oncesink resume ledger"]).await;
     let http = Http::of(&process).await;
     let told = async || {
@@ -187,7 +187,7 @@ async fn a_part_of_an_object_that_comes_later_and_alone_is_named() {
     says(&process, &["claimed"]).await;
     let record = Record::to(0).value(r#"{"seq":1,"customer":{"name":"Zoe","late":1}}"#);
     rig.kafka.produce(&rig.topic, [record]).await;
-    says(&process, &["WARN", "nothing takes customer.late"]).await;
+    says(&process, &["WARN", "no column is mapped to customer.late"]).await;
     end(process).await;
 }
 
@@ -198,6 +198,6 @@ async fn a_condition_that_no_record_meets_is_told_by_the_start() {
     rig.sink_lines = "table = [{ when = { \"value.sqe\" = 1 } }, { mode = \"skip\" }]".to_owned();
     rig.produce(5).await;
     let process = rig.run();
-    says(&process, &["WARN", "when: no record that was looked at fits section 1"]).await;
+    says(&process, &["WARN", "when: no sampled record matches section 1"]).await;
     end(process).await;
 }

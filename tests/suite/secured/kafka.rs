@@ -100,22 +100,22 @@ async fn a_listener_that_speaks_otherwise_is_named_with_the_protocol_to_write() 
         row(
             "plaintext where TLS is demanded",
             &protocol("PLAINTEXT"),
-            &[password, "Kafka", "demands TLS", "security.protocol"],
+            &[password, "Kafka", "requires TLS", "security.protocol"],
         ),
         row(
             "a password without TLS",
             &protocol("SASL_PLAINTEXT"),
-            &[password, "Kafka", "demands TLS", "security.protocol = \"SASL_SSL\""],
+            &[password, "Kafka", "requires TLS", "security.protocol = \"SASL_SSL\""],
         ),
         row(
             "TLS where there is none",
             &[(password, plain.to_owned())],
-            &[plain, "Kafka", "no TLS", "security.protocol"],
+            &[plain, "Kafka", "does not use TLS", "security.protocol"],
         ),
         row(
             "TLS without a password",
             &protocol("SSL"),
-            &[password, "Kafka", "demands a user", "SCRAM-SHA-512", "security.protocol = \"SASL_SSL\""],
+            &[password, "Kafka", "requires a user", "SCRAM-SHA-512", "security.protocol = \"SASL_SSL\""],
         ),
     ];
     stage.all(rows).await;
@@ -148,7 +148,7 @@ async fn a_login_or_a_file_that_is_not_good_is_named_by_its_key() {
         row(
             "a key of another certificate",
             &pair(&certificate, &other_key),
-            &["Kafka", "ssl.key.location", "does not belong"],
+            &["Kafka", "ssl.key.location", "does not match"],
         ),
         row("no PEM", &pair(&key, &key), &["Kafka", "ssl.certificate.location", "no certificate"]),
     ];

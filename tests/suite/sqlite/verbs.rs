@@ -37,7 +37,7 @@ async fn a_partition_stops_is_skipped_resumed_and_reset_on_sqlite() {
     assert!(status.contains("stopped") && status.contains(&skip), "{status}");
     let shown = rig.verb("status --json").await.done();
     assert!(shown.contains("\"stored_offset\":3"), "{shown}");
-    rig.verb("skip @/0 --expect 2 --reason no").await.failed(1, "stands at offset 3, not at 2");
+    rig.verb("skip @/0 --expect 2 --reason no").await.failed(1, "is at offset 3, not at 2");
 
     // The running process hears of it, goes on, and stops before the next.
     rig.verb("skip @/0 --expect 3 --reason known").await.done();

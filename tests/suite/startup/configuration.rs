@@ -16,12 +16,12 @@ async fn the_file() {
         wrong(
             "no topics",
             &[("topics = ", "topcis = ")],
-            &["oncesink.toml:8: unknown key \"topcis\" in [sinks.s]; did you mean \"topics\"?"],
+            &["oncesink.toml:8: unknown option \"topcis\" in [sinks.s]; did you mean \"topics\"?"],
         ),
         wrong(
             "an unknown section",
             &[("[http]", "[htpp]")],
-            &["oncesink.toml:4: unknown key \"htpp\"", "did you mean \"http\"?"],
+            &["oncesink.toml:4: unknown option \"htpp\"", "did you mean \"http\"?"],
         ),
         wrong("not TOML", &[("group = \"@s\"", "group = @s")], &["oncesink.toml:9"]),
         wrong(
@@ -52,7 +52,7 @@ async fn the_file() {
         wrong(
             "an unknown key of the table",
             &[("table = \"@t\"", "tabel = \"@t\"")],
-            &["oncesink.toml:16: unknown key \"tabel\"", "did you mean \"table\"?"],
+            &["oncesink.toml:16: unknown option \"tabel\"", "did you mean \"table\"?"],
         ),
         wrong(
             "a format that the bytes say",

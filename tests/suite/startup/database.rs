@@ -66,7 +66,7 @@ async fn servers() {
             "no TLS",
             "",
             &[("@url", "postgres://postgres@@postgres/postgres?sslmode=require")],
-            &["server does not support TLS", "Switch TLS on in the server, or write another sslmode"],
+            &["server does not support TLS", "Enable TLS on the server, or change sslmode"],
         ),
         Row {
             what: "a misspelt parameter",

@@ -113,7 +113,7 @@ fn rows() -> Vec<Row> {
             ..row(
                 "no look at the table",
                 OURS.replace("SELECT ON @d.@t", "INSERT ON @d.@t").leak(),
-                &["whether @d.@t holds rows cannot be seen", "GRANT SELECT on it"],
+                &["cannot check whether @d.@t holds rows", "GRANT SELECT on it"],
             )
         },
     ]

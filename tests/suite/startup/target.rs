@@ -66,7 +66,7 @@ async fn tables() {
             "no SELECT",
             "",
             &[("@url", "@role")],
-            &["whether @s.@t holds rows cannot be seen", "GRANT SELECT on it"],
+            &["cannot check whether @s.@t holds rows", "GRANT SELECT on it"],
         ),
         refused(
             "no USAGE",

@@ -15,7 +15,7 @@ async fn one_that_is_not_there_is_told_and_is_read_when_it_comes() {
 
     let process = rig.run();
     let warned =
-        process.wait_for_line(|line| line.text.contains("does not exist; it is waited for"), PATIENCE).await;
+        process.wait_for_line(|line| line.text.contains("does not exist; waiting for it"), PATIENCE).await;
     assert!(warned.text.contains("\"level\":\"WARN\"") && warned.text.contains(&rig.topic), "{warned:?}");
     rig.kafka.create_topic(&rig.topic, 1, &[]).await;
     rig.kafka.produce(&rig.topic, [Record::to(0).value(row(0, 0))]).await;

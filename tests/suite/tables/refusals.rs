@@ -90,7 +90,7 @@ async fn a_lock_is_not_waited_for_long_and_a_view_is_left_alone<P: Place>() {
     let mut reader = rig.schema.foreign().await;
     P::run(&mut reader, "BEGIN; SELECT * FROM made").await;
     let sink = rig.run();
-    logs(&sink, "cannot be extended").await;
+    logs(&sink, "cannot be altered").await;
     assert_eq!((rig.schema.count("made").await, rig.stored(0).await), (0, 0));
     P::run(&mut reader, "COMMIT").await;
     passed(&rig, 1).await;

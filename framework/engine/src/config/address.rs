@@ -3,8 +3,8 @@
 //! Invariant: whatever the URL looks like, nothing of a password is taken for a host, a database or a parameter, and nothing of it is shown.
 
 /// What helps, wherever a URL cannot be read.
-pub const CURE: &str = "in a user's name or a password ? is written %3F, # %23, / %2F, % %25 and @ %40; or put the password into the key \"password\", \
-                               where it stands as it is";
+pub const CURE: &str = "in a user name or password, write ? as %3F, # as %23, / as %2F, % as %25 and @ as %40; or put the \
+     password into the option \"password\", which needs no escaping";
 
 /// What stands behind the user and the host: database, parameters and whatever else.
 fn tail(url: &str) -> &str {

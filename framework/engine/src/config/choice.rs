@@ -1,7 +1,7 @@
 //! What the file may ask of a kind of sink, which not every one has.
 
 /// Why a kind of sink has one writer.
-pub const ONE_WRITER: &str = "one connection writes at a time; leave the key out";
+pub const ONE_WRITER: &str = "only one connection can write at a time; remove this option";
 
 /// What the file may ask of a database beside the mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]

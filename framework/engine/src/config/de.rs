@@ -59,7 +59,7 @@ impl fmt::Display for Failed {
             What::UnknownValue { value, known } => {
                 write!(f, "{path}: unknown value {value:?}{}", hint(value, known))
             }
-            What::Missing(key) => write!(f, "key {key:?} is missing in [{path}]"),
+            What::Missing(key) => write!(f, "option {key:?} is missing in [{path}]"),
         }
     }
 }
@@ -257,7 +257,7 @@ impl<'de> MapAccess<'de> for Entries {
                 let (at, path) = (node.at.clone(), node.path.clone());
                 seed.deserialize(node).map_err(|failed| failed.at(&at, &path))
             }
-            None => Err(Failed::custom("a value was asked for before its key")),
+            None => Err(Failed::custom("a value was requested before its key")),
         }
     }
 }

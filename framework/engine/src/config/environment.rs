@@ -54,9 +54,9 @@ pub(super) fn overlay(mut layers: Figment, environment: &Environment, problems: 
         let segments: Vec<String> = path.split("__").map(str::to_ascii_lowercase).collect();
         let root = layers::keys(&layers);
         let path = if segments.iter().any(String::is_empty) {
-            Err("an empty part between \"__\" and \"__\"".to_owned())
+            Err("the name has an empty part between \"__\" and \"__\"".to_owned())
         } else if segments.len() > DEPTH_MAX {
-            Err(format!("there is no key below {DEPTH_MAX} sections"))
+            Err(format!("no option is nested more than {DEPTH_MAX} sections deep"))
         } else {
             as_written(&root, with_topic(&root, segments, environment))
         };
@@ -109,7 +109,11 @@ fn as_written(root: &Dict, mut segments: Vec<String>) -> Result<Vec<String>, Str
         section = value.as_dict();
         if section.is_none() && nth + 1 < segments.len() {
             let (path, rest) = segments.split_at(nth + 1);
-            return Err(format!("{} is no section, it has no key {:?}", path.join("."), rest.join("__")));
+            return Err(format!(
+                "{} is not a section, so it has no option {:?}",
+                path.join("."),
+                rest.join("__")
+            ));
         }
     }
     Ok(segments)

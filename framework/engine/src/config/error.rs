@@ -87,7 +87,7 @@ impl Problems {
     }
 }
 
-/// What is wrong with the configuration: one line a mistake, `oncesink.toml:4: unknown key "topcis" in [sinks.orders]; did you mean "topics"?`.
+/// What is wrong with the configuration: one line a mistake, `oncesink.toml:4: unknown option "topcis" in [sinks.orders]; did you mean "topics"?`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfigError {
     problems: Vec<Problem>,
@@ -137,7 +137,7 @@ pub(crate) fn hint(name: &str, known: &[&str]) -> String {
         None => {
             let mut sorted = known.to_vec();
             sorted.sort_unstable();
-            format!("; known here: {}", sorted.join(", "))
+            format!("; expected one of: {}", sorted.join(", "))
         }
     }
 }

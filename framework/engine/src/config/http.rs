@@ -23,5 +23,5 @@ pub(crate) fn read(mut section: Section<'_>) -> Option<HttpSection> {
 fn address(text: &str) -> Result<SocketAddr, String> {
     let text =
         text.strip_prefix("localhost:").map_or_else(|| text.to_owned(), |port| format!("127.0.0.1:{port}"));
-    text.parse().map_err(|_| format!("{text:?} is no address with a port; write for instance {LISTEN:?}"))
+    text.parse().map_err(|_| format!("{text:?} is not an address with a port; write for instance {LISTEN:?}"))
 }

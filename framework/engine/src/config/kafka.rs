@@ -90,43 +90,49 @@ pub(crate) const SESSION_TIMEOUT_MS: &str = "10000";
 const FORCED: [(&str, &str); 15] = [
     (
         "enable.auto.commit",
-        "offsets live in the database, in the transaction of the rows; a commit to Kafka decides nothing",
+        "offsets are stored in the database, in the same transaction as the rows; offsets committed to \
+         Kafka are not used",
     ),
     (
         "auto.commit.enable",
-        "offsets live in the database, in the transaction of the rows; a commit to Kafka decides nothing",
+        "offsets are stored in the database, in the same transaction as the rows; offsets committed to \
+         Kafka are not used",
     ),
-    ("enable.auto.offset.store", "offsets live in the database, in the transaction of the rows"),
+    ("enable.auto.offset.store", "offsets are stored in the database, in the same transaction as the rows"),
     (
         "auto.offset.reset",
-        "every position comes from the database, a jump would lose or double rows; see start and on_expired of the sink",
+        "every start position comes from the database, and an automatic reset would lose or duplicate rows; \
+         use the sink's options start and on_expired instead",
     ),
     ("isolation.level", "records of aborted transactions must not become rows: it is always read_committed"),
     (
         "enable.partition.eof",
-        "the end of a partition is how offsets without records are passed over: it is always on",
+        "it is always on, because the sink needs the end-of-partition event to advance past offsets that \
+         have no records",
     ),
     (
         "partition.assignment.strategy",
-        "it is always cooperative-sticky, so that the partitions which stay flow on through a rebalance",
+        "it is always cooperative-sticky, so that partitions that are not reassigned keep running during a \
+         rebalance",
     ),
-    ("group.id", "the group belongs to the sink; write group in [sinks.<name>]"),
+    ("group.id", "each sink has its own consumer group; set group in [sinks.<name>]"),
     ("allow.auto.create.topics", "a mistyped topic must be an error, not a new topic"),
     (
         "api.version.request",
-        "without it the client speaks as to a broker of long ago, which delivers the records of aborted transactions too: it is always on",
+        "it is always on; without it, the client uses an old protocol version that also delivers the \
+         records of aborted transactions",
     ),
     (
         "broker.version.fallback",
-        "a client that speaks as to a broker of long ago is given the records of aborted transactions too",
+        "an old protocol version would also deliver the records of aborted transactions",
     ),
-    ("topic.blacklist", "what is read stands in topics of the sink, and in no other place"),
-    ("check.crcs", "without it a flipped byte was delivered as a record: it is always on"),
+    ("topic.blacklist", "the topics to read are set only by the sink's option topics"),
+    ("check.crcs", "it is always on; without it, corrupted data would be delivered as a record"),
     (
         "heartbeat.interval.ms",
-        "it follows session.timeout.ms; under group.protocol = \"consumer\" the broker decides both",
+        "it is derived from session.timeout.ms; with group.protocol = \"consumer\", the broker sets both",
     ),
-    ("queued.max.messages.kbytes", "memory of the sink bounds what is read ahead"),
+    ("queued.max.messages.kbytes", "the sink's option memory limits how much is prefetched"),
 ];
 
 pub(crate) fn read(mut section: Section<'_>, known: &dyn KafkaProperties) -> Option<KafkaSection> {
@@ -164,7 +170,7 @@ pub(crate) fn read(mut section: Section<'_>, known: &dyn KafkaProperties) -> Opt
     if !properties.contains_key(BROKERS) && section.problems.is_empty() {
         section.problems.add(
             &section.at,
-            "key \"brokers\" is missing in [kafka]; write for instance: brokers = \"localhost:9092\"",
+            "option \"brokers\" is missing in [kafka]; write for instance: brokers = \"localhost:9092\"",
         );
     }
     // A key that was refused would be missed here, and told a second time.
@@ -191,7 +197,8 @@ pub(crate) fn read(mut section: Section<'_>, known: &dyn KafkaProperties) -> Opt
                 section.problems.add(
                     at,
                     format!(
-                        "kafka: {POLL_INTERVAL:?} must be at least as long as {SESSION_TIMEOUT:?}; leave it out, and it follows"
+                        "kafka: {POLL_INTERVAL:?} must be at least as long as {SESSION_TIMEOUT:?}; remove \
+                         it to have it set automatically"
                     ),
                 );
             }
@@ -200,8 +207,8 @@ pub(crate) fn read(mut section: Section<'_>, known: &dyn KafkaProperties) -> Opt
             if let Some(at) = places.get(SESSION_TIMEOUT) {
                 section.problems.add(
                     at,
-                    "kafka: \"session.timeout.ms\" cannot be set under group.protocol = \"consumer\": the broker decides it \
-                     for the group (its group.consumer.session.timeout.ms)",
+                    "kafka: \"session.timeout.ms\" cannot be set under group.protocol = \"consumer\": the \
+                     broker's group.consumer.session.timeout.ms applies instead",
                 );
             }
         }
@@ -252,7 +259,7 @@ fn property(
     }
     if name == PROTOCOL && !["classic", "consumer"].contains(&value.expose()) {
         return Err(format!(
-            "kafka: {written:?}: unknown value {:?}; known here: classic, consumer",
+            "kafka: {written:?}: unknown value {:?}; expected one of: classic, consumer",
             value.template()
         ));
     }
@@ -262,7 +269,7 @@ fn property(
     match known.check(name, value.expose()) {
         Ok(()) => Ok(value),
         Err(RefusedProperty::Unknown) => {
-            Err(format!("unknown key {written:?} in [kafka]{}", hint(written, names)))
+            Err(format!("unknown option {written:?} in [kafka]{}", hint(written, names)))
         }
         Err(RefusedProperty::Invalid(message)) => {
             Err(format!("kafka: {written:?}: {}", value.hidden_in(message)))

@@ -161,7 +161,7 @@ pub(super) fn parse(text: &str, file: &str, problems: &mut Problems) -> Result<(
         let at = error.span().map_or_else(|| Place::file(file), |span| Place::line(file, line(span.start)));
         let message = error.span().and_then(|span| text::looks_right(text, span.start));
         let message = message.unwrap_or_else(|| error.message().lines().collect::<Vec<_>>().join(", "));
-        ConfigError::one(&at, format!("this is no TOML: {message}"))
+        ConfigError::one(&at, format!("invalid TOML: {message}"))
     })?;
     let mut reader = Reader { file, line: &line, lines: Lines::new(), problems };
     let keys = reader.table(root.get_ref(), &mut Vec::new());

@@ -150,13 +150,16 @@ impl Config {
             if read.iter().any(|sink| sink.name == relay) {
                 problems.add(
                     &node.at,
-                    format!("{relay:?} is the name of a sink too; commands tell them apart by name"),
+                    format!(
+                        "{relay:?} is also the name of a sink; rename one of them, because commands select \
+                         sinks and relays by name"
+                    ),
                 );
             }
             read.extend(relay::read(&relay, node, known.kinds, &mut problems));
         }
         if read.is_empty() && problems.is_empty() {
-            problems.add(&Place::file(name), "there is no sink; write a table [sinks.<name>]");
+            problems.add(&Place::file(name), "there is no sink; add a [sinks.<name>] section");
         }
         if let Some(kafka) = &kafka {
             read.iter_mut().for_each(|sink| sink.target.set_cluster(kafka));

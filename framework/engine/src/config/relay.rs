@@ -56,7 +56,8 @@ pub(super) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
         problems.add(
             &at,
             format!(
-                "{name:?} is no name for a relay: small letters, digits and _ only, a letter first, no __"
+                "{name:?} is not a valid relay name: use only lowercase letters, digits and _, start with a \
+                 letter, and do not use __"
             ),
         );
         return None;
@@ -73,7 +74,8 @@ pub(super) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
         derived.into_iter().chain(shared.into_iter().flatten()).map(|(key, node)| (key.to_owned(), node));
     let mut sink = sink::read(name, node(Value::Table(keys.collect())), kinds, problems)?;
     for (key, node) in &sink.target.own {
-        problems.add(&node.at, format!("unknown key {key:?} in [{path}.source]{}", hint(key, &target::KEYS)));
+        problems
+            .add(&node.at, format!("unknown option {key:?} in [{path}.source]{}", hint(key, &target::KEYS)));
     }
     let outbox =
         OutboxKeys { relay: name.to_owned(), table: table.unwrap_or_else(|| OUTBOX.to_owned()), columns };

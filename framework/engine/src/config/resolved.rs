@@ -98,7 +98,9 @@ impl Resolved {
 
     /// As a file that the command could read.
     pub fn toml(&self) -> String {
-        let mut text = String::from("# Secrets are shown as ***. What has no remark is in the file.\n");
+        let mut text = String::from(
+            "# Secrets are shown as ***. Options without a comment come from the configuration file.\n",
+        );
         let mut section: &[String] = &[];
         for key in &self.keys {
             let Some((name, parents)) = key.path.split_last() else { continue };

@@ -16,7 +16,8 @@ pub(crate) fn check(sinks: &[SinkSection], problems: &mut Problems) {
             problems.add(
                 &sink.places.group,
                 format!(
-                    "sinks.{}.group: {:?} is the group of [sinks.{other}] too; each sink needs a group of its own",
+                    "sinks.{}.group: {:?} is also the group of [sinks.{other}]; each sink needs its own \
+                     consumer group",
                     sink.name, sink.group
                 ),
             );
@@ -46,7 +47,8 @@ fn memory(sink: &SinkSection, problems: &mut Problems) {
         problems.add(
             at,
             format!(
-                "sinks.{name}.batch.bytes: {} does not fit memory = {:?} with {writers} writer{plural}, which needs three times a batch for each: at least {}",
+                "sinks.{name}.batch.bytes: {} does not fit memory = {:?} with {writers} writer{plural}, \
+                 because each writer needs room for three batches; set memory to at least {}",
                 show_bytes(sink.batch.bytes),
                 show_bytes(sink.memory),
                 needed(sink.batch.bytes)

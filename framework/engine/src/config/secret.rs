@@ -136,7 +136,7 @@ fn parse(template: &str, environment: &Environment) -> Result<Vec<Part>, String>
         }
         fixed.push_str(before);
         let Some(end) = from.find('}') else {
-            return Err("a \"${\" without its \"}\"".to_owned());
+            return Err("\"${\" has no closing \"}\"".to_owned());
         };
         let inner = &from[2..end];
         match inner.split_once(':') {
@@ -153,7 +153,9 @@ fn parse(template: &str, environment: &Environment) -> Result<Vec<Part>, String>
                 parts.push(Part::File(path.into()));
             }
             Some((source, _)) => {
-                return Err(format!("unknown source {source:?} in \"${{{source}:...}}\"; known: file, env"));
+                return Err(format!(
+                    "unknown source {source:?} in \"${{{source}:...}}\"; expected file or env"
+                ));
             }
         }
         rest = &from[end + 1..];
@@ -171,7 +173,7 @@ impl Part {
             Self::File(path) => path,
         };
         let bytes = std::fs::read(path).map_err(|e| format!("cannot read {}: {e}", path.display()))?;
-        let text = String::from_utf8(bytes).map_err(|_| format!("{} is no UTF-8 text", path.display()))?;
+        let text = String::from_utf8(bytes).map_err(|_| format!("{} is not UTF-8 text", path.display()))?;
         let text = text.strip_suffix('\n').unwrap_or(&text);
         Ok(text.strip_suffix('\r').unwrap_or(text).to_owned())
     }

@@ -69,7 +69,10 @@ impl<'p> Section<'p> {
             }
             self.problems.add(
                 &self.at,
-                format!("key {key:?} is missing in [{}]; write for instance: {key} = {example}", self.path),
+                format!(
+                    "option {key:?} is missing in [{}]; write for instance: {key} = {example}",
+                    self.path
+                ),
             );
             return None;
         }
@@ -96,17 +99,17 @@ impl<'p> Section<'p> {
 
 /// The message for a key that nobody knows.
 pub(crate) fn unknown(key: &str, section: &str, known: &[&str]) -> String {
-    let place = if section.is_empty() { "at the top".to_owned() } else { format!("in [{section}]") };
+    let place = if section.is_empty() { "at the top level".to_owned() } else { format!("in [{section}]") };
     if later::key(section, key) {
-        return format!("key {key:?} {place} is not known yet: it is planned for a later version");
+        return format!("option {key:?} {place} is not supported yet: it is planned for a later version");
     }
     if section.ends_with(".target") {
         // The sink's own keys stand beside the connection's; those of its tables stand elsewhere.
         let own = known.iter().filter(|key| !matches!(**key, "table" | "tables"));
         let all: Vec<&str> = own.copied().chain(super::target::KEYS).collect();
-        return format!("unknown key {key:?} {place}{}", hint(key, &all));
+        return format!("unknown option {key:?} {place}{}", hint(key, &all));
     }
-    format!("unknown key {key:?} {place}{}", hint(key, known))
+    format!("unknown option {key:?} {place}{}", hint(key, known))
 }
 
 /// The resolved text.
@@ -138,13 +141,13 @@ pub(crate) fn integer(node: &Node, least: i64, most: i64) -> Result<i64, String>
             .expose()
             .replace('_', "")
             .parse()
-            .map_err(|_| format!("{:?} is no whole number", text.template()))?,
+            .map_err(|_| format!("{:?} is not a whole number", text.template()))?,
         other => return Err(format!("expected a whole number, found {}", other.kind())),
     };
     if (least..=most).contains(&number) {
         Ok(number)
     } else {
-        Err(format!("{number} is out of range, {least} to {most} is possible"))
+        Err(format!("{number} is out of range; the allowed range is {least} to {most}"))
     }
 }
 
@@ -166,7 +169,7 @@ pub(crate) fn duration(node: &Node, least: Duration, most: Duration) -> Result<D
         return Ok(duration);
     }
     let [asked, least, most] = [duration, least, most].map(units::show_duration);
-    Err(format!("{asked} is out of range, {least} to {most} is possible"))
+    Err(format!("{asked} is out of range; the allowed range is {least} to {most}"))
 }
 
 /// A byte size within bounds.
@@ -176,7 +179,7 @@ pub(crate) fn bytes(node: &Node, least: u64, most: u64) -> Result<u64, String> {
         return Ok(size);
     }
     let [asked, least, most] = [size, least, most].map(units::show_bytes);
-    Err(format!("{asked} is out of range, {least} to {most} is possible"))
+    Err(format!("{asked} is out of range; the allowed range is {least} to {most}"))
 }
 
 fn with_unit<T>(
@@ -222,7 +225,7 @@ pub(crate) fn listed(text: &str) -> Result<Vec<String>, String> {
         let written =
             toml::from_str::<std::collections::BTreeMap<String, Vec<String>>>(&format!("list = {text}"));
         let mut list = written.map_err(|_| {
-            "a list that begins with [ must be one of strings, as in the file: [\"a\", \"b\"]".to_owned()
+            "a value that begins with [ must be a TOML list of strings, such as [\"a\", \"b\"]".to_owned()
         })?;
         return Ok(list.remove("list").unwrap_or_default());
     }

@@ -167,7 +167,7 @@ impl SinkSection {
     pub fn sink_config<C: DeserializeOwned>(&self) -> Result<C, ConfigError> {
         if let Some(relay) = &self.relay {
             let keys = serde_json::to_value(&relay.outbox).and_then(serde_json::from_value);
-            let unfit = format!("relays.{}: this program runs no relays", self.name);
+            let unfit = format!("relays.{}: this program does not support relays", self.name);
             return keys.map_err(|_| ConfigError::one(&self.target.at, unfit));
         }
         let mut keys = self.target.own.clone();
@@ -182,7 +182,10 @@ pub(crate) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
     if !is_name(name) {
         problems.add(
             &node.at,
-            format!("{name:?} is no name for a sink: small letters, digits and _ only, a letter first, no __, so that ONCESINK_SINKS__... can address it"),
+            format!(
+                "{name:?} is not a valid sink name: use only lowercase letters, digits and _, start with a \
+                 letter, and do not use __, so that ONCESINK_SINKS__... can address it"
+            ),
         );
     }
     let mut section = Section::of(node, problems);
@@ -348,7 +351,7 @@ fn check_tables(tables: &Table, topics: &Topics, path: &str, problems: &mut Prob
         problems.add(
             &node.at,
             format!(
-                "{path}.tables.{topic:?}: no topic of this name stands in topics{none}{}",
+                "{path}.tables.{topic:?}: this topic is not listed in topics{none}{}",
                 hint(topic, &names)
             ),
         );
@@ -364,7 +367,9 @@ fn dedupe(section: &mut Section<'_>) -> Option<Dedupe> {
     let window = section.optional("dedupe_for", |node| match is_given {
         true => section::duration(node, SECOND, HOUR * 24 * 3650),
         false => {
-            Err("does nothing alone; say where the event id is, as in dedupe = \"header:id\"".to_owned())
+            Err("has no effect without dedupe; set dedupe to the location of the event id, as in dedupe = \
+                 \"header:id\""
+                .to_owned())
         }
     });
     let dedupe = dedupe?;
@@ -377,11 +382,12 @@ fn dedupe(section: &mut Section<'_>) -> Option<Dedupe> {
 fn group(text: &str) -> Result<String, String> {
     let length = text.chars().count();
     if length > 255 {
-        return Err(format!("a group has at most 255 characters, this one has {length}"));
+        return Err(format!("a group name can have at most 255 characters, but this one has {length}"));
     }
     if text != text.trim() {
         return Err(format!(
-            "{text:?} begins or ends with a blank: databases that pad would take it for another group"
+            "{text:?} begins or ends with a space; remove it, because some databases ignore such spaces and \
+             would confuse this group with another"
         ));
     }
     Ok(text.to_owned())
@@ -392,7 +398,7 @@ fn start(node: &Node) -> Result<(StartPolicy, Option<String>), String> {
     const EXAMPLE: &str = "\"group:connect-orders\"";
     match section::text(node).ok().and_then(|text| text.strip_prefix("group:")) {
         Some(name) if name.is_empty() || name != name.trim() || name.contains('\0') => {
-            Err(format!("the group's name follows the colon, without blanks around it, as in {EXAMPLE}"))
+            Err(format!("write the group name after the colon, without surrounding spaces, as in {EXAMPLE}"))
         }
         Some(name) => Ok((StartPolicy::Earliest, Some(name.to_owned()))),
         None => Ok((policy(node).map_err(|message| format!("{message}, or a group like {EXAMPLE}"))?, None)),
@@ -459,7 +465,10 @@ fn bad_records_max(node: &Node) -> Result<Option<BadRecordsMax>, String> {
     let number = digits(number).filter(|number| (1..=MOST.unsigned_abs()).contains(number));
     match share.zip(number) {
         Some((share, number)) => Ok(Some(BadRecordsMax { number, share })),
-        None => Err("expected a share from 1 % to 100 % of a number, as in \"90 % of 1000\"".to_owned()),
+        None => {
+            Err("expected a percentage from 1 % to 100 % and a number of records, as in \"90 % of 1000\""
+                .to_owned())
+        }
     }
 }
 

@@ -159,7 +159,7 @@ pub(crate) fn read(mut section: Section<'_>, kinds: &[Kind]) -> Option<TargetSec
     let has_password = url.as_ref().is_some_and(|url| password_in(url.expose()));
     let password = section.optional("password", |node| {
         if has_password {
-            return Err("there is a password in url as well; leave one of them out".to_owned());
+            return Err("url also contains a password; remove one of them".to_owned());
         }
         section::secret(node).cloned()
     });
@@ -195,15 +195,16 @@ pub(crate) fn read(mut section: Section<'_>, kinds: &[Kind]) -> Option<TargetSec
 }
 
 fn to_kafka(mut section: Section<'_>, kind: &Kind) -> TargetSection {
-    let one_cluster = "the target is always the cluster of [kafka]: a transaction cannot span two";
-    let of_databases = "this is for databases, and the target is the cluster of [kafka]";
+    let one_cluster = "the target is always the cluster configured in [kafka], because a transaction cannot span two \
+         clusters";
+    let of_databases = "this option applies only to databases, and the target is a Kafka cluster";
     let refused = [
         (["brokers", "bootstrap", "bootstrap.servers", "url"], one_cluster),
         (["password", "offsets", "durability", "pooler"], of_databases),
     ];
     for (keys, why) in refused {
         for key in keys {
-            section.optional::<()>(key, |_| Err(format!("{why}. Leave the key out")));
+            section.optional::<()>(key, |_| Err(format!("{why}. Remove this option")));
         }
     }
     TargetSection {
@@ -223,7 +224,7 @@ fn to_kafka(mut section: Section<'_>, kind: &Kind) -> TargetSection {
 /// Refuses what the store of this kind does not have.
 fn held(kind: Option<&Kind>, choice: Choice) -> Result<(), String> {
     match kind.and_then(|kind| Some((kind.name, (kind.refuses)(choice)?))) {
-        Some((kind, why)) => Err(format!("this does not hold for kind = {kind:?}: {why}")),
+        Some((kind, why)) => Err(format!("this is not supported for kind = {kind:?}: {why}")),
         None => Ok(()),
     }
 }
@@ -238,11 +239,11 @@ fn check_url(url: &str, kind: &Kind, kinds: &[Kind]) -> Result<(), String> {
                 || (rest.starts_with("//") && !rest.contains('@')) =>
         {
             Err(format!(
-                "a URL of scheme {scheme:?} does not fit kind = {:?}, which takes one like {example:?}",
+                "the URL scheme {scheme:?} does not match kind = {:?}, which needs a URL like {example:?}",
                 kind.name
             ))
         }
-        _ => Err(format!("this is no URL; write for instance {example:?}")),
+        _ => Err(format!("this is not a valid URL; write for instance {example:?}")),
     }
 }
 
@@ -255,7 +256,7 @@ fn password_in(url: &str) -> bool {
 pub(super) fn table_name(text: &str) -> Result<String, String> {
     let parts: Vec<&str> = text.split('.').collect();
     if parts.len() > 2 || parts.iter().any(|part| part.trim().is_empty()) {
-        return Err(format!("{text:?} is no name of a table; write \"table\" or \"schema.table\""));
+        return Err(format!("{text:?} is not a valid table name; write \"table\" or \"schema.table\""));
     }
     Ok(text.to_owned())
 }

@@ -13,7 +13,7 @@ const MARK: char = '\u{feff}';
 pub(super) fn read(path: &Path) -> Result<String, ConfigError> {
     let name = path.display().to_string();
     let bytes = std::fs::read(path).map_err(|error| {
-        let remedy = "name another file with --config, or let \"oncesink init\" write one";
+        let remedy = "specify another file with --config, or create one with \"oncesink init\"";
         ConfigError::one(&Place::file(&name), format!("cannot be read: {error}; {remedy}"))
     })?;
     decoded(bytes, &name)
@@ -28,7 +28,8 @@ pub(super) fn decoded(bytes: Vec<u8>, name: &str) -> Result<String, ConfigError>
     {
         return Err(ConfigError::one(
             &file,
-            "this is UTF-16, as PowerShell writes it with \">\"; save it as UTF-8, in PowerShell: (Get-Content FILE) | Set-Content -Encoding utf8 FILE",
+            "the file is UTF-16, which PowerShell writes with \">\"; save it as UTF-8, in PowerShell with: \
+             (Get-Content FILE) | Set-Content -Encoding utf8 FILE",
         ));
     }
     String::from_utf8(bytes).map_err(|error| {
@@ -38,7 +39,8 @@ pub(super) fn decoded(bytes: Vec<u8>, name: &str) -> Result<String, ConfigError>
         ConfigError::one(
             &Place::line(name, line),
             format!(
-                "the byte 0x{:02X} is no UTF-8: the file was saved as Windows-1252 or Latin-1, or the like; save it as UTF-8, or: iconv -f WINDOWS-1252 -t UTF-8",
+                "the byte 0x{:02X} is not valid UTF-8: the file was probably saved as Windows-1252 or \
+                 Latin-1; save it as UTF-8, or convert it with: iconv -f WINDOWS-1252 -t UTF-8",
                 bytes[at]
             ),
         )
@@ -54,7 +56,11 @@ pub(super) fn unmarked(text: &str) -> &str {
 const ALIKE: [(&str, &str, &str); 3] = [
     ("\u{201c}\u{201d}\u{201e}\u{201f}\u{ab}\u{bb}\u{2033}", "a curly quote", "\""),
     ("\u{2018}\u{2019}\u{201a}\u{201b}\u{2032}\u{b4}", "a curly quote", "'"),
-    ("\u{a0}\u{202f}\u{2007}\u{2002}\u{2003}\u{2009}\u{200b}\u{feff}", "a no-break space or the like", " "),
+    (
+        "\u{a0}\u{202f}\u{2007}\u{2002}\u{2003}\u{2009}\u{200b}\u{feff}",
+        "a no-break space or a similar character",
+        " ",
+    ),
 ];
 
 /// Where TOML cannot read on: what stands in this line that only looks right, from its first character on, with its column.
@@ -62,7 +68,7 @@ pub(super) fn looks_right(text: &str, offset: usize) -> Option<String> {
     let begin = text.get(..offset)?.rfind('\n').map_or(0, |at| at + 1);
     let line = text[begin..].lines().next()?;
     if line.trim_start().starts_with("```") {
-        return Some("``` belongs to the page that this was copied from; delete the line".to_owned());
+        return Some("``` is Markdown that was copied with the example; delete the line".to_owned());
     }
     let (column, character, (_, what, right)) =
         line.chars().enumerate().find_map(|(column, character)| {
@@ -71,7 +77,8 @@ pub(super) fn looks_right(text: &str, offset: usize) -> Option<String> {
         })?;
     let shown = if right == " " { String::new() } else { format!(" {character}") };
     Some(format!(
-        "{what}{shown} stands at column {column}, as a word processor or a web page makes it; write {right:?}"
+        "{what}{shown} at column {column} probably comes from a word processor or a web page; write \
+         {right:?}"
     ))
 }
 
@@ -97,12 +104,12 @@ mod tests {
             wide("[kafka]", true),
         ] {
             let said = refused(&bytes);
-            assert!(said.starts_with("oncesink.toml: this is UTF-16, as PowerShell writes it"), "{said}");
+            assert!(said.starts_with("oncesink.toml: the file is UTF-16, which PowerShell writes"), "{said}");
         }
         let said = refused(b"[kafka]\nbrokers = \"caf\xe9:9092\"\n");
         assert!(
             said.starts_with(
-                "oncesink.toml:2: the byte 0xE9 is no UTF-8: the file was saved as Windows-1252"
+                "oncesink.toml:2: the byte 0xE9 is not valid UTF-8: the file was probably saved as Windows-1252"
             ),
             "{said}"
         );
@@ -112,11 +119,11 @@ mod tests {
     #[test]
     fn what_only_looks_right_is_named_with_its_column() {
         for (text, offset, said) in [
-            ("a = 1\nb = \u{201c}x\u{201d}\n", 10, Some("a curly quote \u{201c} stands at column 5")),
-            ("b\u{a0}= 1", 1, Some("a no-break space or the like stands at column 2")),
+            ("a = 1\nb = \u{201c}x\u{201d}\n", 10, Some("a curly quote \u{201c} at column 5")),
+            ("b\u{a0}= 1", 1, Some("a no-break space or a similar character at column 2")),
             ("\u{201c}a\u{201d} = 1\nb = x", 16, None),
             ("b = x", 4, None),
-            ("```toml\nb = 1", 0, Some("``` belongs to the page")),
+            ("```toml\nb = 1", 0, Some("``` is Markdown")),
         ] {
             let found = looks_right(text, offset);
             assert_eq!(found.is_some(), said.is_some(), "{text}: {found:?}");

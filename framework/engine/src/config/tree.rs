@@ -47,7 +47,7 @@ impl Value {
         match self {
             Self::Text(_) => "a string",
             Self::Integer(_) => "an integer",
-            Self::Float(_) => "a number with a point",
+            Self::Float(_) => "a decimal number",
             Self::Boolean(_) => "a boolean",
             Self::Time(_) => "a time",
             Self::List(_) => "a list",

@@ -17,14 +17,20 @@ const SIZES: [(&str, u64); 7] = [
 /// `"20 s"`: a whole number and ms, s, min, h or days.
 pub(crate) fn duration(text: &str) -> Result<Duration, String> {
     scaled(text, &DURATIONS).map(Duration::from_millis).ok_or_else(|| {
-        format!("{text:?} is no duration; write a whole number and ms, s, min, h or days: \"20 s\"")
+        format!(
+            "{text:?} is not a valid duration; write a whole number followed by ms, s, min, h or days, as \
+             in \"20 s\""
+        )
     })
 }
 
 /// `"4 MiB"`: a whole number and B, kB, KiB, MB, MiB, GB or GiB.
 pub(crate) fn bytes(text: &str) -> Result<u64, String> {
     scaled(text, &SIZES).ok_or_else(|| {
-        format!("{text:?} is no size; write a whole number and B, kB, KiB, MB, MiB, GB or GiB: \"4 MiB\"")
+        format!(
+            "{text:?} is not a valid size; write a whole number followed by B, kB, KiB, MB, MiB, GB or GiB, \
+             as in \"4 MiB\""
+        )
     })
 }
 

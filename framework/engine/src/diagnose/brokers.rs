@@ -132,13 +132,21 @@ pub(crate) fn refusal(words: Option<&str>, config: &ClientConfig) -> Option<Stri
     let what = match hint {
         Hint::ServerCertificate | Hint::ClientCertificate => certificates(hint, host, port, config)?,
         Hint::Password if config.get(login::METHOD).is_some() => refused_token(words, config),
-        Hint::Password => "the broker refuses the user of sasl.username, or the password of sasl.password".to_owned(),
+        Hint::Password => {
+            "the broker rejects the user name or the password. Check sasl.username and sasl.password"
+                .to_owned()
+        }
         Hint::Mechanism => {
             let offered = words.rsplit("supported mechanisms: ").next().unwrap_or_default();
-            format!("the broker takes other mechanisms: {offered}. Write one of them into sasl.mechanism")
+            format!(
+                "the broker supports only these SASL mechanisms: {offered}. Set sasl.mechanism to one of \
+                 them"
+            )
         }
         Hint::NoSasl => {
-            "this listener takes no user and password. Write security.protocol without SASL, or name another listener in brokers".to_owned()
+            "this listener does not use SASL authentication. Set security.protocol to a value without SASL, \
+             or use another listener in brokers"
+                .to_owned()
         }
         Hint::Closed => listener(host, port, config)?,
     };
@@ -151,7 +159,7 @@ fn refused_token(words: &str, config: &ClientConfig) -> String {
         Some(login::MSK) => "the region, and whether the IAM policy allows kafka-cluster:Connect",
         _ => "the issuer, audience, scope and sasl.oauthbearer.extensions that it expects",
     };
-    format!("the broker refuses the token ({said}). Look at {cure}")
+    format!("the broker refuses the token ({said}). Check {cure}")
 }
 
 /// What a listener speaks, if it is not what the configuration says; none when it is, or nobody can be met.
@@ -161,19 +169,22 @@ fn listener(host: &str, port: u16, config: &ClientConfig) -> Option<String> {
     if with_tls && greeting::in_plain(host, port) {
         let right = if with_sasl { "SASL_PLAINTEXT" } else { "PLAINTEXT" };
         return Some(format!(
-            "this listener speaks no TLS. Name another listener in brokers, or write security.protocol = {right:?}"
+            "this listener does not use TLS. Use another listener in brokers, or set security.protocol = \
+             {right:?}"
         ));
     }
     if !with_tls && greeting::through_tls(host, port) {
         let right = if with_sasl { "SASL_SSL" } else { "SSL" };
         return Some(format!(
-            "this listener demands TLS. Write security.protocol = {right:?}, or name another listener in brokers"
+            "this listener requires TLS. Set security.protocol = {right:?}, or use another listener in \
+             brokers"
         ));
     }
     let offered = if with_sasl { None } else { greeting::mechanisms(host, port, with_tls) }?;
     let right = if with_tls { "SASL_SSL" } else { "SASL_PLAINTEXT" };
     Some(format!(
-        "this listener demands a user and a password. Write security.protocol = {right:?}, sasl.mechanism ({offered}), sasl.username and sasl.password"
+        "this listener requires a user name and a password. Set security.protocol = {right:?}, \
+         sasl.mechanism ({offered}), sasl.username and sasl.password"
     ))
 }
 
@@ -202,7 +213,7 @@ fn certificates(hint: Hint, host: &str, port: u16, config: &ClientConfig) -> Opt
         Err(_) => Met::Silent,
     };
     diagnose::words(&met, host, &files, &KEYS).or_else(|| match hint {
-        Hint::ServerCertificate => Some(format!("its certificate cannot be verified. Look at {}", KEYS.ca)),
+        Hint::ServerCertificate => Some(format!("its certificate cannot be verified. Check {}", KEYS.ca)),
         _ => diagnose::words(&Met::Refused, host, &files, &KEYS),
     })
 }

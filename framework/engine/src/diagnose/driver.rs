@@ -23,7 +23,7 @@ pub struct Attempt {
 
 /// What is wrong with the client's files, for people.
 pub fn flaw(files: &Files, keys: &Keys) -> Option<String> {
-    files.flaw(keys).map(|flaw| format!("{flaw}. Mend it in the target's url"))
+    files.flaw(keys).map(|flaw| format!("{flaw}. Fix this in the target's url"))
 }
 
 /// What cannot be mended by waiting; none when the reason is another one.
@@ -31,7 +31,7 @@ pub async fn cause(attempt: Attempt) -> Option<String> {
     let Attempt { said, broke, host, port, files, verify, keys, mode, meet } = attempt;
     if said.contains("does not support TLS") {
         return Some(format!(
-            "the server does not support TLS. Switch TLS on in the server, or write another {mode} into the target's url"
+            "the server does not support TLS. Enable TLS on the server, or change {mode} in the target's url"
         ));
     }
     if let Some(flaw) = flaw(&files, &keys) {
@@ -39,7 +39,8 @@ pub async fn cause(attempt: Attempt) -> Option<String> {
     }
     if said.contains("PKCS#8") && files.key_is_not_pkcs8() {
         return Some(format!(
-            "the key of {} is not in the form PKCS #8 without a password, which the driver takes: openssl pkcs8 -topk8 -nodes -in KEY",
+            "the private key in {} must be in unencrypted PKCS #8 format. Convert it with: openssl pkcs8 \
+             -topk8 -nodes -in KEY",
             keys.key
         ));
     }
@@ -53,7 +54,7 @@ pub async fn cause(attempt: Attempt) -> Option<String> {
     });
     match meeting.await.ok()? {
         (_, Some(words)) => Some(words),
-        (Met::Disagreed, None) => Some(format!("{said}. The server and we do not agree on TLS")),
+        (Met::Disagreed, None) => Some(format!("{said}. The TLS handshake with the server failed")),
         // It may be on its way down, or up.
         (_, None) => None,
     }

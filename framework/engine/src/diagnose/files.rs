@@ -39,10 +39,10 @@ impl Files {
         // One that needs a password is left to whoever has it.
         if !contains(&pem, "ENCRYPTED") {
             let key_of = PKey::private_key_from_pem(&pem)
-                .map_err(|_| format!("{} = {}: no key in PEM form", keys.key, key.display()))?;
+                .map_err(|_| format!("{} = {}: no private key in PEM format", keys.key, key.display()))?;
             if own.public_key().is_ok_and(|public| !public.public_eq(&key_of)) {
                 return Err(format!(
-                    "the key of {} ({}) does not belong to the certificate of {} ({})",
+                    "the private key in {} ({}) does not match the certificate in {} ({})",
                     keys.key,
                     key.display(),
                     keys.certificate,
@@ -52,7 +52,7 @@ impl Files {
         }
         if Asn1Time::days_from_now(0).is_ok_and(|now| *own.not_after() < *now) {
             return Err(format!(
-                "the client certificate of {} ({}) has expired, on {}",
+                "the client certificate in {} ({}) has expired; it was valid until {}",
                 keys.certificate,
                 certificate.display(),
                 own.not_after()
@@ -71,7 +71,7 @@ impl Files {
 }
 
 fn lonely(path: &Path, given: &str, missing: &str) -> String {
-    format!("{given} = {} is of no use without {missing}. Write both", path.display())
+    format!("{given} = {} cannot be used without {missing}. Set both", path.display())
 }
 
 fn read(path: &Path, key: &str) -> Result<Vec<u8>, String> {
@@ -81,7 +81,7 @@ fn read(path: &Path, key: &str) -> Result<Vec<u8>, String> {
 fn certificates(path: &Path, key: &str) -> Result<Vec<X509>, String> {
     let found = X509::stack_from_pem(&read(path, key)?).unwrap_or_default();
     if found.is_empty() {
-        return Err(format!("{key} = {}: no certificate in PEM form", path.display()));
+        return Err(format!("{key} = {}: no certificate in PEM format", path.display()));
     }
     Ok(found)
 }

@@ -43,27 +43,35 @@ pub fn words(met: &Met, host: &str, files: &Files, keys: &Keys) -> Option<String
     let Keys { address, ca, certificate, key } = keys;
     Some(match met {
         Met::Unverified(Flaw::WrongName) => format!(
-            "its certificate is not valid for the name {host:?}. Write one of its names into {address}, or give the server a certificate for this one"
+            "its certificate is not valid for the name {host:?}. Use one of the certificate's host names in \
+             {address}, or give the server a certificate for this name"
         ),
         Met::Unverified(Flaw::Expired) => {
             format!(
-                "its certificate has expired. The server needs a new one; neither {ca} nor another key helps"
+                "its certificate has expired. The server needs a new one; changing {ca} or another option \
+                 will not help"
             )
         }
         Met::Unverified(Flaw::NotYetValid) => {
             "its certificate is not valid yet. Compare this machine's clock with the server's".to_owned()
         }
         Met::Unverified(Flaw::Stranger) if files.ca.is_some() => format!(
-            "its certificate is signed by an authority that the file of {ca} does not hold. Name the file of the right authority there"
+            "its certificate is signed by a CA that is not in the file named by {ca}. Set that option to a \
+             file with the right CA certificate"
         ),
         Met::Unverified(Flaw::Stranger) => format!(
-            "its certificate is signed by an authority that this system does not trust. Name the file of that authority in {ca}"
+            "its certificate is signed by a CA that this system does not trust. Set {ca} to a file with \
+             that CA's certificate"
         ),
         Met::Refused if files.certificate.is_some() => format!(
-            "it refuses the client certificate of {certificate}, which must be valid and signed by an authority that the server trusts"
+            "it refuses the client certificate in {certificate}, which must be valid and signed by a CA \
+             that the server trusts"
         ),
         Met::Refused => {
-            format!("it demands a client certificate. Name one in {certificate}, and its key in {key}")
+            format!(
+                "it requires a client certificate. Set {certificate} to the certificate and {key} to its \
+                 private key"
+            )
         }
         Met::Fine | Met::Disagreed | Met::Silent => return None,
     })

@@ -44,7 +44,8 @@ impl Dedupe {
         });
         let path = path.ok_or_else(|| {
             format!(
-                "{place:?} is no place of an event id; write \"header:id\", \"key\", or a field outside of arrays such as \"value.event_id\""
+                "{place:?} is not a valid location for an event id; write \"header:id\", \"key\", or a \
+                 field path outside of arrays such as \"value.event_id\""
             )
         })?;
         Ok(Self { path, window: Duration::from_secs(7 * 24 * 3600) })
@@ -72,7 +73,7 @@ impl Dedupe {
     pub(super) fn id(&self, group: &str, record: &Record<'_>) -> Result<Uuid, Box<BadRecord>> {
         let id = self.read(record).map_err(|flaw| {
             let message =
-                format!("{}: {}, the event id that dedupe names, {flaw}", BadRecord::NO_ID, self.path);
+                format!("{}: {}, the event id configured in dedupe, {flaw}", BadRecord::NO_ID, self.path);
             Box::new(record.bad_record(Reason::NoKey, message))
         })?;
         let mut hash = Sha256::new();
@@ -111,7 +112,9 @@ impl fmt::Display for Dedupe {
 fn json<'r>(bytes: &'r [u8], framed: Result<Option<Framed<'r>>, String>) -> Result<&'r [u8], &'static str> {
     match framed {
         Ok(Some((_, rest))) if rest.trim_ascii_start().starts_with(b"{") => Ok(rest),
-        Ok(Some(_)) => Err("is not read from Avro or Protobuf; name a header, or the whole key"),
+        Ok(Some(_)) => {
+            Err("cannot be read from Avro or Protobuf; use a header or the whole record key instead")
+        }
         _ => Ok(bytes),
     }
 }
@@ -124,7 +127,7 @@ struct Text<'j>(#[serde(borrow)] Cow<'j, str>);
 fn field<'j>(mut json: &'j [u8], names: &[String]) -> Result<Cow<'j, [u8]>, &'static str> {
     for name in names {
         let object: BTreeMap<Text<'j>, &'j RawValue> =
-            serde_json::from_slice(json).map_err(|_| "stands in no object of valid JSON")?;
+            serde_json::from_slice(json).map_err(|_| "is not inside a valid JSON object")?;
         let (_, inner) = object.into_iter().find(|(key, _)| key.0 == *name).ok_or(MISSING)?;
         json = inner.get().as_bytes();
     }
@@ -186,7 +189,7 @@ mod tests {
 
     #[test]
     fn a_field_of_avro_is_refused_with_what_helps() {
-        assert!(id("value.id", "", Some("\0\0\0\0\x01\x0e")).unwrap_err().message.contains("name a header"));
+        assert!(id("value.id", "", Some("\0\0\0\0\x01\x0e")).unwrap_err().message.contains("use a header"));
     }
 
     #[test]

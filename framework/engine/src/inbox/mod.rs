@@ -67,7 +67,8 @@ pub trait SeenIds<Tx>: Send + Sync {
 pub fn of<S: Store>(store: &S) -> Result<Box<dyn SeenIds<S::Tx> + '_>, Failure> {
     store.seen_ids().ok_or_else(|| {
         Failure::fatal(
-            "dedupe: this kind of target keeps no event ids, so duplicates would be written. Leave the key out, or have its store implement Store::seen_ids",
+            "dedupe: this kind of target cannot store event ids, so duplicates would be written. Remove \
+             this option, or implement Store::seen_ids for its store",
         )
     })
 }

@@ -26,7 +26,7 @@ impl Turner {
         let events = self.events.clone();
         let clean = self.wait_for_writers(&mut deadline) && self.leave_in_time(deadline);
         if !clean {
-            tracing::error!("the Kafka client could not be closed in time and is left behind");
+            tracing::error!("the Kafka client did not close in time and is abandoned");
         }
         let _ = events.send(Event::Stopped { clean });
     }
@@ -72,7 +72,7 @@ impl Turner {
             return true;
         }
         if let Err(error) = self.client.close_queue() {
-            tracing::warn!(%error, "the consumer refuses to close");
+            tracing::warn!(%error, "the consumer could not be closed");
             return false;
         }
         while !self.client.closed() {

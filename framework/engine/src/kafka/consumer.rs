@@ -34,7 +34,7 @@ const MIRROR_MAX: Duration = Duration::from_secs(3);
 
 /// A client that could not be made.
 #[derive(Debug, thiserror::Error)]
-#[error("the Kafka client cannot be made: {0}")]
+#[error("the Kafka client cannot be created: {0}")]
 pub struct ClientError(pub(super) String);
 
 impl ClientError {
@@ -327,7 +327,7 @@ impl Turner {
                 use rdkafka::Message as _;
                 let place = TopicPartition::new(message.topic(), message.partition());
                 let offset = message.offset();
-                tracing::error!("{place}@{offset}: a record outside the writers' queues");
+                tracing::error!("{place}@{offset}: a record arrived outside the writers' queues");
                 self.send(Event::Stray { place, offset });
                 true
             }

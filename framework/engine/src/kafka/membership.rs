@@ -208,7 +208,7 @@ impl Membership {
         let (ours, others): (Vec<Start>, Vec<Start>) =
             starts.into_iter().partition(|start| self.owned.get(&start.place) == Some(&start.tenure));
         let refusals = others.into_iter().map(|start| {
-            let reason = "the group has taken the partition back since it was claimed".to_owned();
+            let reason = "the consumer group has revoked the partition since it was claimed".to_owned();
             Action::Send(Event::Refused { place: start.place, claim: start.claim, reason })
         });
         let mut actions: Vec<Action> = refusals.collect();

@@ -37,7 +37,8 @@ impl Mirror {
 
     pub(crate) fn warn_behind(group: &str) {
         tracing::warn!(
-            "group {group}: the last offsets were not mirrored. Before another program goes on from them: {}",
+            "group {group}: the last offsets were not mirrored to Kafka. Before another consumer continues \
+             from them, run: {}",
             crate::command_hints::command("run --until-end")
         );
     }

@@ -65,7 +65,7 @@ impl MockCluster {
         let brokers = producer.client().mock_cluster().map(|cluster| cluster.bootstrap_servers());
         match brokers {
             Some(brokers) if ffi::make_usable(producer.client()) => Ok(Self { producer, brokers }),
-            _ => Err(ClientError("librdkafka makes no mock cluster".into())),
+            _ => Err(ClientError("librdkafka could not create a mock cluster".into())),
         }
     }
 

@@ -58,7 +58,7 @@ pub enum MonitorError {
     #[error("no connection to Kafka: {0}")]
     Authentication(String),
     /// The brokers know who we are and do not allow the question.
-    #[error("Kafka does not allow it: {0}")]
+    #[error("Kafka denies access: {0}")]
     Authorization(String),
 }
 
@@ -349,8 +349,10 @@ impl Monitor {
             let mut unknown = locked(&self.0.unknown);
             if unknown.lasts(answers, Instant::now()) {
                 unknown.0.clear();
-                self.0
-                    .replace_client("the monitor does not know a partition for long, its client is replaced");
+                self.0.replace_client(
+                    "a partition has been missing from the monitoring client's metadata for too long; \
+                         replacing the client",
+                );
             }
         }
         let by_place = |list: Vec<OffsetAnswer>| list.into_iter().map(|a| (a.place, a.found)).collect();
@@ -363,7 +365,7 @@ impl Monitor {
     ) -> Result<T, MonitorError> {
         let inner = Arc::clone(&self.0);
         let asked = tokio::task::spawn_blocking(move || inner.ask(question));
-        asked.await.unwrap_or_else(|_| Err(MonitorError::Transient("the question was abandoned".into())))
+        asked.await.unwrap_or_else(|_| Err(MonitorError::Transient("the request was cancelled".into())))
     }
 }
 
@@ -449,7 +451,7 @@ impl Inner {
         // Held until the new client is there, or another question would get the old one.
         let mut looked = locked(looked);
         if silence.came_after(std::mem::replace(&mut *looked, Instant::now())) {
-            self.replace_client("Kafka has left a call unanswered; connecting anew");
+            self.replace_client("a request to Kafka got no response; reconnecting");
         }
     }
 
@@ -476,7 +478,7 @@ impl Inner {
         if secrets.differ_from(&now) == Ok(true) {
             *secrets = Secrets::of(&now);
             *locked(&self.properties) = now;
-            self.replace_client("the secrets of [kafka] have changed, the monitor's client is replaced");
+            self.replace_client("the secrets in [kafka] have changed; replacing the monitoring client");
         }
     }
 
@@ -492,7 +494,7 @@ impl Inner {
                 // Destroying a client may wait for its connections.
                 std::thread::spawn(move || drop(old));
             }
-            Err(error) => tracing::warn!(%error, "the monitor's client could not be replaced"),
+            Err(error) => tracing::warn!(%error, "the monitoring client could not be replaced"),
         }
     }
 }
@@ -500,7 +502,7 @@ impl Inner {
 type Found = HashMap<TopicPartition, Result<(i64, Option<i32>), AdminError>>;
 
 fn missing<T>() -> Result<T, AdminError> {
-    Err(AdminError { code: ErrorCode::Fail, reason: "the answer leaves it out".into() })
+    Err(AdminError { code: ErrorCode::Fail, reason: "it is missing from the broker's response".into() })
 }
 
 fn is_unknown(answer: &OffsetAnswer) -> bool {

@@ -19,18 +19,20 @@ pub(crate) fn of_group(code: ErrorCode, group: &str, properties: &Properties) ->
             format!("the broker refuses {user}. Grant READ on the group: {grant}")
         }
         ErrorCode::InvalidSessionTimeout => format!(
-            "the broker does not take session.timeout.ms = {} of [kafka]. Write a value between its group.min.session.timeout.ms and its \
-             group.max.session.timeout.ms, by default 6000 and 1800000",
+            "the broker rejects session.timeout.ms = {} in [kafka]. Set a value between the broker's \
+             group.min.session.timeout.ms and group.max.session.timeout.ms, by default 6000 and 1800000",
             get("session.timeout.ms", "10000")
         ),
         ErrorCode::InconsistentGroupProtocol => foreign_assignor(None),
         ErrorCode::GroupMaxSizeReached => {
-            "it has as many members as the brokers allow. Raise their group.max.size, or run fewer processes"
+            "the consumer group has as many members as the brokers allow. Raise their group.max.size, or \
+             run fewer processes"
                 .to_owned()
         }
-        ErrorCode::InvalidGroupId => "the broker does not take this name for a group".to_owned(),
+        ErrorCode::InvalidGroupId => "the broker rejects this group name".to_owned(),
         ErrorCode::UnsupportedAssignor => format!(
-            "the broker has no assignor {:?}. Leave group.remote.assignor out of [kafka], or name one of its group.consumer.assignors, by default uniform and range",
+            "the broker has no assignor {:?}. Remove group.remote.assignor from [kafka], or set it to one \
+             of the broker's group.consumer.assignors, by default uniform and range",
             get("group.remote.assignor", "")
         ),
         _ => return None,
@@ -60,7 +62,8 @@ pub(crate) fn is_of_login(code: ErrorCode, words: &str) -> bool {
 pub(super) fn foreign_assignor(its: Option<&str>) -> String {
     let its = its.map(|its| format!(" ({its})")).unwrap_or_default();
     format!(
-        "another program is in it, which shares out partitions otherwise{its}. End that program, or give it another group: this one must be the sink's alone"
+        "another program is a member and uses a different partition assignment strategy{its}. Stop that \
+         program or give it another group; the sink needs a consumer group of its own"
     )
 }
 
@@ -131,7 +134,7 @@ fn grant(properties: &Properties, operation: &str, kind: &str, name: &str) -> (S
         (protocol, user) if protocol.starts_with("sasl") && !user.is_empty() => {
             (format!("user {user}"), quoted(&format!("User:{user}")))
         }
-        _ => ("a user without a name".to_owned(), "User:ANONYMOUS".to_owned()),
+        _ => ("the anonymous user".to_owned(), "User:ANONYMOUS".to_owned()),
     };
     let grant = format!(
         "kafka-acls.sh --bootstrap-server {} --add --allow-principal {principal} --operation {operation} --{kind} {}",
@@ -190,9 +193,9 @@ mod tests {
                 "refuses user app. Grant READ on the group: kafka-acls.sh --bootstrap-server k1:9092,k2:9092 --add --allow-principal User:app --operation Read --group 'g 1'",
             ),
             (ErrorCode::InvalidSessionTimeout, "session.timeout.ms = 3000"),
-            (ErrorCode::InconsistentGroupProtocol, "End that program"),
+            (ErrorCode::InconsistentGroupProtocol, "Stop that program"),
             (ErrorCode::GroupMaxSizeReached, "group.max.size"),
-            (ErrorCode::InvalidGroupId, "does not take this name"),
+            (ErrorCode::InvalidGroupId, "rejects this group name"),
             (ErrorCode::UnsupportedAssignor, "no assignor \"nope\""),
         ] {
             let told = told(code).expect("a refusal");

@@ -48,7 +48,7 @@ pub(super) fn answer_assign(client: &SharedClient) {
 pub(super) fn answer_revoke(client: &SharedClient, revoked: &[TopicPartition]) {
     let ours = intersection(client, revoked);
     if let Err(error) = client.incremental_unassign(&list_of(&ours)) {
-        tracing::warn!(%error, "a revoke could not be answered, answering it with nothing");
+        tracing::warn!(%error, "a partition revocation failed; retrying with an empty partition list");
         // Without any answer the whole group would wait for us for ever.
         answer_revoke_with_nothing(client);
     }
@@ -59,14 +59,14 @@ pub(super) fn answer_revoke(client: &SharedClient, revoked: &[TopicPartition]) {
 /// whoever asks that part for the assignment afterwards waits for ever.
 pub(super) fn answer_revoke_with_nothing(client: &SharedClient) {
     if let Err(error) = client.incremental_unassign(&TopicPartitionList::new()) {
-        tracing::warn!(%error, "a revoke could not be answered");
+        tracing::warn!(%error, "a partition revocation could not be acknowledged");
     }
 }
 
 /// Answers an assignment with nothing while a client closes; asks for nothing afterwards either.
 pub(super) fn answer_assign_with_nothing(client: &SharedClient) {
     if let Err(error) = client.incremental_assign(&TopicPartitionList::new()) {
-        tracing::warn!(%error, "an assignment could not be answered");
+        tracing::warn!(%error, "a partition assignment could not be acknowledged");
     }
 }
 
@@ -112,7 +112,7 @@ fn prepare(
     start: &Start,
 ) -> Result<(), String> {
     if start.offset < 0 {
-        return Err(format!("{} is no absolute offset", start.offset));
+        return Err(format!("{} is not an absolute offset", start.offset));
     }
     if assigned.contains(&start.place) {
         return Err("it is assigned already; it must be unassigned first".into());

@@ -41,8 +41,9 @@ use crate::{CommitFailure, DeadLetter, Failure, SinkSettings, Statements, TopicP
 /// Where the offsets of this store are, for people.
 pub(crate) const GROUP_OFFSETS: &str = "__consumer_offsets";
 /// Why no other start is taken.
-pub(crate) const ONLY_EARLIEST: &str = "a sink that writes to Kafka starts at \"earliest\": its offsets can expire, and another start would then pass over \
-    records. To begin elsewhere, leave start out and run this once before: oncesink reset SINK TOPIC --to latest --reason \"...\"";
+pub(crate) const ONLY_EARLIEST: &str = "a sink that writes to Kafka must start at \"earliest\": its offsets can expire, and any other start \
+     position would then skip records. To begin elsewhere, remove start and run this once before the first \
+     run: oncesink reset SINK TOPIC --to latest --reason \"...\"";
 
 /// The store of sinks that write to the cluster that they read. Cheap to clone.
 #[derive(Clone)]

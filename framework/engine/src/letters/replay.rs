@@ -332,5 +332,5 @@ fn doubled(letter: &Letter, history: &History) -> Option<Obstacle> {
 }
 
 fn unread(why: impl std::fmt::Display) -> Failure {
-    Failure::fatal(format!("the log cannot be read for newer records of the same keys: {why}"))
+    Failure::fatal(format!("the topic cannot be read to check for newer records with the same keys: {why}"))
 }

@@ -56,26 +56,37 @@ impl Obstacle {
 
 impl fmt::Display for Obstacle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const FORCE: &str = "Discard it, or write it over what is there by --force";
+        const FORCE: &str = "Discard it, or use --force to overwrite the current row";
         match self {
             Self::StillBad(bad) => {
-                write!(f, "still bad ({}): {}. Mend the table or the file, or discard it", bad.code(), bad.message)
+                write!(
+                    f,
+                    "still bad ({}): {}. Fix the table or the configuration, or discard it",
+                    bad.code(),
+                    bad.message
+                )
             }
-            Self::Superseded(by) => write!(f, "a newer record of its key was applied, at offset {by}. {FORCE}"),
+            Self::Superseded(by) => {
+                write!(f, "a newer record with the same key was applied, at offset {by}. {FORCE}")
+            }
             Self::LogGone => write!(
                 f,
-                "the log does not have this record any more, so a newer one of its key may have been applied. {FORCE}"
+                "this record is no longer in the topic, so a newer one with the same key may have been \
+                 applied. {FORCE}"
             ),
             Self::Ahead(stored) => write!(
                 f,
-                "the partition was put back and stands at offset {stored}, so the sink itself will read this offset. Let it run; \
-                 a letter of a topic that was deleted since is written by --write-again"
+                "the partition was rewound to offset {stored}, so the sink itself will read this record \
+                 again. Let the sink run; if the topic was deleted in the meantime, use --write-again to \
+                 write the dead letter"
             ),
             Self::ReadAgain => f.write_str(
-                "the partition was put back before it since, so the sink may have written it. Discard it if its row is there, \
-                 else write it by --write-again",
+                "the partition was rewound to before this record, so the sink may have written it since. \
+                 Discard it if its row exists; otherwise use --write-again to write it",
             ),
-            Self::Duplicate => f.write_str("another record with its event id was written. Discard it"),
+            Self::Duplicate => {
+                f.write_str("another record with the same event id was already written. Discard it")
+            }
             Self::OtherSink => write!(
                 f,
                 "its topic is not read by this sink, or the stored offset is missing or belongs to another sink or table. See: {}",

@@ -46,7 +46,8 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
             let before = letters.len();
             self.take_out(&pass.place, &mut letters, |offset| bad.remove(&offset));
             if letters.len() == before {
-                let message = format!("the connector {:?} calls records bad that it was not given", K::KIND);
+                let message =
+                    format!("the connector {:?} reported bad records that are not in the batch", K::KIND);
                 return Err(Failure::fatal(message));
             }
             waiting.push(letters);
@@ -145,7 +146,7 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
     /// Makes the letters this transaction's own, unless one is superseded by now.
     async fn take(&self, pass: &mut Pass<K>, tx: &mut S::Tx, offsets: &[i64]) -> Result<bool, Failure> {
         let changed =
-            || Failure::new(Class::Transient, "a reset, a discard or another replay came in between");
+            || Failure::new(Class::Transient, "a reset, a discard or another replay ran at the same time");
         let now = self.timed(self.letters.lock(tx, &pass.place)).await?.ok_or_else(changed)?;
         let known = &pass.history;
         if now.offset < known.offset || now.resets != known.resets || now.replays != known.replays {
@@ -182,8 +183,11 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         })?;
         self.timed(self.store.guard(tx)).await?;
         written.books(batch, OnBadRecord::Stop).map(drop).map_err(|difference| {
-            Failure::fatal(format!("the books do not balance: the connector {:?} {difference}", K::KIND))
-                .into()
+            Failure::fatal(format!(
+                "the record counts do not add up: the connector {:?} {difference}",
+                K::KIND
+            ))
+            .into()
         })
     }
 

@@ -119,30 +119,32 @@ pub const LIST: &[Metric] = &[
     counter(
         names::RECORDS_READ,
         &["group", "topic"],
-        "Records of committed transactions; read = written + collapsed + deleted + skipped + dead-lettered + duplicate.",
+        "Records in committed transactions; read = written + collapsed + deleted + skipped + dead-lettered \
+         + duplicate.",
     ),
     counter(names::RECORDS_WRITTEN, &["group", "topic"], "Records that became rows."),
     counter(
         names::ROWS,
         &["group", "topic"],
-        "Rows that the records held, before those of one key were folded.",
+        "Rows produced from the records, before rows with the same key were merged.",
     ),
     counter(
         names::RECORDS_COLLAPSED,
         &["group", "topic"],
-        "Records folded into a later one of the same key.",
+        "Records merged into a later record with the same key.",
     ),
     counter(names::RECORDS_DELETED, &["group", "topic"], "Records that deleted a row."),
-    counter(names::RECORDS_DUPLICATE, &["group", "topic"], "Records left out by dedupe."),
+    counter(names::RECORDS_DUPLICATE, &["group", "topic"], "Records dropped as duplicates by dedupe."),
     counter(
         names::RECORDS_SKIPPED,
         &["group", "topic"],
-        "Records left out by configuration; bad ones too, where they are to be skipped.",
+        "Records skipped by the configuration, including bad records when on_bad_record = \"skip\".",
     ),
     counter(
         names::RECORDS_DEAD_LETTERED,
         &["group", "topic", "reason"],
-        "Bad records kept as dead letters, by what is wrong with them, such as not_a_number or unique; under on_bad_record = \"dead-letter\" only.",
+        "Bad records stored as dead letters, by reason code, such as not_a_number or unique; only with \
+         on_bad_record = \"dead-letter\".",
     ),
     counter(
         names::TRANSACTIONS,
@@ -152,45 +154,55 @@ pub const LIST: &[Metric] = &[
     counter(
         names::RETRIES,
         &["group", "class"],
-        "Transactions tried again, by class: transient, wrong_server, sick_object, timeout, stale_catalog, and bad_record while one is looked for.",
+        "Retried transactions, by class: transient, wrong_server, sick_object, timeout, stale_catalog, and \
+         bad_record (while a batch is split to find the bad record).",
     ),
     counter(
         names::FENCED,
         &["group", "topic"],
-        "Slices that were not written because another owner or an operator holds the partition.",
+        "Times that a partition's part of a batch was not written because another process or an operator \
+         had taken over the partition.",
     ),
     counter(
         names::REWOUND,
         &["group", "topic"],
-        "Stored offsets found below the expected one, after a failover or a restore.",
+        "Times that a stored offset was lower than expected, after a database failover or restore.",
     ),
     counter(
         names::IN_DOUBT,
         &["group", "settled"],
-        "Transactions whose COMMIT was not answered, by what settling found: applied, not_applied, fenced, rewound.",
+        "Transactions whose COMMIT got no response, by the outcome determined afterwards: applied, \
+         not_applied, fenced, rewound.",
     ),
-    counter(names::REBALANCES, &["group", "kind"], "Rebalances: assign, revoke, lost."),
+    counter(
+        names::REBALANCES,
+        &["group", "kind"],
+        "Consumer group rebalances, by kind: assign, revoke, lost.",
+    ),
     counter(
         names::CLIENTS_REPLACED,
         &["group", "cause"],
-        "Kafka clients that were replaced, by cause: starved (a partition was behind and got nothing), login (secrets or certificates have changed), died.",
+        "Kafka clients that were replaced, by cause: starved (a partition had lag but received no records), \
+         login (secrets or certificates have changed), died.",
     ),
     counter(
         names::OFFSET_GAPS,
         &["group", "topic", "cause"],
-        "Steps from one offset to another than the next, by cause: missing (no record there: a transaction's marker, an aborted or a compacted record), below, unwanted (both dropped).",
+        "Jumps between consecutively read offsets, by cause: missing (no record at the offset: a \
+         transaction marker, or an aborted or compacted record), below, unwanted (both are dropped).",
     ),
     counter(
         names::WRITE_GAPS,
         &["group", "topic"],
-        "Gaps between what was read and what was to be written, by a fault of the program: stays 0, or the partition stops before the gap.",
+        "Gaps between the records read and the records to be written, caused by a bug. Should stay 0; \
+         otherwise the partition stops before the gap.",
     ),
     histogram(
         names::TRANSACTION_SECONDS,
         &["group", "phase"],
         Unit::Seconds,
         SECONDS,
-        "Time of a transaction by phase: advance, write, guard, commit.",
+        "Duration of a transaction by phase: advance, write, guard, commit.",
     ),
     histogram(names::BATCH_ROWS, &["group"], Unit::Count, ROWS, "Records in a transaction."),
     histogram(names::BATCH_BYTES, &["group"], Unit::Bytes, BYTES, "Bytes of the records in a transaction."),
@@ -199,22 +211,29 @@ pub const LIST: &[Metric] = &[
         &["group", "topic"],
         Unit::Seconds,
         LATENCIES,
-        "From a record's timestamp to its commit, of the last record in each slice.",
+        "Time from a record's timestamp to its commit, for the last record of each partition in a batch.",
     ),
-    histogram(names::CLAIM_SECONDS, &["group"], Unit::Seconds, SECONDS, "From an assignment to its claim."),
+    histogram(
+        names::CLAIM_SECONDS,
+        &["group"],
+        Unit::Seconds,
+        SECONDS,
+        "Time from the assignment of a partition until it is claimed in the database.",
+    ),
     histogram(
         names::REBALANCE_STALL_SECONDS,
         &["group", "kind"],
         Unit::Seconds,
         SECONDS,
-        "How long partitions stood still, by kind: assign (until all of them are claimed), revoke (until it is answered), lost (until what is assigned next is claimed).",
+        "How long a rebalance interrupted partitions, by kind: assign (until all are claimed), revoke \
+         (until it is acknowledged), lost (until the next assignment is claimed).",
     ),
     Metric {
         name: names::INFO,
         kind: Kind::Gauge,
         labels: &["group", "owner", "host", "version"],
         unit: Unit::Count,
-        help: "Always 1; who this process is.",
+        help: "Always 1; the labels identify this process.",
     },
 ];
 

@@ -73,18 +73,22 @@ const GAUGES: [(&str, &str, Value); 8] = [
     ("oncesink_lag_readable_records", "Last stable offset minus stored offset.", |p| {
         p.lag_readable_records.map(not_negative)
     }),
-    ("oncesink_lag_seconds", "Age of the first record not yet stored; 0 at the end.", |p| {
+    ("oncesink_lag_seconds", "Age of the first record not yet stored; 0 when there is no lag.", |p| {
         p.lag_seconds.map(|seconds| seconds.max(0.0))
     }),
-    ("oncesink_stored_offset", "Next offset to read, as the database has it.", |p| {
+    ("oncesink_stored_offset", "Next offset to read, as stored in the database.", |p| {
         p.stored_offset.map(float)
     }),
-    ("oncesink_high_watermark_offset", "Next offset that a producer would get.", |p| {
-        p.high_watermark.map(float)
-    }),
-    ("oncesink_last_stable_offset", "First offset that read_committed cannot read yet.", |p| {
-        p.last_stable_offset.map(float)
-    }),
+    (
+        "oncesink_high_watermark_offset",
+        "High watermark: the offset that the next produced record will get.",
+        |p| p.high_watermark.map(float),
+    ),
+    (
+        "oncesink_last_stable_offset",
+        "Last stable offset: the first offset that a read_committed consumer cannot read yet.",
+        |p| p.last_stable_offset.map(float),
+    ),
     ("oncesink_log_start_offset", "First offset that the broker still has.", |p| {
         p.log_start_offset.map(float)
     }),
@@ -93,7 +97,8 @@ const GAUGES: [(&str, &str, Value); 8] = [
 
 const STATE: (&str, &str) = (
     "oncesink_partition_state",
-    "1 for the present state: claiming, running, blocked, stopped, paused (by a person), refused, elsewhere.",
+    "1 for the current state: claiming, running, blocked, stopped, paused (by an operator), refused, \
+     elsewhere.",
 );
 
 /// Names of all series per partition.

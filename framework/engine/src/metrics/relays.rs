@@ -15,7 +15,7 @@ const fn gauge(name: &'static str, unit: Unit, help: &'static str) -> Metric {
 const PUBLISHED: Metric = counter(
     "oncesink_relay_published_total",
     LABELS,
-    "Events that this process committed to Kafka, as far as it got the answer.",
+    "Events whose commit to Kafka was confirmed to this process.",
 );
 const PRODUCERS: Metric = counter(
     "oncesink_relay_producers_total",
@@ -23,11 +23,12 @@ const PRODUCERS: Metric = counter(
     "Producers opened: one at each takeover, and one after each transaction that failed or was slow to commit.",
 );
 const WAITING: Metric = gauge("oncesink_relay_waiting_events", Unit::Count, "Rows in the outbox.");
-const DEAD: Metric = gauge("oncesink_relay_dead_events", Unit::Count, "Its rows in oncesink_dead_events.");
+const DEAD: Metric =
+    gauge("oncesink_relay_dead_events", Unit::Count, "Rows of this relay in oncesink_dead_events.");
 const OLDEST: Metric = gauge(
     "oncesink_relay_oldest_event_seconds",
     Unit::Seconds,
-    "Age of the first row of the outbox; 0 without one.",
+    "Age of the first row in the outbox; 0 when it is empty.",
 );
 const LOOK: Metric =
     histogram("oncesink_relay_look_seconds", LABELS, Unit::Seconds, SECONDS, "Time to read the next events.");

@@ -22,11 +22,13 @@ pub struct SinkSeries {
 }
 
 const UP: (&str, &str) =
-    ("oncesink_sink_up", "1 while the sink works as a whole; where it is 0, /readyz says why.");
+    ("oncesink_sink_up", "1 while the sink as a whole is working; when it is 0, /readyz gives the reason.");
 const STANDSTILLS: (&str, &str) = (
     "oncesink_standstills",
-    "What does not move for some time, by cause: kafka (the brokers do not answer), login, group, topic (not there, or not ours to read), database, table, \
-     claim (a row that cannot be claimed), stopped (waits for a person's word), stranger (a member of the group has it that is no sink), ended, outbox (a relay does not publish), registry (a schema cannot be fetched). /readyz says which, and what helps.",
+    "Ongoing stalls, by cause: kafka (the brokers do not answer), login, group, topic (missing or not \
+     readable), database, table, claim (an offset row cannot be claimed), stopped (waiting for an \
+     operator), stranger (the partition is assigned to a group member that is not a sink), ended, outbox (a \
+     relay is not publishing), registry (a schema cannot be fetched). /readyz gives the details and the fix.",
 );
 
 /// Names of all series per sink.

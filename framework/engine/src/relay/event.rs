@@ -47,7 +47,9 @@ impl Event {
     /// Why it cannot be published.
     pub fn address(&self, rule: &TopicRule) -> Result<Address, String> {
         if self.aggregate_id.is_none() {
-            return Err("its aggregate_id is NULL, and without a key it has no order".to_owned());
+            return Err(
+                "its aggregate_id is NULL, and events without a key cannot be kept in order".to_owned()
+            );
         }
         let headers = self.headers.as_deref().map(headers).transpose()?.unwrap_or_default();
         Ok(Address { topic: rule.of(self)?, headers })
@@ -64,10 +66,10 @@ impl Event {
 
 fn headers(json: &[u8]) -> Result<Vec<(String, Option<String>)>, String> {
     let object: Option<BTreeMap<String, &RawValue>> =
-        serde_json::from_slice(json).map_err(|_| "its headers are no JSON object")?;
+        serde_json::from_slice(json).map_err(|_| "its headers are not a JSON object")?;
     let header = |(name, value): (String, &RawValue)| match name.as_str() {
         // Readers would take it for ours, and drop events as duplicates.
-        "id" | "type" => Err(format!("its headers have one named {name:?}, which is the relay's to set")),
+        "id" | "type" => Err(format!("it has a header named {name:?}, which is reserved for the relay")),
         _ => Ok((name, serde_json::from_str(value.get()).unwrap_or_else(|_| Some(value.get().to_owned())))),
     };
     object.into_iter().flatten().map(header).collect()
@@ -95,12 +97,12 @@ impl TopicRule {
                 "event_type" => (Piece::EventType, &columns.event_type),
                 _ => {
                     return Err(format!(
-                        "unknown ${{{name}}}; known here: ${{aggregate_type}}, ${{event_type}}"
+                        "unknown ${{{name}}}; expected one of: ${{aggregate_type}}, ${{event_type}}"
                     ));
                 }
             };
             if column.is_empty() {
-                return Err(format!("${{{name}}} needs a column, and columns.{name} names none"));
+                return Err(format!("${{{name}}} needs a column, but columns.{name} is empty"));
             }
             pieces.extend([Piece::Text(before.to_owned()), piece]);
             text = rest;
@@ -126,11 +128,14 @@ impl TopicRule {
             });
         }
         if check_name(&topic).is_err() {
-            return Err("it gives no name of a topic, which has 1 to 249 letters, digits, '.', '_' and '-'"
-                .to_owned());
+            return Err(
+                "the resulting topic name is invalid; it must have 1 to 249 letters, digits, '.', '_' and \
+                 '-'"
+                .to_owned(),
+            );
         }
         if topic.starts_with(LEDGER_PREFIX) {
-            return Err(format!("topics that begin with {LEDGER_PREFIX} are ledgers"));
+            return Err(format!("topics that begin with {LEDGER_PREFIX} are reserved for relay ledgers"));
         }
         Ok(topic)
     }

@@ -73,8 +73,9 @@ pub fn promise(relay: &RelaySection, table: &str) -> String {
         _ => "stops the relay",
     };
     format!(
-        "{name}: exactly once from {table} to Kafka, in order by aggregate: events and their record in {LEDGER_PREFIX}{name} in one transaction, then their rows \
-         are deleted; an event that cannot be published {bad}; not covered: readers that are not read_committed"
+        "{name}: exactly once from {table} to Kafka, in order by aggregate: events are committed in one \
+         transaction with a ledger record in {LEDGER_PREFIX}{name}, and then their rows are deleted; an \
+         event that cannot be published {bad}; not covered: consumers that do not use read_committed"
     )
 }
 
@@ -85,7 +86,7 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
     /// The section is no relay's, or librdkafka refuses `[kafka]`.
     pub fn new(kafka: &KafkaSection, sink: &SinkSection, store: S) -> Result<Self, Failure> {
         let section =
-            sink.relay().ok_or_else(|| Failure::fatal(format!("{} is no relay", sink.name)))?.clone();
+            sink.relay().ok_or_else(|| Failure::fatal(format!("{} is not a relay", sink.name)))?.clone();
         let (settings, kafka) = (SinkSettings::new(kafka, sink), kafka.clone());
         let monitor = Monitor::renewing(Arc::new(move || kafka.current()));
         Ok(Self {
@@ -126,10 +127,11 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         let flaw = match facts.pop().map(|facts| facts.state) {
             Some(TopicState::Exists { partitions: 1, .. }) => None,
             Some(TopicState::Exists { partitions, .. }) => Some(format!(
-                "the ledger {topic} has {partitions} partitions and must have one. Stop the relay, delete the topic, and run: {}",
+                "the ledger topic {topic} has {partitions} partitions and must have one. Stop the relay, \
+                 delete the topic, and run: {}",
                 crate::command_hints::command("migrate")
             )),
-            Some(TopicState::Error(reason)) => Some(format!("the ledger {topic}: {reason}")),
+            Some(TopicState::Error(reason)) => Some(format!("the ledger topic {topic}: {reason}")),
             Some(TopicState::Unknown) | None => Some(trouble::no_ledger(&self.settings.name, topic)),
         };
         if let Some(flaw) = flaw {
@@ -176,7 +178,9 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
 
     async fn ledger_ends(&self) -> Result<crate::kafka::Ends, Failure> {
         let mut ends = starts::all_ends(&self.monitor, std::slice::from_ref(&self.ledger)).await?;
-        ends.pop().ok_or_else(|| Failure::new(Class::Transient, "Kafka does not tell the end of the ledger"))
+        ends.pop().ok_or_else(|| {
+            Failure::new(Class::Transient, "Kafka did not return the end offset of the ledger topic")
+        })
     }
 
     async fn open(&self) -> Result<(S::Session, K), Failure> {

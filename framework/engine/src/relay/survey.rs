@@ -104,7 +104,7 @@ impl<S: Store, K: Outbox<S>> Survey<'_, S, K> {
             None => self.is_overdue(),
         };
         is_short.then(|| {
-            tracing::error!("{name}: the end is not reached: {} events wait", backlog.events);
+            tracing::error!("{name}: the end is not reached: {} events are still waiting", backlog.events);
             Ended::Short(vec![relay.ledger.clone()])
         })
     }
@@ -119,7 +119,8 @@ impl<S: Store, K: Outbox<S>> Survey<'_, S, K> {
         let scope = Scope::Topic(relay.ledger.topic.clone());
         let stands_by = self.is_overdue() && live.partitions().is_empty();
         if stands_by && matches!(relay.timed(relay.store.state_reason(&relay.ledger)).await, Ok(None)) {
-            let why = "events wait, and the process that has the ledger does not take them. If it works on another database, give each relay a name of its own";
+            let why = "events are waiting, but the process that owns the ledger topic is not publishing them. If \
+                 that process uses another database, give each relay its own name";
             live.stands(scope, Cause::Outbox, "", why, "");
         } else {
             live.moves(&scope, Cause::Outbox);
@@ -138,8 +139,10 @@ impl<S: Store, K: Outbox<S>> Survey<'_, S, K> {
                 ends.ok().filter(|ends| (ends.last_stable..ends.high_watermark).contains(&(written.0 - 1)))
             {
                 let why = format!(
-                    "events that were committed to {place} cannot be read: a transaction is open there at offset {}. kafka-transactions.sh describe-producers \
-                     tells whose. Do not abort one of this relay, whose next event there ends it",
+                    "events that were committed to {place} cannot be read: a transaction is open there at \
+                     offset {}. Use kafka-transactions.sh describe-producers to find its producer. If that \
+                     is this relay, do not abort the transaction: the relay's next event in that partition \
+                     ends it",
                     ends.last_stable
                 );
                 let scope = Scope::Topic(place.topic);

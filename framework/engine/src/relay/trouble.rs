@@ -12,7 +12,7 @@ pub(super) fn passing(message: impl Into<String>) -> Failure {
 
 pub(crate) fn no_ledger(relay: &str, topic: &str) -> String {
     format!(
-        "the ledger {topic} does not exist. Run: {}; and if this relay has run before, then: {}",
+        "the ledger topic {topic} does not exist. Run: {}; if this relay has run before, also run: {}",
         command("migrate"),
         command(format_args!("reset {relay} {topic} --to earliest --reason \"...\""))
     )
@@ -20,8 +20,9 @@ pub(crate) fn no_ledger(relay: &str, topic: &str) -> String {
 
 pub(super) fn stopped(relay: &str, position: i64, why: &str) -> String {
     format!(
-        "stopped before the event at position {position}: {why}. Nothing behind it is published. It is tried again every few seconds: fix the row or the topic, \
-         or move it to oncesink_dead_events: {}",
+        "stopped before the event at position {position}: {why}. No later event is published. The event is \
+         retried every few seconds; fix the row or the topic, or move the event to oncesink_dead_events \
+         with: {}",
         command(format_args!("skip {relay} --expect {position} --reason \"...\""))
     )
 }
@@ -35,7 +36,7 @@ pub(super) fn refused(trouble: &Trouble, topic: &str, bytes: usize) -> String {
         ErrorCode::UnknownTopic | ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownPartition => {
             format!("topic {topic} does not exist")
         }
-        ErrorCode::TopicAuthorizationFailed => format!("the brokers do not allow us WRITE on topic {topic}"),
+        ErrorCode::TopicAuthorizationFailed => format!("the brokers deny WRITE on topic {topic}"),
         _ => format!("topic {topic} refuses it: {trouble}"),
     }
 }
@@ -43,16 +44,14 @@ pub(super) fn refused(trouble: &Trouble, topic: &str, bytes: usize) -> String {
 pub(super) fn of_producer(trouble: &Trouble, id: &str) -> Failure {
     passing(match trouble.code {
         _ if trouble.is_fenced() => format!(
-            "the producer was fenced, as by a takeover or a transaction of more than {} s. If this repeats, another program uses the transactional.id {id}: \
-             give it another",
+            "the producer was fenced, for example by a takeover or by a transaction that took more than {} \
+             s. If this repeats, another program is using the transactional.id {id}; give that program a \
+             different id",
             TRANSACTION_TIMEOUT.as_secs()
         ),
         ErrorCode::TransactionalIdAuthorizationFailed => {
-            format!(
-                "the brokers do not allow us WRITE on the transactional.id {id}. See: {}",
-                command("check")
-            )
+            format!("the brokers deny WRITE on the transactional.id {id}. See: {}", command("check"))
         }
-        _ => format!("publishing: {trouble}. If this lasts, see: {}", command("check")),
+        _ => format!("publishing: {trouble}. If this persists, see: {}", command("check")),
     })
 }

@@ -90,7 +90,7 @@ pub fn absent(want: &Wanted, count: Option<i32>, topic_id: Option<&str>) -> Resu
     if count.is_some_and(|count| want.place.partition < count) {
         return Ok(Claim::Missing);
     }
-    let message = format!("{} is not registered yet: its topic has grown or is new", want.place);
+    let message = format!("{} is not registered yet: its topic is new or has new partitions", want.place);
     let mut failure = Failure::new(Class::Transient, message);
     failure.session_alive = true;
     Err(failure)
@@ -114,5 +114,8 @@ pub fn all_raised(locked: usize, raised: u64) -> Result<(), Failure> {
     if raised == locked as u64 {
         return Ok(());
     }
-    Err(Failure::new(Class::Transient, format!("{locked} rows were locked, {raised} raised")))
+    Err(Failure::new(
+        Class::Transient,
+        format!("{locked} offset rows were locked, but {raised} were updated"),
+    ))
 }

@@ -139,15 +139,20 @@ impl fmt::Display for Refusal {
             let reset = crate::command_hints::command("reset SINK TOPIC --to stored --reason \"...\"");
             return write!(
                 f,
-                "{what} unknown: the stored offset belongs to {stored:?}, and the brokers tell none now; should they never do so again: {reset}"
+                "{what} unknown: the stored offset belongs to {stored:?}, but the brokers report none now. \
+                 If that is permanent, run: {reset}"
             );
         }
-        write!(f, "{what} differs: the stored offset belongs to {stored:?}, here it is {here:?}")?;
+        write!(
+            f,
+            "{what} differs: the stored offset belongs to {stored:?}, but the current one is {here:?}"
+        )?;
         if *what == "topic id" {
             f.write_str(" (the topic was deleted and created again)")?;
         } else if *what == "cluster" {
             f.write_str(
-                " (where the topic here is a copy of the one that was read, its beginning would be written again: reset each partition to where the copy goes on)",
+                " (if this topic is a copy of the one that was read, its first records would be written \
+                 again; reset each partition to the matching offset in the copy)",
             )?;
         }
         Ok(())

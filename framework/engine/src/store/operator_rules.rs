@@ -201,9 +201,7 @@ pub fn expected(place: &TopicPartition, expect: i64, stands: i64) -> Result<(), 
     if expect == stands {
         return Ok(());
     }
-    Err(VerbError::Refused(format!(
-        "{place} stands at offset {stands}, not at {expect}; nothing was changed"
-    )))
+    Err(VerbError::Refused(format!("{place} is at offset {stands}, not at {expect}; nothing was changed")))
 }
 
 /// `skip`: past the one record at which the partition stopped. The row then takes the new offset and keeps its leader epoch, which is that of this record; it takes a raised
@@ -215,7 +213,7 @@ pub fn skipped(place: &TopicPartition, expect: i64, row: &Standing) -> Result<Mo
     expected(place, expect, row.offset)?;
     if row.state() != "stopped" {
         return Err(VerbError::Refused(format!(
-            "{place} has not stopped before a bad record: it is {}, at offset {expect}; nothing was changed",
+            "{place} has not stopped at a bad record: it is {}, at offset {expect}; nothing was changed",
             row.state()
         )));
     }
@@ -239,8 +237,8 @@ pub fn resumed(place: &TopicPartition, row: &Standing) -> Result<Moved, VerbErro
 /// Why offsets cannot stay where they stand.
 pub fn other_log(topic: &str) -> String {
     format!(
-        "the stored offsets of {topic} belong to another cluster, or to a topic of this name that was deleted: they say nothing about the log that is there now; \
-         nothing was changed"
+        "the stored offsets of {topic} belong to another cluster, or to a deleted topic of the same name, \
+         so they are not valid for the current topic; nothing was changed"
     )
 }
 
@@ -261,12 +259,13 @@ pub fn reset_one(
         Some(count) if (0..count).contains(&place.partition) => {}
         Some(count) => {
             return Err(VerbError::Refused(format!(
-                "{topic} is recorded with {count} partitions: {place} has no start of its own yet"
+                "{topic} is recorded with {count} partitions, so {place} has no start offset yet"
             )));
         }
         None => {
             return Err(VerbError::Refused(format!(
-                "{topic} was never claimed in group {group}; to begin where another consumer stopped, write start = \"group:NAME\" with its group"
+                "{topic} was never claimed in group {group}; to begin where another consumer stopped, set \
+                 start = \"group:NAME\" to that consumer's group"
             )));
         }
     }

@@ -241,7 +241,7 @@ impl<S: Store> Claimer<S> {
             let end_frozen = began.elapsed() >= FROZEN_AFTER;
             if end_frozen {
                 let held = format!(
-                    "its offset row has been held by another transaction for {} s",
+                    "its offset row has been locked by another transaction for {} s",
                     FROZEN_AFTER.as_secs()
                 );
                 if self.waits([&want.place].into_iter(), "held", &held) {
@@ -295,14 +295,16 @@ impl<S: Store> Claimer<S> {
             }
             _ if self.store.seat().is_some() => (
                 Halt::stopped(
-                    "the group has offsets of other partitions of its topic, and none of this one. A reset to a place before what was copied of it copies that again",
+                    "the consumer group has offsets for other partitions of this topic, but none for this \
+                     one. A reset to an offset that was already copied copies those records again",
                 ),
                 Found::NoRow,
             ),
             _ => (
                 Halt::stopped(
-                    "its row is missing although the topic was claimed before: rows are written only by the first claim, so somebody deleted it. What it \
-                     wrote is in its table still, and a reset to a place before that writes it again",
+                    "its offset row is missing although the topic was claimed before, so the row must have \
+                     been deleted. The records already written are still in the table, and a reset to an \
+                     earlier offset writes them again",
                 ),
                 Found::NoRow,
             ),
@@ -357,7 +359,7 @@ impl<S: Store> Claimer<S> {
             // No proof of deletion, so it is asked again.
             TopicState::Unknown => {
                 self.live.misses(name);
-                let message = format!("the brokers do not know topic {name:?} now");
+                let message = format!("the brokers do not currently know topic {name:?}");
                 return Err(Failure::new(Class::Transient, message));
             }
             TopicState::Error(reason) => {
@@ -367,7 +369,8 @@ impl<S: Store> Claimer<S> {
         };
         if id.is_none() && self.unidentified.insert(name) {
             tracing::warn!(
-                "topic {name:?}: the brokers tell no topic ids, as before Kafka 2.8: should it be deleted and created again, that cannot be noticed"
+                "topic {name:?}: the brokers report no topic ids (Kafka before 2.8 has none), so the sink \
+                 cannot detect when the topic is deleted and created again"
             );
         }
         let target = self.subscription.target(name).unwrap_or_else(|| Arc::clone(&self.identity.sink));
@@ -377,7 +380,7 @@ impl<S: Store> Claimer<S> {
             let policy = self.policy(name);
             let starts =
                 starts::of_topic(&self.monitor, &topic, partitions, policy, recorded.is_none()).await?;
-            self.answer("first rows", self.store.register(&self.identity, &starts)).await?;
+            self.answer("creating the offset rows", self.store.register(&self.identity, &starts)).await?;
         }
         Ok(topic)
     }

@@ -53,9 +53,9 @@ impl Completeness {
                 Ok(()) => (last, told) = (Instant::now(), false),
                 Err(failure) if !told && last.elapsed() > TOLD_AFTER => {
                     told = true;
-                    tracing::warn!("oncesink_complete_until stands still: {failure}; it is tried again");
+                    tracing::warn!("oncesink_complete_until is not advancing: {failure}; trying again");
                 }
-                Err(failure) => tracing::debug!("oncesink_complete_until was not moved: {failure}"),
+                Err(failure) => tracing::debug!("oncesink_complete_until was not updated: {failure}"),
             }
         }
     }

@@ -53,7 +53,10 @@ impl<S: Store> Expiry<S> {
     }
 
     fn tell(&self, failure: &Failure) {
-        tracing::warn!("{}: old event ids stay until the next try: {failure}", self.checked.identity.sink);
+        tracing::warn!(
+            "{}: expired event ids could not be deleted and are kept until the next attempt: {failure}",
+            self.checked.identity.sink
+        );
     }
 
     async fn round(&self, is_ours: impl Fn(&TopicPartition) -> bool) -> Result<(), Failure> {

@@ -94,17 +94,20 @@ pub(crate) fn conflict(
     if to_kafka && start_group.is_some() {
         Some((
             "start",
-            "a sink that writes to Kafka keeps its offsets in its group. To go on where another program stopped, leave start out and name that program's group as group",
+            "a sink that writes to Kafka keeps its offsets in its consumer group. To continue where another \
+             program stopped, remove start and set group to that program's group",
         ))
     } else if to_kafka && mirrors {
         Some((
             "mirror_offsets",
-            "a sink that writes to Kafka commits its offsets to its group anyway; leave it out",
+            "a sink that writes to Kafka always commits its offsets to its consumer group; remove this \
+             option",
         ))
     } else if start_group == Some(group) {
         Some((
             "start",
-            "this is the sink's own group, where the old program could not be told from this one; give group another name",
+            "this is the sink's own consumer group, in which the old program could not be distinguished \
+             from the sink; set group to another name",
         ))
     } else {
         None
@@ -195,7 +198,7 @@ impl Group {
     }
 
     fn forbidden(&self) -> Failure {
-        let refusal = self.refusal("is not ours to read; grant this login Read on that group");
+        let refusal = self.refusal("cannot be read by this user; grant it Read on that group");
         Failure { class: Class::SickObject, ..refusal }
     }
 }

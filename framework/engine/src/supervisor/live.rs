@@ -89,7 +89,7 @@ impl LiveSink {
     pub(crate) fn misses(&self, topic: &Arc<str>) {
         let why = match self.is_of_relay() {
             true => crate::relay::no_ledger(&self.name, topic),
-            false => "does not exist; it is waited for".to_owned(),
+            false => "does not exist; waiting for it".to_owned(),
         };
         self.standstills().hints(Scope::Topic(Arc::clone(topic)), Cause::Topic, &why, Instant::now());
     }
@@ -149,7 +149,7 @@ impl LiveSink {
     pub(crate) fn moves(&self, scope: &Scope, cause: Cause) {
         let lasted = self.standstills().moves(scope, cause, Instant::now());
         if let Some(lasted) = lasted {
-            tracing::info!("{}flows again after {:.1} s", self.subject(scope), lasted.as_secs_f64());
+            tracing::info!("{}recovered after {:.1} s", self.subject(scope), lasted.as_secs_f64());
         }
     }
 
@@ -173,7 +173,7 @@ impl LiveSink {
             }
             Ended::Short(places) => {
                 let places: Vec<String> = places.iter().map(ToString::to_string).collect();
-                format!("ended short of the end of {}", places.join(", "))
+                format!("ended before reaching the end of {}", places.join(", "))
             }
             Ended::Refused(failure) | Ended::Fatal(failure) => format!("ended: {failure}"),
         };
@@ -225,7 +225,11 @@ impl LiveSink {
         let Some(pulse) = pulse else { return Ok(()) };
         let slowest = pulse.slowest.max(now.saturating_duration_since(pulse.at));
         if slowest > HANGS_AFTER {
-            return Err(format!("group {}: a loop took no turn for {} s", self.group, slowest.as_secs()));
+            return Err(format!(
+                "group {}: an internal loop has been unresponsive for {} s",
+                self.group,
+                slowest.as_secs()
+            ));
         }
         Ok(())
     }

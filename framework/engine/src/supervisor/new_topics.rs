@@ -63,7 +63,7 @@ impl<S: Store, K: Sink<S>> NewTopics<S, K> {
                 let words = failure.to_string();
                 if said.get(&topic) != Some(&words) {
                     tracing::warn!(
-                        "{}: topic {topic} matches and is not read yet: {words}",
+                        "{}: topic {topic} matches but is not read yet: {words}",
                         self.settings.name
                     );
                     said.insert(topic, words);
@@ -74,7 +74,7 @@ impl<S: Store, K: Sink<S>> NewTopics<S, K> {
                 let pattern =
                     self.topics.pattern_of(&arrival.topic).map(|pattern| Arc::clone(pattern.text()));
                 tracing::info!(
-                    "{}: topic {} matches {}: read from now on, into {}",
+                    "{}: topic {} matches {}: now reading it into {}",
                     self.settings.name,
                     arrival.topic,
                     pattern.as_deref().unwrap_or_default(),

@@ -328,11 +328,12 @@ async fn tell_of_absent<S: Store>(
                 Ok(Some(near)) => format!(". Did you mean {near}?"),
                 _ => String::new(),
             };
-            format!("does not exist; it is waited for, and will be read from its beginning{meant}")
+            format!("does not exist; waiting for it, and it will be read from its beginning{meant}")
         } else {
             let reset = format!("reset {} {topic} --to earliest --reason \"...\"", settings.name);
             format!(
-                "does not exist any more, and offsets of it are stored; when it is created again, nothing of it is read before: {}",
+                "does not exist any more, but it has stored offsets. If it is created again, it will not be \
+                 read until you run: {}",
                 crate::command_hints::command(reset)
             )
         };
@@ -412,23 +413,30 @@ async fn first_claims<S: Store, K: Sink<S>>(
         let holds = holds.map_err(|error| {
             let failure = match error {
                 SinkError::Failed(failure) => failure,
-                SinkError::Bad(_) => Failure::fatal("the connector calls records bad while it looks"),
+                SinkError::Bad(_) => Failure::fatal(
+                    "the connector reported bad records while checking whether the table has rows",
+                ),
             };
             let is_denied = failure.sql_state.as_deref().is_some_and(|state| DENIED.contains(&state));
             if failure.class == Class::SickObject && !is_denied {
                 let failure = Failure { class: Class::Transient, ..failure };
-                return failure.context(&format!("sinks.{name}: {table} is locked by somebody else, or sick"));
+                return failure.context(&format!(
+                    "sinks.{name}: {table} is locked by another session or cannot be used"
+                ));
             }
             failure.context(&format!(
-                "sinks.{name}: whether {table} holds rows cannot be seen (GRANT SELECT on it, or write into_rows = \"accept\")"
+                "sinks.{name}: cannot check whether {table} holds rows (GRANT SELECT on it, or set \
+                 into_rows = \"accept\")"
             ))
         })?;
         if holds {
             return Err(Failure::fatal(format!(
-                "sinks.{name}: {table} holds rows already, and group {:?} has no stored offset for it: reading from {} would write again what another group \
-                 may have written. If the group or the database was renamed, name the old one. To go on where Kafka Connect or another consumer stopped, write \
-                 sinks.{name}.start = \"group:connect-NAME\" with its group. If the rows come from elsewhere, write \
-                 sinks.{name}.into_rows = \"accept\"; to begin with new records only, sinks.{name}.start = \"latest\"",
+                "sinks.{name}: {table} holds rows already, and group {:?} has no stored offset for it: \
+                 reading from {} could duplicate rows that another group has written. If the group or the \
+                 database was renamed, configure the old name. To continue where Kafka Connect or another \
+                 consumer stopped, set sinks.{name}.start = \"group:connect-NAME\" to its group. If the \
+                 rows come from elsewhere, set sinks.{name}.into_rows = \"accept\". To read only new \
+                 records, set sinks.{name}.start = \"latest\"",
                 settings.group, settings.start
             )));
         }

@@ -131,7 +131,9 @@ pub(crate) fn before_it_began(live: &LiveSink) -> Ended {
     let standstills = live.standstills();
     let refused = [Cause::Table, Cause::Topic].iter().any(|cause| standstills.holds(&Scope::Sink, *cause));
     if refused {
-        return Ended::Refused(Failure::fatal("stopped before what it waits for was fixed"));
+        return Ended::Refused(Failure::fatal(
+            "stopped while waiting for a table or topic problem to be fixed",
+        ));
     }
     Ended::Stopped
 }
@@ -369,7 +371,11 @@ impl<S: Store> Supervisor<S> {
             }
             kafka::Event::Lost(places) => {
                 emit::rebalance(&group, "lost");
-                tracing::warn!(group = &*group, "lost {} partitions to the group", places.len());
+                tracing::warn!(
+                    group = &*group,
+                    "lost {} partitions in a consumer group rebalance",
+                    places.len()
+                );
                 (self.revoke, self.given_up) = (None, true);
                 self.rebalance_stalls.lost(Instant::now());
                 self.awaits_group();
@@ -411,7 +417,7 @@ impl<S: Store> Supervisor<S> {
             WriterMessage::Report(report) => self.report(report),
             WriterMessage::Sick { place, reason } => {
                 let reason = Failure::fatal(reason).of_sink(&self.settings.name).message;
-                self.log_lines.sick(&place, &reason, "; trying again, the others flow on");
+                self.log_lines.sick(&place, &reason, "; trying again, other partitions continue");
             }
             WriterMessage::Ill(reason) => self.ill(writer, Cause::Database, Some(&reason)),
             WriterMessage::Well => self.ill(writer, Cause::Database, None),
@@ -510,7 +516,7 @@ impl<S: Store> Supervisor<S> {
         self.live.beat(slowest);
         if self.writers.iter().any(WriterHandle::is_finished) && self.over.is_none() {
             self.keep_hold();
-            let failure = Failure::fatal("a writer's thread ended by itself; this is a bug");
+            let failure = Failure::fatal("a writer thread ended unexpectedly; this is a bug");
             self.over = Some(Over::Ended(Ended::Fatal(failure)));
         }
     }

@@ -121,13 +121,14 @@ impl SinkTask {
 fn tell(name: &str, ended: &Ended, others: usize) {
     let flow = match others {
         0 => "",
-        1 => "; the other sink goes on",
-        _ => "; the other sinks go on",
+        1 => "; the other sink continues",
+        _ => "; the other sinks continue",
     };
     match ended {
         Ended::Stopped | Ended::Reached | Ended::Short(_) => {}
         Ended::DrainPassed => tracing::warn!(
-            "{name}: the drain deadline passed with a COMMIT unanswered; the next claim finds out"
+            "{name}: the shutdown deadline passed while a COMMIT was unanswered; its outcome is determined \
+             at the next start"
         ),
         Ended::Refused(failure) => tracing::error!("{name}: {failure}{flow}"),
         Ended::Fatal(failure) => tracing::error!("{name}: ended: {failure}{flow}"),

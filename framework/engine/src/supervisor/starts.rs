@@ -13,10 +13,9 @@ pub(crate) async fn all_ends(monitor: &Monitor, places: &[TopicPartition]) -> Re
     let answers = monitor.ends(places).await.map_err(from_kafka)?;
     let mut ends = Vec::with_capacity(answers.len());
     for (place, answer) in places.iter().zip(answers) {
-        ends.push(
-            answer
-                .map_err(|reason| Failure::new(Class::Transient, format!("the ends of {place}: {reason}")))?,
-        );
+        ends.push(answer.map_err(|reason| {
+            Failure::new(Class::Transient, format!("reading the start and end offsets of {place}: {reason}"))
+        })?);
     }
     Ok(ends)
 }

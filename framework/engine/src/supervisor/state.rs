@@ -110,7 +110,8 @@ impl Partition {
         }
         stray.map(|offset| {
             Halt::in_place(format!(
-                "the record at {offset} was delivered past its writer and may be missing from the target: look for it, and reset to {offset} if it is"
+                "the record at offset {offset} bypassed its writer and may be missing from the target; \
+                 check for it, and reset to {offset} if it is missing"
             ))
         })
     }
@@ -456,7 +457,8 @@ impl Partitions {
                     partition.fenced.clear();
                     let other = partition.other.as_deref().unwrap_or("another process");
                     Then::Halt(Halt::in_place(format!(
-                        "fenced more than {FENCED_MAX} times within a minute, by {other}: two owners fight over its row"
+                        "fenced more than {FENCED_MAX} times within a minute, by {other}: two processes are \
+                         competing for this partition"
                     )))
                 } else {
                     Then::Claim
@@ -479,8 +481,9 @@ impl Partitions {
                 Then::Claim
             }
             Gone::Broken(Break::Missing { from, to }) => Then::Halt(Halt::in_place(format!(
-                "records were read and then lost on their way to the database, between offsets {from} and {to}, by a fault in this program: nothing from {from} on is written. \
-                 A restart reads them again from the stored offset; please report it"
+                "because of a bug in oncesink, records between offsets {from} and {to} were read but did \
+                 not reach the database, so nothing from {from} on is written. A restart reads them again \
+                 from the stored offset; please report this bug"
             ))),
             Gone::Broken(Break::Truncated { intact: None }) => Then::Halt(Halt::truncated(None)),
             Gone::Flooded { bad, records } => Then::Halt(Halt::flooded(&bad, records)),
@@ -506,7 +509,8 @@ impl Partitions {
             let at = self.map.get(&place).and_then(|partition| partition.stored);
             let at = at.map_or_else(|| "its stored offset".to_owned(), |offset| format!("offset {offset}"));
             let halt = Halt::in_place(format!(
-                "nothing could be read at {at} for {} minutes: the broker delivers something else than records there, such as a damaged batch, which a reset to an offset behind it leaves out",
+                "nothing could be read at {at} for {} minutes: the broker returns something other than \
+                 records there, such as a corrupt batch. To skip it, reset to a later offset",
                 NO_PROGRESS_MAX.as_secs() / 60
             ));
             self.take_out(&place, Then::Halt(halt), effects);

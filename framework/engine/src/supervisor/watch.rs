@@ -21,7 +21,7 @@ const EVERY: Duration = Duration::from_secs(1);
 const BLIND_AFTER: Duration = Duration::from_secs(15);
 /// A look that hangs is given up; the next one comes.
 const LOOK_MAX: Duration = Duration::from_secs(10);
-const WAITING: &str = "; it is waited for";
+const WAITING: &str = "; trying again";
 
 /// What was seen.
 #[derive(Debug)]
@@ -122,13 +122,14 @@ async fn look_at_topics(
         }
         if told {
             if std::mem::take(&mut said) {
-                tracing::info!("the brokers tell the topics' identities again");
+                tracing::info!("the brokers report topic ids again");
             }
             last = Instant::now();
         } else if last.elapsed() > BLIND_AFTER && answered.elapsed() < BLIND_AFTER && !said {
             said = true;
             tracing::warn!(
-                "the brokers have sent no topic ids for {} s: a topic that is created again is not noticed until they do",
+                "the brokers have sent no topic ids for {} s; until they do, the sink cannot detect when a \
+                 topic is deleted and created again",
                 last.elapsed().as_secs()
             );
         }

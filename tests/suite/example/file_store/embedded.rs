@@ -49,5 +49,5 @@ async fn dedupe_is_refused_over_a_store_that_keeps_no_ids() {
     let task = task.dedupe(oncesink::inbox::Dedupe::by("key").unwrap());
     let ended = oncesink::run(vec![task], tokio::time::sleep(PATIENCE)).await;
     let [(_, oncesink::Ended::Refused(why))] = &ended[..] else { panic!("{ended:?}") };
-    assert!(why.message.contains("keeps no event ids"), "{why}");
+    assert!(why.message.contains("cannot store event ids"), "{why}");
 }

@@ -163,10 +163,10 @@ async fn a_third_partys_program_has_every_verb() {
     let mut stage = Stage::new("fileverbs", 1).await;
     // The bundled kinds are there as well, and its own keys are read like theirs.
     stage.target = ", larges_line = 5";
-    stage
-        .verb("check")
-        .await
-        .failed(2, "unknown key \"larges_line\" in [sinks.archive.target]; did you mean \"largest_line\"?");
+    stage.verb("check").await.failed(
+        2,
+        "unknown option \"larges_line\" in [sinks.archive.target]; did you mean \"largest_line\"?",
+    );
     stage.target = ", largest_line = 100";
     let unknown = Launch::new(super::super::example("file_store"))
         .file("oncesink.toml", &stage.config().replace("kind = \"lines\"", "kind = \"linse\""));
@@ -198,7 +198,7 @@ async fn a_third_partys_program_has_every_verb() {
     let status = async || stage.verb("status").await.done();
     let stopped = |status: &String| status.contains("stopped") && status.contains("largest_line");
     eventually_within(PATIENCE, status, stopped).await;
-    stage.verb("skip @/0 --expect 1 --reason no").await.failed(1, "stands at offset 2, not at 1");
+    stage.verb("skip @/0 --expect 1 --reason no").await.failed(1, "is at offset 2, not at 1");
     stage.verb("skip @/0 --expect 2 --reason known").await.done();
     says(&process, &format!("file_store skip archive {}/0 --expect 4 --reason", stage.topic)).await;
     // The line in the log comes before the word in the store.

@@ -39,7 +39,7 @@ async fn partitions_in_a_strangers_hands_are_told_with_their_lag() {
     let assignment = stranger.assignment().expect("an assignment");
     let partition = assignment.elements()[0].partition();
     rig.produce(EACH).await;
-    let says = "the group gave it to stranger at ";
+    let says = "the consumer group assigned it to stranger at ";
     process.wait_for_line(move |line| line.text.contains(says), PATIENCE).await;
     readyz_says(&http, 200, says).await;
     let scrape = http.scrape().await;

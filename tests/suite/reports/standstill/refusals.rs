@@ -11,7 +11,7 @@ use crate::harness::{PATIENCE, Rig};
 async fn a_group_that_refuses_our_settings_is_told_with_the_key() {
     let mut rig = Rig::new("still_settings", 1).await;
     rig.kafka_lines = "session.timeout.ms = 500".into();
-    let says = "session.timeout.ms = 500 of [kafka]. Write a value between";
+    let says = "session.timeout.ms = 500 in [kafka]. Set a value between";
     let (code, lines) = rig.command(&["check"]).run(PATIENCE).await;
     assert!(code == 3 && lines.iter().any(|line| line.text.contains(says)), "{code}: {lines:?}");
     let process = rig.run();
@@ -23,7 +23,7 @@ async fn a_group_that_refuses_our_settings_is_told_with_the_key() {
 
     rig.kafka_lines = "group.protocol = \"consumer\"\ngroup.remote.assignor = \"nope\"".into();
     let (code, lines) = rig.command(&["run"]).run(PATIENCE).await;
-    let says = "Leave group.remote.assignor out of [kafka]";
+    let says = "Remove group.remote.assignor from [kafka]";
     assert!(code == 3 && lines.iter().any(|line| line.text.contains(says)), "{code}: {lines:?}");
 }
 

@@ -43,7 +43,7 @@ pub(super) trait Site: Home {
 }
 
 /// Told by the partition that it is about.
-const ROW_HELD: Told = Told::one("has been held by another transaction", "claim");
+const ROW_HELD: Told = Told::one("has been locked by another transaction", "claim");
 
 async fn hold_row<P: Place>(place: &P, topic: &str) -> P::Foreign {
     let mut foreign = place.foreign().await;

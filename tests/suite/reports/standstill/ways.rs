@@ -87,7 +87,7 @@ impl Way {
         match self {
             Self::Group => Told::whole("Grant READ on the group", "group").mended_by("kafka-acls.sh"),
             Self::Topic => Told::whole("Grant READ on the topic", "topic").mended_by("kafka-acls.sh"),
-            Self::Assignor => Told::whole("another program is in it", "group"),
+            Self::Assignor => Told::whole("another program is a member", "group"),
             Self::TableAtStart => Told::whole("Create it, or name another", "table"),
             Self::Table => Told::whole("Create it, or name another", "table").twice(),
             Self::Row => S::HELD,

@@ -53,7 +53,7 @@ async fn the_brokers_own_setting_is_named() {
     said.failed(
         3,
         &format!(
-            "{address} answers, and sends its clients to 127.0.0.1:{closed}, which cannot be reached from here: Connection refused. Correct advertised.listeners"
+            "{address} answers, but advertises the address 127.0.0.1:{closed}, which cannot be reached from here: Connection refused. Correct advertised.listeners"
         ),
     );
 }

@@ -152,7 +152,7 @@ async fn offsets_of_another_log_are_not_kept<P: Place>() {
             .execute(&format!("UPDATE kafka_offsets SET {other} = 'other' WHERE partition_id = 1"))
             .await;
         let refused = ended(launch(&rig.config(), &keep).run(PATIENCE).await);
-        refused.failed(1, "belong to another cluster, or to a topic of this name that was deleted");
+        refused.failed(1, "belong to another cluster, or to a deleted topic of the same name");
         let stands = format!("kafka_offsets WHERE {other} = 'other' AND state = 'ended'");
         assert_eq!(rig.schema.count(&stands).await, 1, "nothing was changed");
         rig.schema.execute(&format!("UPDATE kafka_offsets SET {other} = (SELECT max(id) FROM kept)")).await;

@@ -25,15 +25,18 @@ async fn a_file_that_is_no_utf_8_or_only_looks_right_is_named_as_such() {
     let western = FILE.replace("[sinks.o]", "# caf?\n[sinks.o]").into_bytes();
     let western = western.into_iter().map(|b| if b == b'?' { 0xe9 } else { b });
     for (bytes, said) in [
-        (wide, "oncesink.toml: this is UTF-16, as PowerShell writes it"),
-        (western.collect(), "oncesink.toml:3: the byte 0xE9 is no UTF-8: the file was saved as Windows-1252"),
+        (wide, "oncesink.toml: the file is UTF-16, which PowerShell writes"),
+        (
+            western.collect(),
+            "oncesink.toml:3: the byte 0xE9 is not valid UTF-8: the file was probably saved as Windows-1252",
+        ),
         (
             FILE.replace("\"t\"", "\u{201c}t\u{201d}").into(),
-            "oncesink.toml:4: this is no TOML: a curly quote \u{201c} stands at column 11",
+            "oncesink.toml:4: invalid TOML: a curly quote \u{201c} at column 11",
         ),
         (
             FILE.replace("topics =", "topics\u{a0}=").into(),
-            "oncesink.toml:4: this is no TOML: a no-break space or the like stands at column 7",
+            "oncesink.toml:4: invalid TOML: a no-break space or a similar character at column 7",
         ),
     ] {
         ended(on(&bytes, &["config", "--resolved"]).run(PATIENCE).await).failed(2, said);

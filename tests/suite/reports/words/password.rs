@@ -40,7 +40,7 @@ async fn tell_nothing(kind: &str) {
                 assert!(!all.contains(MARKER), "{verb} with {written}: {all}");
                 said.failed(
                     2,
-                    "? is written %3F, # %23, / %2F, % %25 and @ %40; or put the password into the key",
+                    "write ? as %3F, # as %23, / as %2F, % as %25 and @ as %40; or put the password into the option",
                 );
             }
         }

@@ -24,7 +24,7 @@ pub(crate) const FILE: Kind = Kind::new("file_locked", 10, |dice| Box::new(Locke
     .on(&[Target::Sqlite]);
 
 /// The words of an instance that sets a partition aside for its offset's row.
-const CONTENDED: &str = "its offset row is held by another transaction";
+const CONTENDED: &str = "its offset row is locked by another transaction";
 /// Of a file nobody says that he waits: nothing moves for so long.
 const FILE_HELD: Duration = Duration::from_secs(6);
 

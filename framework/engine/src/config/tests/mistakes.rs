@@ -9,71 +9,71 @@ fn mistakes_are_named_with_place_key_and_remedy() {
     let long = "x".repeat(256);
     let deep = format!("ONCESINK_{}A", "A__".repeat(30_000));
     let variables = [(deep.as_str(), "1")];
-    let too_deep = format!("{deep}: there is no key below 32 sections");
+    let too_deep = format!("{deep}: no option is nested more than 32 sections");
     let cases: Vec<Case<'_>> = vec![
         // No TOML.
-        ("[kafka\n".into(), &[], "oncesink.toml:1: this is no TOML: "),
-        ("[kafka]\nbrokers = localhost\n".into(), &[], "oncesink.toml:2: this is no TOML: "),
-        (kafka("brokers = \"again\""), &[], "oncesink.toml:3: this is no TOML: duplicate key"),
+        ("[kafka\n".into(), &[], "oncesink.toml:1: invalid TOML: "),
+        ("[kafka]\nbrokers = localhost\n".into(), &[], "oncesink.toml:2: invalid TOML: "),
+        (kafka("brokers = \"again\""), &[], "oncesink.toml:3: invalid TOML: duplicate key"),
         // Unknown keys.
         (
             sink("wrtiers = 2"),
             &[],
-            "oncesink.toml:6: unknown key \"wrtiers\" in [sinks.o]; did you mean \"writers\"?",
+            "oncesink.toml:6: unknown option \"wrtiers\" in [sinks.o]; did you mean \"writers\"?",
         ),
         (
             sink("batch = { row = 1 }"),
             &[],
-            "oncesink.toml:6: unknown key \"row\" in [sinks.o.batch]; did you mean \"rows\"?",
+            "oncesink.toml:6: unknown option \"row\" in [sinks.o.batch]; did you mean \"rows\"?",
         ),
         (
             sink("[htpp]\nlisten = \"127.0.0.1:1\""),
             &[],
-            "oncesink.toml:6: unknown key \"htpp\" at the top; did you mean \"http\"?",
+            "oncesink.toml:6: unknown option \"htpp\" at the top level; did you mean \"http\"?",
         ),
         (
             kafka("security.protcol = \"ssl\""),
             &[],
-            "oncesink.toml:3: unknown key \"security.protcol\" in [kafka]; did you mean \"security.protocol\"?",
+            "oncesink.toml:3: unknown option \"security.protcol\" in [kafka]; did you mean \"security.protocol\"?",
         ),
         (
             sink("[http]\nport = 1"),
             &[],
-            "oncesink.toml:7: unknown key \"port\" in [http]; known here: listen",
+            "oncesink.toml:7: unknown option \"port\" in [http]; expected one of: listen",
         ),
         (
             sink(""),
             &[("ONCESINK_SINKS__O__WRITER", "1")],
-            "ONCESINK_SINKS__O__WRITER: unknown key \"writer\" in [sinks.o]; did you mean \"writers\"?",
+            "ONCESINK_SINKS__O__WRITER: unknown option \"writer\" in [sinks.o]; did you mean \"writers\"?",
         ),
         (
             sink(""),
             &[("ONCESINK_HTPP__LISTEN", "1")],
-            "ONCESINK_HTPP__LISTEN: unknown key \"htpp\" at the top; did you mean \"http\"?",
+            "ONCESINK_HTPP__LISTEN: unknown option \"htpp\" at the top level; did you mean \"http\"?",
         ),
         // Planned.
         (
             sink("[http]\nadmin = { listen = \"x\" }"),
             &[],
-            "oncesink.toml:7: key \"admin\" in [http] is not known yet: it is planned for a later version",
+            "oncesink.toml:7: option \"admin\" in [http] is not supported yet: it is planned for a later version",
         ),
         (
             sink("dead_letters = \"x\""),
             &[],
-            "oncesink.toml:6: key \"dead_letters\" in [sinks.o] is not known yet: it is planned",
+            "oncesink.toml:6: option \"dead_letters\" in [sinks.o] is not supported yet: it is planned",
         ),
         // What a store does not have.
         (
             target("pooler = true").replace("ledger", "sqlite").replace("postgres://h/d", "sqlite:x.db"),
             &[],
-            "oncesink.toml:8: sinks.o.target.pooler: this does not hold for kind = \"sqlite\": it has one",
+            "oncesink.toml:8: sinks.o.target.pooler: this is not supported for kind = \"sqlite\": it has one",
         ),
         (
             target("durability = \"asynchronous\"")
                 .replace("ledger", "sqlite")
                 .replace("postgres://h/d", "sqlite:x.db"),
             &[],
-            "oncesink.toml:8: sinks.o.target.durability: this does not hold for kind = \"sqlite\": it has one",
+            "oncesink.toml:8: sinks.o.target.durability: this is not supported for kind = \"sqlite\": it has one",
         ),
         (
             target("durability = \"async\""),
@@ -98,45 +98,41 @@ fn mistakes_are_named_with_place_key_and_remedy() {
         (
             sink("").replace("[\"t\"]", "[\"^t(.*\"]"),
             &[],
-            "oncesink.toml:4: sinks.o.topics: \"^t(.*\" is no regex: unclosed group",
+            "oncesink.toml:4: sinks.o.topics: \"^t(.*\" is not a valid regex: unclosed group",
         ),
         (
             sink("").replace("[\"t\"]", "[\"^t.*\", \"^t.*\"]"),
             &[],
-            "oncesink.toml:4: sinks.o.topics: \"^t.*\" is named twice",
+            "oncesink.toml:4: sinks.o.topics: \"^t.*\" is listed twice",
         ),
         (
             sink("[sinks.o.tables.\"shop.ordres\"]\ntable = \"x\"")
                 .replace("[\"t\"]", "[\"shop.orders\", \"^t.*\"]"),
             &[],
-            "oncesink.toml:6: sinks.o.tables.\"shop.ordres\": no topic of this name stands in topics, and no pattern there matches it; did you mean \"shop.orders\"?",
+            "oncesink.toml:6: sinks.o.tables.\"shop.ordres\": this topic is not listed in topics, and no pattern there matches it; did you mean \"shop.orders\"?",
         ),
         (
             sink("[sinks.o.tables.x]\ntable = \"x\""),
             &[],
-            "oncesink.toml:6: sinks.o.tables.\"x\": no topic of this name stands in topics; did you mean \"t\"?",
+            "oncesink.toml:6: sinks.o.tables.\"x\": this topic is not listed in topics; did you mean \"t\"?",
         ),
         (
             sink(""),
             &[("ONCESINK_SINKS__O__TOPICS", "[\"t\", 1]")],
-            "ONCESINK_SINKS__O__TOPICS: sinks.o.topics: a list that begins with [ must be one of strings",
+            "ONCESINK_SINKS__O__TOPICS: sinks.o.topics: a value that begins with [ must be a TOML list of strings",
         ),
         // Missing.
-        ("".into(), &[], "oncesink.toml: key \"brokers\" is missing in [kafka]; write for instance"),
-        (
-            "[kafka]\nbrokers = \"b\"\n".into(),
-            &[],
-            "oncesink.toml: there is no sink; write a table [sinks.<name>]",
-        ),
+        ("".into(), &[], "oncesink.toml: option \"brokers\" is missing in [kafka]; write for instance"),
+        ("[kafka]\nbrokers = \"b\"\n".into(), &[], "oncesink.toml: there is no sink; add a [sinks.<name>]"),
         (
             target("").replace("kind = \"ledger\"\n", ""),
             &[],
-            "oncesink.toml:5: key \"kind\" is missing in [sinks.o.target]",
+            "oncesink.toml:5: option \"kind\" is missing in [sinks.o.target]",
         ),
         (
             target("").replace("url = \"postgres://h/d\"\n", ""),
             &[],
-            "oncesink.toml:5: key \"url\" is missing in [sinks.o.target]",
+            "oncesink.toml:5: option \"url\" is missing in [sinks.o.target]",
         ),
         // Wrong type.
         (
@@ -153,12 +149,12 @@ fn mistakes_are_named_with_place_key_and_remedy() {
         (
             sink(""),
             &[("ONCESINK_SINKS__O__WRITERS", "two")],
-            "ONCESINK_SINKS__O__WRITERS: sinks.o.writers: \"two\" is no whole number",
+            "ONCESINK_SINKS__O__WRITERS: sinks.o.writers: \"two\" is not a whole number",
         ),
         (
             sink(""),
             &[("ONCESINK_SINKS__O__TOPICS__X", "1")],
-            "ONCESINK_SINKS__O__TOPICS__X: sinks.o.topics is no section, it has no key \"x\"",
+            "ONCESINK_SINKS__O__TOPICS__X: sinks.o.topics is not a section, so it has no option \"x\"",
         ),
         // Units.
         (
@@ -169,9 +165,9 @@ fn mistakes_are_named_with_place_key_and_remedy() {
         (
             sink("timeout = \"20 parsecs\""),
             &[],
-            "oncesink.toml:6: sinks.o.timeout: \"20 parsecs\" is no duration",
+            "oncesink.toml:6: sinks.o.timeout: \"20 parsecs\" is not a valid duration",
         ),
-        (sink("memory = \"64\""), &[], "oncesink.toml:6: sinks.o.memory: \"64\" is no size"),
+        (sink("memory = \"64\""), &[], "oncesink.toml:6: sinks.o.memory: \"64\" is not a valid size"),
         (
             sink("batch = { bytes = 4 }"),
             &[],
@@ -181,17 +177,17 @@ fn mistakes_are_named_with_place_key_and_remedy() {
         (
             sink("writers = 0"),
             &[],
-            "oncesink.toml:6: sinks.o.writers: 0 is out of range, 1 to 64 is possible",
+            "oncesink.toml:6: sinks.o.writers: 0 is out of range; the allowed range is 1 to 64",
         ),
         (
             sink("timeout = \"5 ms\""),
             &[],
-            "oncesink.toml:6: sinks.o.timeout: 5 ms is out of range, 1 s to 1 h is possible",
+            "oncesink.toml:6: sinks.o.timeout: 5 ms is out of range; the allowed range is 1 s to 1 h",
         ),
         (
             sink("batch = { bytes = \"1 GiB\" }"),
             &[],
-            "oncesink.toml:6: sinks.o.batch.bytes: 1 GiB is out of range, 1 KiB to 512 MiB",
+            "oncesink.toml:6: sinks.o.batch.bytes: 1 GiB is out of range; the allowed range is 1 KiB to 512 MiB",
         ),
         // Words.
         (
@@ -212,7 +208,7 @@ fn mistakes_are_named_with_place_key_and_remedy() {
         (
             sink("into_rows = \"yes\""),
             &[],
-            "oncesink.toml:6: sinks.o.into_rows: unknown value \"yes\"; known here: accept",
+            "oncesink.toml:6: sinks.o.into_rows: unknown value \"yes\"; expected one of: accept",
         ),
         (
             target("").replace("\"ledger\"", "\"legder\""),
@@ -222,18 +218,18 @@ fn mistakes_are_named_with_place_key_and_remedy() {
         (
             target("").replace("\"ledger\"", "\"oracle\""),
             &[],
-            "oncesink.toml:6: sinks.o.target.kind: unknown value \"oracle\"; known here: ledger, postgres",
+            "oncesink.toml:6: sinks.o.target.kind: unknown value \"oracle\"; expected one of: ledger, postgres",
         ),
         // Kafka.
         (
             kafka("enable.auto.commit = true"),
             &[],
-            "oncesink.toml:3: kafka: \"enable.auto.commit\" cannot be set: offsets live in the database",
+            "oncesink.toml:3: kafka: \"enable.auto.commit\" cannot be set: offsets are stored in the database",
         ),
         (
             kafka("\"group.id\" = \"x\""),
             &[],
-            "oncesink.toml:3: kafka: \"group.id\" cannot be set: the group belongs to the sink; write group in [sinks.<name>]",
+            "oncesink.toml:3: kafka: \"group.id\" cannot be set: each sink has its own consumer group; set group in [sinks.<name>]",
         ),
         (
             kafka("isolation.level = \"read_uncommitted\""),
@@ -243,32 +239,32 @@ fn mistakes_are_named_with_place_key_and_remedy() {
         (
             kafka("check.crcs = false"),
             &[],
-            "oncesink.toml:3: kafka: \"check.crcs\" cannot be set: without it a flipped byte",
+            "oncesink.toml:3: kafka: \"check.crcs\" cannot be set: it is always on; without it, corrupted data",
         ),
         (
             kafka("api.version.request = false"),
             &[],
-            "oncesink.toml:3: kafka: \"api.version.request\" cannot be set: without it",
+            "oncesink.toml:3: kafka: \"api.version.request\" cannot be set: it is always on; without it",
         ),
         (
             kafka("\"topic.blacklist\" = \"x\""),
             &[],
-            "oncesink.toml:3: kafka: \"topic.blacklist\" cannot be set: what is read",
+            "oncesink.toml:3: kafka: \"topic.blacklist\" cannot be set: the topics to read",
         ),
         (
             kafka("auto.commit.enable = true"),
             &[],
-            "oncesink.toml:3: kafka: \"auto.commit.enable\" cannot be set: offsets live",
+            "oncesink.toml:3: kafka: \"auto.commit.enable\" cannot be set: offsets are stored",
         ),
         (
             kafka("group.protocol = \"consumer\"\nsession.timeout.ms = 6000"),
             &[],
-            "oncesink.toml:4: kafka: \"session.timeout.ms\" cannot be set under group.protocol = \"consumer\": the broker decides",
+            "oncesink.toml:4: kafka: \"session.timeout.ms\" cannot be set under group.protocol = \"consumer\": the broker's group.consumer.session.timeout.ms applies",
         ),
         (
             kafka("session.timeout.ms = 600000\nmax.poll.interval.ms = 300000"),
             &[],
-            "oncesink.toml:4: kafka: \"max.poll.interval.ms\" must be at least as long as \"session.timeout.ms\"; leave it out",
+            "oncesink.toml:4: kafka: \"max.poll.interval.ms\" must be at least as long as \"session.timeout.ms\"; remove it",
         ),
         (
             kafka("max.poll.interval.ms = 5000"),
@@ -278,17 +274,17 @@ fn mistakes_are_named_with_place_key_and_remedy() {
         (
             kafka("sasl.mechanism = \"OAUTHBEARER\""),
             &[],
-            "oncesink.toml:3: kafka: \"sasl.mechanism\": OAUTHBEARER needs a token; say in sasl.oauthbearer.method where from",
+            "oncesink.toml:3: kafka: \"sasl.mechanism\": OAUTHBEARER needs a token source; set sasl.oauthbearer.method to",
         ),
         (
             kafka("heartbeat.interval.ms = 100\ngroup.protocol = \"consumer\""),
             &[],
-            "oncesink.toml:3: kafka: \"heartbeat.interval.ms\" cannot be set: it follows session",
+            "oncesink.toml:3: kafka: \"heartbeat.interval.ms\" cannot be set: it is derived from session",
         ),
         (
             kafka("group.protocol = \"classical\""),
             &[],
-            "oncesink.toml:3: kafka: \"group.protocol\": unknown value \"classical\"; known here: classic, consumer",
+            "oncesink.toml:3: kafka: \"group.protocol\": unknown value \"classical\"; expected one of: classic, consumer",
         ),
         (
             kafka("bootstrap.servers = \"x\""),
@@ -314,15 +310,15 @@ fn mistakes_are_named_with_place_key_and_remedy() {
         (
             sink("").replace("sinks.o]", "sinks.Orders]"),
             &[],
-            "oncesink.toml:3: \"Orders\" is no name for a sink: small letters",
+            "oncesink.toml:3: \"Orders\" is not a valid sink name: use only lowercase letters",
         ),
-        (sink("").replace("sinks.o]", "sinks.1a]"), &[], "oncesink.toml:3: \"1a\" is no name for a sink"),
+        (sink("").replace("sinks.o]", "sinks.1a]"), &[], "oncesink.toml:3: \"1a\" is not a valid sink name"),
         (
             sink(&format!("group = \"{long}\"")),
             &[],
-            "oncesink.toml:6: sinks.o.group: a group has at most 255 characters, this one has 256",
+            "oncesink.toml:6: sinks.o.group: a group name can have at most 255 characters, but this one has 256",
         ),
-        (sink("group = \"g \""), &[], "oncesink.toml:6: sinks.o.group: \"g \" begins or ends with a blank"),
+        (sink("group = \"g \""), &[], "oncesink.toml:6: sinks.o.group: \"g \" begins or ends with a space"),
         (sink("group = \"\""), &[], "oncesink.toml:6: sinks.o.group: must not be empty"),
         (
             sink("").replace("[\"t\"]", "[]"),
@@ -332,43 +328,43 @@ fn mistakes_are_named_with_place_key_and_remedy() {
         (
             sink("").replace("[\"t\"]", "[\"t\",\n\"t\"]"),
             &[],
-            "oncesink.toml:5: sinks.o.topics: \"t\" is named twice",
+            "oncesink.toml:5: sinks.o.topics: \"t\" is listed twice",
         ),
         (
             sink("").replace("\"t\"", &format!("\"{}\"", &long[..250])),
             &[],
-            "oncesink.toml:4: sinks.o.topics: a topic's name has at most 249 characters, this one has 250",
+            "oncesink.toml:4: sinks.o.topics: a topic name can have at most 249 characters, but this one has 250",
         ),
         (
             sink("").replace("\"t\"", "\"a topic\""),
             &[],
-            "oncesink.toml:4: sinks.o.topics: \"a topic\" is no name of a topic",
+            "oncesink.toml:4: sinks.o.topics: \"a topic\" is not a valid topic name",
         ),
         (
             target("offsets = \"a.b.c\""),
             &[],
-            "oncesink.toml:8: sinks.o.target.offsets: \"a.b.c\" is no name of a table",
+            "oncesink.toml:8: sinks.o.target.offsets: \"a.b.c\" is not a valid table name",
         ),
         (
             sink("[http]\nlisten = \"9719\""),
             &[],
-            "oncesink.toml:7: http.listen: \"9719\" is no address with a port",
+            "oncesink.toml:7: http.listen: \"9719\" is not an address with a port",
         ),
         // Connections.
         (
             target("").replace("postgres://h", "mysql://h"),
             &[],
-            "oncesink.toml:7: sinks.o.target.url: a URL of scheme \"mysql\" does not fit kind = \"ledger\", which takes one like \"postgres://app@localhost/shop\"",
+            "oncesink.toml:7: sinks.o.target.url: the URL scheme \"mysql\" does not match kind = \"ledger\", which needs a URL like \"postgres://app@localhost/shop\"",
         ),
         (
             target("").replace("postgres://h/d", "/var/run"),
             &[],
-            "oncesink.toml:7: sinks.o.target.url: this is no URL",
+            "oncesink.toml:7: sinks.o.target.url: this is not a valid URL",
         ),
         (
             target("password = \"x\"").replace("//h/", "//u:p@h/"),
             &[],
-            "oncesink.toml:8: sinks.o.target.password: there is a password in url as well",
+            "oncesink.toml:8: sinks.o.target.password: url also contains a password",
         ),
         // Secrets.
         (
@@ -389,7 +385,7 @@ fn mistakes_are_named_with_place_key_and_remedy() {
         (
             target("password = \"${vault:x}\""),
             &[],
-            "oncesink.toml:8: sinks.o.target.password: unknown source \"vault\" in \"${vault:...}\"; known: file, env",
+            "oncesink.toml:8: sinks.o.target.password: unknown source \"vault\" in \"${vault:...}\"; expected file or env",
         ),
         (
             kafka("fetch.wait.max.ms = \"${env:S}\""),
@@ -399,12 +395,12 @@ fn mistakes_are_named_with_place_key_and_remedy() {
         (
             sink("timeout = \"${env:S}\""),
             &[("S", "topsecret")],
-            "oncesink.toml:6: sinks.o.timeout: \"${env:S}\" is no duration",
+            "oncesink.toml:6: sinks.o.timeout: \"${env:S}\" is not a valid duration",
         ),
         (
             sink("").replace("[\"t\"]", "[\"top ${env:S}\"]"),
             &[("S", "topsecret")],
-            "oncesink.toml:4: sinks.o.topics: \"top ${env:S}\" is no name of a topic",
+            "oncesink.toml:4: sinks.o.topics: \"top ${env:S}\" is not a valid topic",
         ),
         (sink(""), &variables, &too_deep),
         // Several keys together.
@@ -421,21 +417,21 @@ fn mistakes_are_named_with_place_key_and_remedy() {
         (
             sink("batch = { bytes = \"16 MiB\" }"),
             &[],
-            "oncesink.toml:6: sinks.o.batch.bytes: 16 MiB does not fit memory = \"64 MiB\" with 2 writers, which needs three times a batch for each: at least 96 MiB",
+            "oncesink.toml:6: sinks.o.batch.bytes: 16 MiB does not fit memory = \"64 MiB\" with 2 writers, because each writer needs room for three batches; set memory to at least 96 MiB",
         ),
         (
             sink(
                 "group = \"g\"\n[sinks.p]\ngroup = \"g\"\ntopics = [\"u\"]\ntarget = { kind = \"postgres\", url = \"postgres://h/d\" }",
             ),
             &[],
-            "oncesink.toml:8: sinks.p.group: \"g\" is the group of [sinks.o] too",
+            "oncesink.toml:8: sinks.p.group: \"g\" is also the group of [sinks.o]",
         ),
         (
             sink(
                 "[sinks.p]\ngroup = \"oncesink-o\"\ntopics = [\"u\"]\ntarget = { kind = \"postgres\", url = \"postgres://h/d\" }",
             ),
             &[],
-            "oncesink.toml:7: sinks.p.group: \"oncesink-o\" is the group of [sinks.o] too",
+            "oncesink.toml:7: sinks.p.group: \"oncesink-o\" is also the group of [sinks.o]",
         ),
     ];
     for (text, variables, expected) in cases {

@@ -191,7 +191,7 @@ fn a_variable_names_a_topic_without_its_dots() {
     let wrong = load(&file, &[("ONCESINK_SINKS__O__TABLES__SHOP_ORDRES__TABLE", "one")]).unwrap_err();
     assert_eq!(
         wrong.to_string(),
-        "ONCESINK_SINKS__O__TABLES__SHOP_ORDRES__TABLE: sinks.o.tables.\"shop_ordres\": no topic of this name stands in topics; did you mean \"shop.orders\"?"
+        "ONCESINK_SINKS__O__TABLES__SHOP_ORDRES__TABLE: sinks.o.tables.\"shop_ordres\": this topic is not listed in topics; did you mean \"shop.orders\"?"
     );
 }
 
@@ -205,9 +205,10 @@ fn several_sinks_and_all_mistakes_at_once() {
     let error = load(&bad, &[]).unwrap_err();
     assert_eq!(
         error.to_string(),
-        "oncesink.toml:2: unknown key \"borkers\" in [kafka]; did you mean \"brokers\"?\n\
-         oncesink.toml:4: key \"topics\" is missing in [sinks.orders]; write for instance: topics = [\"orders\"]\n\
-         oncesink.toml:5: unknown key \"topcis\" in [sinks.orders]; did you mean \"topics\"?"
+        "oncesink.toml:2: unknown option \"borkers\" in [kafka]; did you mean \
+         \"brokers\"?\noncesink.toml:4: option \"topics\" is missing in [sinks.orders]; write for instance: \
+         topics = [\"orders\"]\noncesink.toml:5: unknown option \"topcis\" in [sinks.orders]; did you mean \
+         \"topics\"?"
     );
 }
 
@@ -229,7 +230,7 @@ fn librdkafka_judges_names_values_and_aliases() {
     for (lines, expected) in [
         (
             "fetch.wiat.max.ms = 1",
-            "oncesink.toml:3: unknown key \"fetch.wiat.max.ms\" in [kafka]; did you mean \"fetch.wait.max.ms\"?",
+            "oncesink.toml:3: unknown option \"fetch.wiat.max.ms\" in [kafka]; did you mean \"fetch.wait.max.ms\"?",
         ),
         ("fetch.wait.max.ms = 99999999", "oncesink.toml:3: kafka: \"fetch.wait.max.ms\": "),
         ("security.protocol = \"tsl\"", "oncesink.toml:3: kafka: \"security.protocol\": "),

@@ -61,9 +61,9 @@ fn a_third_partys_mistakes() {
         (
             "largest_cent = 5",
             [].as_slice(),
-            "oncesink.toml:8: unknown key \"largest_cent\" in [sinks.o.target]; did you mean \"largest_cents\"?",
+            "oncesink.toml:8: unknown option \"largest_cent\" in [sinks.o.target]; did you mean \"largest_cents\"?",
         ),
-        ("fast = true", &[], "oncesink.toml:5: key \"largest_cents\" is missing in [sinks.o.target]"),
+        ("fast = true", &[], "oncesink.toml:5: option \"largest_cents\" is missing in [sinks.o.target]"),
         (
             "largest_cents = \"hunter2\"",
             &[],
@@ -72,7 +72,7 @@ fn a_third_partys_mistakes() {
         (
             "largest_cents = 1\nmode = \"newer-wins\"",
             &[],
-            "oncesink.toml:9: sinks.o.target.mode: unknown value \"newer-wins\"; known here: append, insert",
+            "oncesink.toml:9: sinks.o.target.mode: unknown value \"newer-wins\"; expected one of: append, insert",
         ),
         (
             "largest_cents = 1\nmode = \"apend\"",
@@ -82,7 +82,7 @@ fn a_third_partys_mistakes() {
         (
             "largest_cents = 1\nmode = \"${env:S}\"",
             &[("S", "topsecret")],
-            "oncesink.toml:9: sinks.o.target.mode: unknown value \"${env:S}\"; known here: append, insert",
+            "oncesink.toml:9: sinks.o.target.mode: unknown value \"${env:S}\"; expected one of: append, insert",
         ),
         (
             "largest_cents = 1\nnames = [\n1]",
@@ -92,17 +92,17 @@ fn a_third_partys_mistakes() {
         (
             "largest_cents = 1\n[sinks.o.table]\ntabel = \"x\"",
             &[],
-            "oncesink.toml:10: unknown key \"tabel\" in [sinks.o.table]; did you mean \"table\"?",
+            "oncesink.toml:10: unknown option \"tabel\" in [sinks.o.table]; did you mean \"table\"?",
         ),
         (
             "largest_cents = 1\n[sinks.o.table]\nschema = []",
             &[],
-            "oncesink.toml:10: key \"schema\" in [sinks.o.table] is not known yet: it is planned for a later version",
+            "oncesink.toml:10: option \"schema\" in [sinks.o.table] is not supported yet: it is planned for a later version",
         ),
         (
             "largest_cents = 1\n[sinks.o.tables.t]\ntable = \"x\"",
             &[],
-            "oncesink.toml:9: unknown key \"tables\" in [sinks.o]; did you mean \"table\"?",
+            "oncesink.toml:9: unknown option \"tables\" in [sinks.o]; did you mean \"table\"?",
         ),
         (
             "largest_cents = 1",
@@ -137,5 +137,5 @@ fn a_kind_with_one_writer_takes_no_more() {
     assert_eq!(shown("sqlite:shop.db"), "sqlite:shop.db");
     assert_eq!(shown("sqlite:///srv/shop.db"), "sqlite:///srv/shop.db");
     let scheme = file("", "sqlite", "postgres://h/d").unwrap_err().to_string();
-    assert!(scheme.contains("which takes one like \"sqlite:shop.db\""), "{scheme}");
+    assert!(scheme.contains("which needs a URL like \"sqlite:shop.db\""), "{scheme}");
 }

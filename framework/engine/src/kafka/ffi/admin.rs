@@ -150,7 +150,7 @@ impl<C: Patience> Asked<'_, C> {
             }
             serve(self.client);
             if self.at.elapsed() >= patience || self.client.context().hopeless(self.at) {
-                return Err(AdminError::new(ErrorCode::OperationTimedOut, "no answer in time"));
+                return Err(AdminError::new(ErrorCode::OperationTimedOut, "no response in time"));
             }
         };
         // SAFETY: the event is valid, and its words are copied.
@@ -172,8 +172,8 @@ pub(in crate::kafka) fn describe_topics<C: Patience>(
     timeout: Duration,
 ) -> Result<Vec<TopicAnswer>, AdminError> {
     let names: Result<Vec<CString>, _> = names.iter().map(|name| CString::new(*name)).collect();
-    let names =
-        names.map_err(|_| AdminError::new(ErrorCode::InvalidTopic, "a null character in a topic's name"))?;
+    let names = names
+        .map_err(|_| AdminError::new(ErrorCode::InvalidTopic, "the topic name contains a null character"))?;
     let mut pointers: Vec<*const c_char> = names.iter().map(|name| name.as_ptr()).collect();
     let options = options(client, native::rd_kafka_admin_op_t::RD_KAFKA_ADMIN_OP_DESCRIBETOPICS, timeout);
     let asked = Asked { queue: queue(client), timeout, client, at: Instant::now() };
@@ -190,7 +190,7 @@ pub(in crate::kafka) fn describe_topics<C: Patience>(
     unsafe {
         let result = native::rd_kafka_event_DescribeTopics_result(event.as_ptr());
         if result.is_null() {
-            return Err(AdminError::new(ErrorCode::Fail, "an answer of another kind"));
+            return Err(AdminError::new(ErrorCode::Fail, "unexpected response type"));
         }
         let mut count = 0;
         let found = native::rd_kafka_DescribeTopics_result_topics(result, &raw mut count);
@@ -215,8 +215,10 @@ unsafe fn topic_answer(topic: *const native::rd_kafka_TopicDescription_t) -> Top
         let mut count = 0;
         let operations = native::rd_kafka_TopicDescription_authorized_operations(topic, &raw mut count);
         if !may_read(operations, count) {
-            let refused =
-                AdminError::new(ErrorCode::TopicAuthorizationFailed, "it may be seen, and not read");
+            let refused = AdminError::new(
+                ErrorCode::TopicAuthorizationFailed,
+                "the user may describe the topic but not read it",
+            );
             return TopicAnswer { name, found: Err(refused), output };
         }
         let mut partitions = 0;
@@ -319,7 +321,7 @@ fn offset_answers(event: &NativeEvent) -> Result<Vec<OffsetAnswer>, AdminError> 
     unsafe {
         let result = native::rd_kafka_event_ListOffsets_result(event.as_ptr());
         if result.is_null() {
-            return Err(AdminError { code: ErrorCode::Fail, reason: "an answer of another kind".into() });
+            return Err(AdminError { code: ErrorCode::Fail, reason: "unexpected response type".into() });
         }
         let mut count = 0;
         let infos = native::rd_kafka_ListOffsets_result_infos(result, &raw mut count);
@@ -353,7 +355,7 @@ pub(in crate::kafka) fn describe_cluster<C: Patience>(
     unsafe {
         let result = native::rd_kafka_event_DescribeCluster_result(event.as_ptr());
         if result.is_null() {
-            return Err(AdminError::new(ErrorCode::Fail, "an answer of another kind"));
+            return Err(AdminError::new(ErrorCode::Fail, "unexpected response type"));
         }
         let mut brokers = 0;
         let first = native::rd_kafka_DescribeCluster_result_nodes(result, &raw mut brokers);

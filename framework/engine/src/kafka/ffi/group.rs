@@ -60,7 +60,7 @@ pub(in crate::kafka) fn describe_group<C: Patience>(
             false => native::rd_kafka_DescribeConsumerGroups_result_groups(result, &raw mut count),
         };
         if found.is_null() || count == 0 {
-            return Err(AdminError::new(ErrorCode::Fail, "an answer of another kind"));
+            return Err(AdminError::new(ErrorCode::Fail, "unexpected response type"));
         }
         group_answer(*found)
     }
@@ -187,7 +187,7 @@ fn setting<C: Patience>(
             false => native::rd_kafka_DescribeConfigs_result_resources(result, &raw mut count),
         };
         if found.is_null() || count == 0 {
-            return Err(AdminError::new(ErrorCode::Fail, "an answer of another kind"));
+            return Err(AdminError::new(ErrorCode::Fail, "unexpected response type"));
         }
         let mut entries = 0;
         let first = native::rd_kafka_ConfigResource_configs(*found, &raw mut entries);

@@ -80,7 +80,7 @@ impl SharedQueue {
         // SAFETY: the client is valid; the queue that comes back is ours to destroy.
         let queue = unsafe { native::rd_kafka_queue_new(client.client().native_ptr()) };
         let handle = Handle::adopt(queue, wake, client);
-        handle.map(Self).ok_or_else(|| std::io::Error::other("librdkafka gave no queue"))
+        handle.map(Self).ok_or_else(|| std::io::Error::other("librdkafka returned no queue"))
     }
 
     /// Sends a partition's records here from now on. The forward is lost at each unassign, and only some time after the call returned: it must be

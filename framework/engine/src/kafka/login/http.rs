@@ -33,11 +33,12 @@ impl Call<'_> {
     /// The body of a good answer. Of a bad one, `quote` picks what may be shown.
     pub(super) fn send(&self, quote: impl FnOnce(&str) -> Option<String>) -> Result<String, NoToken> {
         let place = place(self.url);
-        let uri =
-            parse(self.url).ok_or_else(|| NoToken::refused("an address is no URL of HTTP".to_owned()))?;
+        let uri = parse(self.url)
+            .ok_or_else(|| NoToken::refused("the address is not a valid HTTP URL".to_owned()))?;
         let (status, body) = self.exchange(&self.agent(&uri)?).map_err(|error| match error.to_string() {
             words if words.contains("certificate verify failed") => NoToken::refused(format!(
-                "the certificate of {place} is not believed; {CA} names the authority ({words})"
+                "the certificate of {place} is not trusted; set {CA} to a file with its CA certificate \
+                 ({words})"
             )),
             words => NoToken::away(format!("{place} does not answer ({words})")),
         })?;
@@ -108,7 +109,7 @@ fn authorities(file: Option<&str>) -> Result<RootCerts, NoToken> {
             _ => None,
         }));
     if found.is_empty() {
-        return Err(NoToken::refused(format!("{CA} = {file}: no certificate in PEM form")));
+        return Err(NoToken::refused(format!("{CA} = {file}: no certificate in PEM format")));
     }
     Ok(RootCerts::new_with_certs(&found))
 }

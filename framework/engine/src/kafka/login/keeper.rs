@@ -83,7 +83,7 @@ impl Keeper {
     fn give(&self, token: &Token, inlet: &Inlet) {
         let taken = inlet.give(&token.text, token.expires.as_millisecond(), &self.login.extensions);
         if !taken && !token.left().is_zero() {
-            tracing::error!("librdkafka does not take a token that was found good; this is a bug");
+            tracing::error!("librdkafka rejected a token that had passed validation; this is a bug");
         }
     }
 
@@ -101,7 +101,7 @@ impl Keeper {
         let mut state = locked(&self.state);
         state.inlets.iter().for_each(|inlet| self.give(&token, inlet));
         if state.failure.take().is_some() && state.token.is_some() {
-            tracing::info!("tokens for Kafka come again");
+            tracing::info!("tokens for Kafka are available again");
         }
         // The other half is how long the issuer may be away without harm.
         let pause = (token.left() / 2).min(self.login.pause_max());
@@ -114,7 +114,9 @@ impl Keeper {
         // That there is none at all is told by whoever needs one.
         if let (Some(token), None) = (&state.token, &state.failure) {
             let (why, left) = (&failure.why, token.left().as_secs());
-            tracing::warn!("the token for Kafka is not renewed, and ends in {left} s: {why}; trying again");
+            tracing::warn!(
+                "the token for Kafka could not be renewed and expires in {left} s: {why}; trying again"
+            );
         }
         state.failures = state.failures.saturating_add(1);
         if state.failure.insert(failure).is_refusal {

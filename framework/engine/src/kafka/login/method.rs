@@ -30,8 +30,8 @@ pub(crate) const KEYS: [&str; 11] =
 /// The method for Amazon MSK.
 pub(crate) const MSK: &str = "aws-msk-iam";
 const METHODS: &str = "oidc, file or aws-msk-iam";
-const KERBEROS: &str = "Kerberos (GSSAPI) needs Cyrus SASL (libsasl2), which this build lacks; \
-                        write PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER into sasl.mechanism";
+const KERBEROS: &str = "Kerberos (GSSAPI) needs Cyrus SASL (libsasl2), which this build lacks; set sasl.mechanism to PLAIN, \
+     SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER";
 
 /// Gives the value of a key.
 type Keys<'k> = dyn Fn(&str) -> Option<&'k str> + 'k;
@@ -79,7 +79,7 @@ impl Login {
         let extensions = extensions.ok_or_else(|| {
             mistake(
                 EXTENSIONS,
-                "write name=value,name=value in ASCII; a name has letters only, and is not auth",
+                "write name=value,name=value in ASCII; a name may contain only letters and must not be auth",
             )
         })?;
         Ok(Some(Self { source, extensions }))
@@ -106,7 +106,7 @@ fn method<'k>(get: &Keys<'k>) -> Result<Option<&'k str>, Mistake> {
     let key = if get("sasl.mechanisms").is_some() { "sasl.mechanisms" } else { "sasl.mechanism" };
     match get(key).map(|mechanism| mechanism.trim().to_ascii_uppercase()).as_deref() {
         None if with_sasl => {
-            Err(mistake(PROTOCOL, format!("no mechanism is named, and the default, {KERBEROS}")))
+            Err(mistake(PROTOCOL, format!("sasl.mechanism is not set, and its default, {KERBEROS}")))
         }
         Some("GSSAPI" | "KERBEROS") if with_sasl => Err(mistake(key, KERBEROS)),
         Some("AWS_MSK_IAM") => Err(mistake(key, format!("write OAUTHBEARER, and {METHOD} = {MSK:?}"))),
@@ -114,9 +114,7 @@ fn method<'k>(get: &Keys<'k>) -> Result<Option<&'k str>, Mistake> {
             _ if get(key) != Some("OAUTHBEARER") => Err(mistake(key, "write exactly OAUTHBEARER")),
             // For development librdkafka makes unsigned ones itself.
             None if get("enable.sasl.oauthbearer.unsecure.jwt") == Some("true") => Ok(None),
-            None => {
-                Err(mistake(key, format!("OAUTHBEARER needs a token; say in {METHOD} where from: {METHODS}")))
-            }
+            None => Err(mistake(key, format!("OAUTHBEARER needs a token source; set {METHOD} to {METHODS}"))),
             Some(_) if !with_sasl => {
                 Err(mistake(key, format!("OAUTHBEARER needs {PROTOCOL} = \"SASL_SSL\"")))
             }
@@ -147,7 +145,7 @@ fn issuer(get: &Keys<'_>) -> Result<Source, Mistake> {
     let proof = match (get(SECRET), get(ASSERTION)) {
         (_, None) => Proof::Secret(needed(get, SECRET)?),
         (None, Some(_)) => Proof::AssertionFile(needed(get, ASSERTION)?),
-        _ => return Err(mistake(ASSERTION, format!("write either this or {SECRET}"))),
+        _ => return Err(mistake(ASSERTION, format!("set either this option or {SECRET}, not both"))),
     };
     let [scope, ca] = [SCOPE, CA].map(|key| get(key).map(str::to_owned));
     Ok(Source::Issuer(Issuer { url, client, proof, scope, ca }))
@@ -155,7 +153,10 @@ fn issuer(get: &Keys<'_>) -> Result<Source, Mistake> {
 
 fn msk(get: &Keys<'_>) -> Result<Source, Mistake> {
     let Some(region) = get(REGION).or_else(|| aws::region_of(get("bootstrap.servers")?)) else {
-        return Err(mistake(METHOD, format!("the names of the brokers tell no region; write {REGION}")));
+        return Err(mistake(
+            METHOD,
+            format!("the region cannot be derived from the broker names; set {REGION}"),
+        ));
     };
     if !aws::is_region(region) {
         return Err(mistake(REGION, "write a region such as eu-central-1"));

@@ -33,7 +33,8 @@ impl Issuer {
     pub(super) fn token(&self) -> Result<Token, NoToken> {
         let answer: Value = serde_json::from_str(&self.ask()?).unwrap_or_default();
         let place = http::place(&self.url);
-        let without = |field| NoToken::refused(format!("{place} answers without {field}")).look_at(URL);
+        let without =
+            |field| NoToken::refused(format!("the response from {place} lacks {field}")).look_at(URL);
         let text = answer["access_token"].as_str().ok_or_else(|| without("access_token"))?;
         // Some write it as a string. It comes first, since it holds also where the clocks differ.
         let seconds = answer["expires_in"].as_u64().or_else(|| answer["expires_in"].as_str()?.parse().ok());

@@ -30,7 +30,7 @@ impl NoToken {
     }
 
     pub(super) fn look_at(self, what: &str) -> Self {
-        Self { why: format!("{}. Look at {what}", self.why), ..self }
+        Self { why: format!("{}. Check {what}", self.why), ..self }
     }
 }
 
@@ -46,12 +46,12 @@ impl Token {
             !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "-._~+/=".contains(c));
         let Some(text) = CString::new(text).ok().filter(|_| is_token) else {
             return Err(NoToken::refused(format!(
-                "{from} must give the token alone: one line, without quotes, JSON or the word Bearer"
+                "{from} must provide only the token: one line, without quotes, JSON or the word Bearer"
             )));
         };
         if expires <= Timestamp::now() {
             return Err(NoToken::away(format!(
-                "the token of {from} expired at {expires}. Renew it, or set the clock of this machine"
+                "the token from {from} expired at {expires}. Renew it, or correct this machine's clock"
             )));
         }
         Ok(Self { text, expires })
@@ -85,7 +85,7 @@ pub(super) fn read(key: &str, path: &str) -> Result<String, NoToken> {
     let bytes =
         std::fs::read(path).map_err(|error| NoToken::away(flaw(&format!("cannot be read: {error}"))))?;
     let text = String::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
-    let text = text.ok_or_else(|| NoToken::refused(flaw("no UTF-8 text; save it as UTF-8")))?;
+    let text = text.ok_or_else(|| NoToken::refused(flaw("not UTF-8 text; save it as UTF-8")))?;
     match text.trim_start_matches('\u{feff}').trim() {
         "" => Err(NoToken::away(flaw("it is empty"))),
         text => Ok(text.to_owned()),

@@ -19,12 +19,13 @@ pub(super) fn misled(words: &str, brokers: &str) -> Option<String> {
     }
     let who = if brokers.contains(',') { format!("one of {brokers}") } else { brokers.to_owned() };
     let why = if what.starts_with("Failed to resolve") {
-        format!("its name is not known here ({what})")
+        format!("its host name cannot be resolved ({what})")
     } else {
         what.rsplit_once(" failed: ").map_or(what, |(_, why)| why).to_owned()
     };
     Some(format!(
-        "{who} answers, and sends its clients to {address}, which cannot be reached from here: {why}. Correct advertised.listeners of the broker, or make that address reachable"
+        "{who} answers, but advertises the address {address}, which cannot be reached from here: {why}. \
+         Correct advertised.listeners of the broker, or make that address reachable"
     ))
 }
 
@@ -43,13 +44,13 @@ mod tests {
             (
                 refused("localhost:9192/1"),
                 "localhost:9092",
-                Some("localhost:9092 answers, and sends its clients to localhost:9192, which cannot be reached from here: Connection refused. Correct advertised.listeners"),
+                Some("localhost:9092 answers, but advertises the address localhost:9192, which cannot be reached from here: Connection refused. Correct advertised.listeners"),
             ),
-            (refused("sasl_ssl://localhost:9192/1"), "a,b:1", Some("one of a,b:1 answers, and sends its clients to localhost:9192")),
+            (refused("sasl_ssl://localhost:9192/1"), "a,b:1", Some("one of a,b:1 answers, but advertises the address localhost:9192")),
             (
                 "kafka:9092/1: Failed to resolve 'kafka:9092': Name or service not known (after 3ms in state CONNECT)".to_owned(),
                 "localhost:9092",
-                Some("localhost:9092 answers, and sends its clients to kafka:9092, which cannot be reached from here: its name is not known here"),
+                Some("localhost:9092 answers, but advertises the address kafka:9092, which cannot be reached from here: its host name cannot be resolved"),
             ),
             (refused("localhost:9192/bootstrap"), "localhost:9192", None),
             (refused("localhost:9092/1"), "localhost", None),

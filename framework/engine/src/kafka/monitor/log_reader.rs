@@ -88,7 +88,7 @@ fn piece(client: &Client, place: TopicPartition, within: Interval) -> Result<Par
             // Behind any other error, as of a damaged batch, the client may go on without some records.
             Some(Err(error)) if !is_of_a_connection(&error) => return Err(error.to_string()),
             _ if heard.elapsed() > SILENCE_MAX => {
-                return Err(format!("no record came within {} s", SILENCE_MAX.as_secs()));
+                return Err(format!("no record arrived within {} s", SILENCE_MAX.as_secs()));
             }
             _ => {}
         }

@@ -55,7 +55,7 @@ impl Monitor {
             return Ok(Vec::new());
         }
         let read = tokio::task::spawn_blocking(move || read(&config, &wanted, each));
-        read.await.unwrap_or_else(|_| Err(MonitorError::Transient("the reading was abandoned".into())))
+        read.await.unwrap_or_else(|_| Err(MonitorError::Transient("the read was cancelled".into())))
     }
 }
 
@@ -132,7 +132,7 @@ fn records(
     if read.is_empty() && !open.is_empty() {
         let seconds = READ_MAX.as_secs();
         return Err(MonitorError::Transient(
-            trouble.unwrap_or_else(|| format!("no record came within {seconds} s")),
+            trouble.unwrap_or_else(|| format!("no record arrived within {seconds} s")),
         ));
     }
     Ok(read)

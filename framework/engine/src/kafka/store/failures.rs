@@ -8,11 +8,14 @@ use crate::kafka::{ErrorCode, Right};
 use crate::{Class, DataError, Failure, Reason};
 
 pub(super) fn held() -> Failure {
-    Failure::new(Class::Transient, "a transaction that is not decided yet holds an offset of the group")
+    Failure::new(
+        Class::Transient,
+        "an offset of the consumer group is held by a transaction that is still open",
+    )
 }
 
 pub(super) fn no_member() -> Failure {
-    Failure::new(Class::Transient, "the group has shared out its partitions anew")
+    Failure::new(Class::Transient, "the consumer group has rebalanced")
 }
 
 impl Producers {
@@ -24,34 +27,37 @@ impl Producers {
         match trouble.code {
             IllegalGeneration | UnknownMemberId | FencedInstanceId | StaleMemberEpoch => no_member(),
             MessageSizeTooLarge | MessageBatchTooLarge => {
-                bad(Reason::TooLong, "it is larger than max.message.bytes of the topic that it goes to")
+                bad(Reason::TooLong, "it is larger than max.message.bytes of the output topic")
             }
             InvalidRecord => bad(
                 Reason::ServerData,
-                "the topic that it goes to refuses it, as a compacted one does without a key",
+                "the output topic rejects it; for example, a compacted topic rejects records without a key",
             ),
             InvalidTimestamp => bad(
                 Reason::OutOfRange,
-                "its timestamp is beyond message.timestamp.before.max.ms or .after.max.ms of the topic that it goes to",
+                "its timestamp is outside message.timestamp.before.max.ms or .after.max.ms of the output \
+                 topic",
             ),
             TransactionalIdAuthorizationFailed => {
                 refused(Right::IdsFrom(&transactional_prefix(&self.group)).missing(&properties))
             }
             GroupAuthorizationFailed => refused(Right::Group(&self.group).missing(&properties)),
             InvalidTransactionTimeout => refused(format!(
-                "the brokers allow no transaction of {0} ms. Raise their transaction.max.timeout.ms to {0}",
+                "the brokers do not allow a transaction timeout of {0} ms. Raise their \
+                 transaction.max.timeout.ms to {0}",
                 TRANSACTION_TIMEOUT.as_millis()
             )),
             // Opening the sink again names the topic.
             _ if trouble.is_refusal() => {
-                Failure::new(Class::StaleCatalog, format!("a topic that is written to: {trouble}"))
+                Failure::new(Class::StaleCatalog, format!("an output topic: {trouble}"))
             }
             _ if age >= TRANSACTION_TIMEOUT => Failure::new(
                 Class::Timeout,
                 format!("the transaction took more than {} s: {trouble}", TRANSACTION_TIMEOUT.as_secs()),
             ),
             _ if trouble.is_fenced() => refused(format!(
-                "another producer has taken transactional.id {id}: a process of this sink that took us for frozen, or another program, which needs an id of its own"
+                "another producer has taken over transactional.id {id}: either another process of this \
+                 sink, which considered this one frozen, or another program, which needs an id of its own"
             )),
             _ => Failure::new(Class::Transient, format!("Kafka: {trouble}")),
         }

@@ -36,8 +36,8 @@ impl Kafka {
             return Ok(());
         }
         Err(Failure::fatal(format!(
-            "[sinks.{}.target]: topic {topic} is written to and is among the sink's topics too, so each record would come round for ever. Write to another \
-             topic, or narrow topics",
+            "[sinks.{}.target]: topic {topic} is both an output and an input of this sink, so each record \
+             would be copied in an endless loop. Write to another topic, or exclude it from topics",
             self.0.sink
         )))
     }
@@ -76,9 +76,10 @@ impl Kafka {
         for topic in target_topics(target) {
             if self.was_written(topic).await? {
                 return Err(Failure::fatal(format!(
-                    "sinks.{sink}: topic {topic} has been written to, and group {group:?} has no offset for it, so records might be written again. Offsets \
-                     expire when a group has had no member for offsets.retention.minutes, by default 7 days. If the group was renamed, name the old one; \
-                     otherwise say where to go on: {}",
+                    "sinks.{sink}: topic {topic} has been written to, but group {group:?} has no offset for \
+                     it, so records might be written again. Offsets expire when a group has had no member \
+                     for offsets.retention.minutes, by default 7 days. If the group was renamed, configure \
+                     the old name; otherwise set the offset to continue from: {}",
                     command(format_args!("reset {sink} TOPIC/PARTITION --to OFFSET --reason \"...\""))
                 )));
             }
@@ -89,7 +90,7 @@ impl Kafka {
     pub(super) async fn room_for_letters(&self) -> Result<Option<LetterRoom>, Failure> {
         let Some(topic) = &self.0.letters else { return Ok(None) };
         let most = self.0.monitor.topic_number(topic, c"max.message.bytes").await.map_err(from_kafka)?;
-        let limit = "max.message.bytes of the topic of the dead letters, which can be raised";
+        let limit = "max.message.bytes of the dead letter topic, which can be raised";
         Ok(most.map(|most| LetterRoom { bytes: most.saturating_sub(LETTER_OVERHEAD), limit }))
     }
 }

@@ -81,10 +81,9 @@ impl Trial {
         for (topic, count) in wanted {
             let new = NewTopic::new(&topic, count, TopicReplication::Fixed(-1)).set("retention.ms", "-1");
             for answer in self.admin.create_topics([&new], &AdminOptions::new()).await.map_err(failed)? {
-                self.made.push(
-                    answer
-                        .map_err(|(topic, code)| failed(format!("the kit creates topic {topic}: {code}")))?,
-                );
+                self.made.push(answer.map_err(|(topic, code)| {
+                    failed(format!("the test kit could not create topic {topic}: {code}"))
+                })?);
             }
         }
         Ok(())
@@ -129,7 +128,9 @@ impl Trial {
                     return Ok(*ends);
                 }
                 other if began.elapsed() > PATIENCE => {
-                    return Err(failed(format!("topic {topic} is not decided: {other:?}")));
+                    return Err(failed(format!(
+                        "topic {topic} has an open transaction or cannot be read: {other:?}"
+                    )));
                 }
                 _ => tokio::time::sleep(Duration::from_millis(20)).await,
             }

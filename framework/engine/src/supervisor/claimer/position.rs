@@ -17,8 +17,9 @@ impl<S: Store> Claimer<S> {
                 tokio::spawn(Arc::clone(&self).paused(want.place, claim, row));
             } else if let Some(theirs) = others.get(&want.place).filter(|theirs| **theirs > row.offset) {
                 let reason = format!(
-                    "another program in our group has read on from {} to {theirs}, and what it wrote would be written again. If it wrote nothing here, \
-                     stop the sink and delete the group in Kafka",
+                    "another program in this consumer group has advanced the offset from {} to {theirs}, \
+                     and the records that it wrote would be written again. If it wrote nothing to this \
+                     target, stop the sink and delete the group in Kafka",
                     row.offset
                 );
                 let halt = Halt { read_to: Some(*theirs), ..Halt::stopped(reason) };
@@ -58,13 +59,13 @@ impl<S: Store> Claimer<S> {
 
     /// Whose order it was, the row tells.
     async fn paused(self: Arc<Self>, place: TopicPartition, claim: ClaimNumber, row: Claimed) {
-        match self.answer("why it is paused", self.store.state_reason(&place)).await {
+        match self.answer("reading the pause reason", self.store.state_reason(&place)).await {
             Ok(reason) => {
                 let found = Found::Mine { fence: row.fence, offset: row.offset };
                 self.bring(ClaimResult::Halted { place, claim, halt: Halt::paused(reason), found });
             }
             Err(failure) => {
-                tracing::debug!("{place}: why it is paused: {failure}; trying again");
+                tracing::debug!("{place}: the pause reason could not be read: {failure}; trying again");
                 self.again(place, claim);
             }
         }
@@ -89,7 +90,8 @@ impl<S: Store> Claimer<S> {
                             Err(reason) => {
                                 if began.elapsed() >= SILENT_AFTER {
                                     let why = format!(
-                                        "it is ours, and waits for Kafka to tell the ends of its log: {reason}"
+                                        "it is claimed, and is waiting for Kafka to return its start and \
+                                         end offsets: {reason}"
                                     );
                                     if self.waits([&row.0.place].into_iter(), "ends", &why) && !said {
                                         said = true;
@@ -105,7 +107,7 @@ impl<S: Store> Claimer<S> {
                 Err(error) if began.elapsed() >= SILENT_AFTER => {
                     self.waits(claimed.iter().map(|(want, ..)| &want.place), "kafka", &error.to_string());
                 }
-                Err(error) => tracing::debug!("reading ends: {error}; trying again"),
+                Err(error) => tracing::debug!("reading start and end offsets: {error}; trying again"),
             }
             if claimed.is_empty() {
                 return;
@@ -135,7 +137,10 @@ impl<S: Store> Claimer<S> {
                     if ends.high_watermark > ends.log_start {
                         format!("{} to {} exist", ends.log_start, ends.high_watermark - 1)
                     } else {
-                        format!("and nothing is left; the next record gets {}", ends.high_watermark)
+                        format!(
+                            "and the partition is empty; the next record gets offset {}",
+                            ends.high_watermark
+                        )
                     }
                 ),
             },
@@ -165,11 +170,11 @@ impl<S: Store> Claimer<S> {
             }
         };
         let reason = format!(
-            "expired: offsets {}..{} are gone; going on at {offset} by on_expired = {policy}",
+            "expired: offsets {}..{} are gone; continuing at {offset} because of on_expired = {policy}",
             row.offset, ends.log_start
         );
         let forward = self.store.forward(&place, row.fence, row.offset, offset, &reason);
-        match self.answer("moving on", forward).await {
+        match self.answer("advancing the stored offset", forward).await {
             Ok(true) => {
                 tracing::warn!("{place}: {reason}");
                 self.bring(ClaimResult::of(want, claim, Claimed { offset, leader_epoch: None, ..row }));
@@ -177,7 +182,7 @@ impl<S: Store> Claimer<S> {
             // Somebody else, or an attempt of ours whose answer was lost: the row tells.
             Ok(false) => self.again(place, claim),
             Err(failure) => {
-                tracing::warn!("{place}: moving on from an expired position: {failure}; trying again");
+                tracing::warn!("{place}: advancing past an expired offset: {failure}; trying again");
                 self.again(place, claim);
             }
         }

@@ -77,7 +77,7 @@ impl OldGroup {
             else {
                 return Err(Failure::new(
                     Class::Transient,
-                    format!("the brokers do not know topic {} now", facts.name),
+                    format!("the brokers do not currently know topic {}", facts.name),
                 ));
             };
             let topic = TopicIdentity {
@@ -108,9 +108,9 @@ impl OldGroup {
         let (group, partitions) = (&self.0.name, || heritage.topics.values().flatten());
         let behind: i64 = partitions().map(|(first, ends)| ends.high_watermark - first).sum();
         match partitions().count() {
-            0 => format!("nothing is left to take from group {group}"),
+            0 => format!("no offsets are left to take over from group {group}"),
             count => format!(
-                "{count} partitions begin where group {group} stopped, {behind} offsets before their ends"
+                "{count} partitions begin where group {group} stopped, with a total lag of {behind} offsets"
             ),
         }
     }
@@ -119,16 +119,20 @@ impl OldGroup {
     pub(super) async fn at_rest<S: Store>(&self, store: &S) -> Result<Vec<GroupOffset>, Failure> {
         if let Some(holder) = self.0.holders().await.first() {
             return Err(self.0.refusal(&format!(
-                "has a member again ({} at {}), which reads records that this sink writes too. Stop it, and look for doubled rows. If that group now writes elsewhere, remove start",
+                "has a member again ({} at {}), which reads records that this sink writes too. Stop it, and \
+                 check for duplicate rows. If that group now writes elsewhere, remove start",
                 holder.client, holder.host
             )));
         }
         let (stored, committed) = self.0.offsets(store).await?;
-        match at_odds(&stored, &committed, |theirs, ours| !theirs.metadata.starts_with(TAKEN) && theirs.offset != ours) {
+        match at_odds(&stored, &committed, |theirs, ours| {
+            !theirs.metadata.starts_with(TAKEN) && theirs.offset != ours
+        }) {
             None => Ok(committed),
             Some(moved) => Err(self.0.refusal(&format!(
-                "has other offsets than this sink began at: {moved}. Records that both have read may be in the table twice. To go on from the stored offsets, remove \
-                 start; to go on from those of the group, give group a new name"
+                "has offsets that differ from those this sink started at: {moved}. Records that both have \
+                 read may be in the table twice. To continue from the stored offsets, remove start; to \
+                 continue from the offsets of that group, set group to a new name"
             ))),
         }
     }
@@ -138,8 +142,9 @@ impl OldGroup {
         match self.0.monitor.members(&self.0.name).await {
             Ok(0) => Ok(()),
             Ok(members) => Err(self.0.refusal(&format!(
-                "still has members ({members}), so its offsets may move. Stop the old program first. A paused connector stays a member, and so does a killed one \
-                 until its session times out, by default after 45 s"
+                "still has members ({members}), so its offsets may still change. Stop the old program \
+                 first. A paused connector stays a member, and so does a killed one until its session times \
+                 out, by default after 45 s"
             ))),
             Err(MonitorError::Authorization(_)) => Err(self.0.forbidden()),
             Err(error) => Err(starts::from_kafka(error)),
@@ -181,16 +186,20 @@ impl OldGroup {
             .iter()
             .find_map(|one| one.metadata.strip_prefix(TAKEN).filter(|_| new.contains(&one.place)));
         let why = if committed.is_empty() {
-            "has no offset for any topic of this sink. Check its name: that of a connector is connect-NAME. Offsets expire when a group has had no member for 7 \
-             days; if the move is done and this is a new topic, remove start"
+            "has no offset for any topic of this sink. Check the name: the group of a Kafka Connect \
+             connector is connect-NAME. Offsets expire when a group has had no member for 7 days. If the \
+             migration is complete and this is a new topic, remove start"
                 .to_owned()
         } else if committed.iter().all(|one| one.metadata == MIRRORED) {
-            "has only offsets that oncesink mirrored, which may differ from what it wrote. To go on from its stored offsets, remove start and name it as group"
+            "has only offsets that oncesink mirrored, which may not match the rows written. To continue \
+             from its stored offsets, remove start and set group to this name"
                 .to_owned()
         } else if let Some(taker) = taker.filter(|_| !settings.into_rows) {
             format!(
-                "was taken over before, by group {taker:?}, and no offsets of that are stored for this sink: what was written since would be written again. If the \
-                 sink, the group or the database was renamed, name the old one. If those rows are not in this table, write into_rows = \"accept\""
+                "was taken over before, by group {taker:?}, but this sink has no stored offsets from that \
+                 takeover, so the records written since would be written again. If the sink, the group or \
+                 the database was renamed, configure the old name. If those rows are not in this table, set \
+                 into_rows = \"accept\""
             )
         } else {
             return Ok(());
@@ -213,8 +222,10 @@ impl OldGroup {
         }
         let Some(wrong) = listed(wrong.into_iter()) else { return Ok(found) };
         Err(self.0.refusal(&format!(
-            "does not say where to go on: {wrong}. Give it an offset for each, for instance: kafka-consumer-groups.sh --bootstrap-server BROKERS --group {} --topic \
-             TOPIC:PARTITION --reset-offsets --to-earliest --execute. If the move is done and this is a new topic, remove start",
+            "has no usable offset for some partitions: {wrong}. Set an offset for each of them, for \
+             instance: kafka-consumer-groups.sh --bootstrap-server BROKERS --group {} --topic \
+             TOPIC:PARTITION --reset-offsets --to-earliest --execute. If the migration is complete and this \
+             is a new topic, remove start",
             quoted(&self.0.name)
         )))
     }
@@ -225,7 +236,7 @@ fn beginning(committed: Option<i64>, ends: &Ends) -> Result<i64, String> {
     let Ends { log_start, high_watermark, .. } = *ends;
     match committed {
         None if log_start == high_watermark => Ok(log_start),
-        None => Err("has records and was never committed".to_owned()),
+        None => Err("has records but no committed offset".to_owned()),
         Some(offset) if offset < log_start => {
             Err(format!("is at {offset} but its records before {log_start} have expired"))
         }

@@ -21,8 +21,9 @@ impl OwnGroup {
             at_odds(&stored, &committed, |theirs, ours| theirs.metadata != MIRRORED && theirs.offset > ours)
         {
             return Err(self.0.refusal(&format!(
-                "was moved on by another program: {ahead}. What it wrote would be written again, also without this key. To go on where it stopped, give group a new name and write \
-                 start = \"group:{}\". If it wrote nothing here, delete the group in Kafka",
+                "was advanced by another program: {ahead}. The records that it wrote would be written \
+                 again, even without this option. To continue where it stopped, set group to a new name and \
+                 set start = \"group:{}\". If it wrote nothing to this target, delete the group in Kafka",
                 self.0.name
             )));
         }
@@ -34,7 +35,8 @@ impl OwnGroup {
         Ok(match listed(differing.map(|(place, _)| place.to_string())) {
             None => Ok(format!("Kafka has the stored offsets of all {} partitions", stored.len())),
             Some(places) => Err(format!(
-                "Kafka lacks the stored offsets of {places}, as while rows flow or after a kill. Before another program goes on from there: {}",
+                "Kafka lacks the stored offsets of {places}, which is normal while the sink is writing or \
+                 after a crash. Before another consumer continues from this group, run: {}",
                 command("run --until-end")
             )),
         })

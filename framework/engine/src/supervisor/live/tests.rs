@@ -86,10 +86,10 @@ fn a_loop_that_hangs_is_unhealthy_and_one_that_does_not_run_is_not() {
     assert_eq!(live.healthy_at(now), Ok(()));
     assert_eq!(live.healthy_at(now + HANGS_AFTER), Ok(()));
     let supervisor = live.healthy_at(Instant::now() + long).unwrap_err();
-    assert_eq!(supervisor, "group g: a loop took no turn for 31 s");
+    assert_eq!(supervisor, "group g: an internal loop has been unresponsive for 31 s");
     live.beat(long);
     let below = live.healthy_at(Instant::now()).unwrap_err();
-    assert_eq!(below, "group g: a loop took no turn for 31 s");
+    assert_eq!(below, "group g: an internal loop has been unresponsive for 31 s");
     live.rest();
     assert_eq!(live.healthy_at(now + long), Ok(()));
     live.beat(long);

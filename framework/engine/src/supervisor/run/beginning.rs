@@ -119,7 +119,8 @@ impl<S: Store> Supervisor<S> {
         let mut log_lines = LogLines::new(settings, checked, live);
         if no_topic_yet {
             tracing::info!(
-                "{}: no topic matches {} yet; one that comes is read from its beginning",
+                "{}: no topic matches {} yet; a matching topic that is created later will be read from its \
+                 beginning",
                 settings.name,
                 settings.topics.join(", ")
             );

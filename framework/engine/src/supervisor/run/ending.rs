@@ -11,7 +11,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 
 impl<S: Store> Supervisor<S> {
     pub(super) fn stop(&mut self) {
-        tracing::info!("{}: stopping: the transactions in flight are finished", self.settings.name);
+        tracing::info!("{}: stopping: finishing the transactions in progress", self.settings.name);
         self.stop_as(Ended::Stopped);
     }
 
@@ -52,7 +52,7 @@ impl<S: Store> Supervisor<S> {
             }
         };
         if tokio::time::timeout(CLOSE_MAX + WITHDRAW_MAX, stopped).await.is_err() {
-            tracing::warn!("the Kafka client did not close in time; it is left behind");
+            tracing::warn!("the Kafka client did not close in time and is abandoned");
         }
         self.finish_halts().await;
         self.let_go().await;
@@ -90,7 +90,7 @@ impl<S: Store> Supervisor<S> {
     pub(super) async fn finish_halts(&mut self) {
         let finished = async { while self.halts.join_next().await.is_some() {} };
         if tokio::time::timeout(LET_GO_MAX, finished).await.is_err() {
-            tracing::debug!("why a partition stopped could not be noted in time");
+            tracing::debug!("the reason why a partition stopped could not be stored in time");
         }
     }
 
@@ -131,9 +131,9 @@ impl<S: Store> Supervisor<S> {
         match noted {
             Ok(Ok(())) => {}
             Ok(Err(failure)) => {
-                tracing::debug!("that the partitions were let go could not be noted: {failure}")
+                tracing::debug!("the release of the partitions could not be stored: {failure}")
             }
-            Err(_) => tracing::debug!("that the partitions were let go could not be noted in time"),
+            Err(_) => tracing::debug!("the release of the partitions could not be stored in time"),
         }
     }
 }
@@ -142,6 +142,6 @@ impl<S: Store> Supervisor<S> {
 pub(super) async fn note_complete<S: Store>(store: &S, checked: &Checked) {
     let topics = checked.subscription.topics();
     if let Err(failure) = checked.completeness.note(store, &topics, HashMap::new()).await {
-        tracing::warn!("oncesink_complete_until was not moved: {failure}; the next run does it");
+        tracing::warn!("oncesink_complete_until was not updated: {failure}; the next run will update it");
     }
 }

@@ -26,11 +26,11 @@ impl<S: Store> Supervisor<S> {
             Ok(false) => {}
             Ok(true) => {
                 tracing::info!(
-                    "{name}: secrets or certificates of [kafka] have changed: making a new client"
+                    "{name}: secrets or certificates of [kafka] have changed: creating a new client"
                 );
                 self.replace_client("login");
             }
-            Err(flaw) => tracing::warn!("{name}: {flaw}; the Kafka client keeps what it has"),
+            Err(flaw) => tracing::warn!("{name}: {flaw}; the Kafka client keeps its current credentials"),
         }
     }
 }

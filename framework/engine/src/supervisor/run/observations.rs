@@ -94,7 +94,8 @@ impl<S: Store> Supervisor<S> {
         gone.iter().for_each(|place| self.live.moves(&place.into(), Cause::Stranger));
         for Estranged { place, holder, .. } in &estranged {
             let why = format!(
-                "the group gave it to {holder}, which is no sink or one that hangs, and records wait. End that program, or give it another group"
+                "the consumer group assigned it to {holder}, which is not a sink or is hanging, and records \
+                 are waiting. Stop that program, or give it another group"
             );
             self.live.stands(place.into(), Cause::Stranger, holder, &why, "");
         }
@@ -117,7 +118,8 @@ impl<S: Store> Supervisor<S> {
         let hungry: Vec<TopicPartition> = hungry.map(|(place, ..)| place.clone()).collect();
         if let Some((place, lasts)) = self.fetch_stalls.look(hungry, Instant::now()) {
             tracing::error!(
-                "{}: {place} is behind, and Kafka's client has brought nothing of it for {} s: making a new client",
+                "{}: {place} has lag, but the Kafka client has fetched nothing from it for {} s: creating a \
+                 new client",
                 self.settings.name,
                 lasts.as_secs()
             );
@@ -143,7 +145,7 @@ impl<S: Store> Supervisor<S> {
     pub(super) fn row(&mut self, row: &Row, known: Known) {
         let Some(partition) = self.partitions.get(&row.place) else { return };
         if self.outside_changes.spoke(partition, known, row) {
-            tracing::info!("{}: its row was changed from outside; claiming again", row.place);
+            tracing::info!("{}: its offset row was changed from outside; claiming again", row.place);
             self.step(Event::OutsideWord(row.place.clone()));
         }
     }
@@ -152,7 +154,7 @@ impl<S: Store> Supervisor<S> {
     pub(super) fn no_row(&mut self, place: &TopicPartition, known: Known) {
         let Some(partition) = self.partitions.get(place) else { return };
         if known.fence.is_some() && partition.seen == known.fence && partition.is_settled() {
-            tracing::info!("{place}: its row is gone; claiming again");
+            tracing::info!("{place}: its offset row is gone; claiming again");
             self.step(Event::OutsideWord(place.clone()));
         }
     }
@@ -168,7 +170,7 @@ impl<S: Store> Supervisor<S> {
         if known == id {
             return;
         }
-        let reason = format!("the topic was deleted and created again: its id was {known} and is {id}");
+        let reason = format!("the topic was deleted and created again: its id was {known} and is now {id}");
         self.fetch_stalls.recreated(name);
         let places: Vec<TopicPartition> = self
             .partitions
@@ -216,7 +218,7 @@ impl<S: Store> Supervisor<S> {
         }
         let plural = if absent.len() == 1 { "topic" } else { "topics" };
         Ended::Fatal(Failure::fatal(format!(
-            "the end is reached of what is there, but {plural} {} cannot be read",
+            "the end of all available topics was reached, but {plural} {} cannot be read",
             absent.join(", ")
         )))
     }

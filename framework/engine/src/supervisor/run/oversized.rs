@@ -58,7 +58,8 @@ impl<S: Store> Supervisor<S> {
                 |partition: &Partition| partition.state() == "running" && partition.stored == Some(offset);
             if self.partitions.get(&place).is_some_and(stands) {
                 let reason = format!(
-                    "what stands at {offset} takes {size} bytes, and receive.message.max.bytes in [kafka] lets {limit} through: raise it to read on"
+                    "the record batch at offset {offset} takes {size} bytes, but receive.message.max.bytes \
+                     in [kafka] allows only {limit}; raise it to continue"
                 );
                 // It was written under this epoch or an earlier one.
                 let ends = self.live.partitions().get(&place).and_then(|shown| shown.ends);

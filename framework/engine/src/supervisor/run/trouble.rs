@@ -26,18 +26,23 @@ impl<S: Store> Supervisor<S> {
             Gone::NotMine => {
                 emit::fenced(group, &place.topic);
                 tracing::info!(
-                    "{place}: not ours any more, or moved; claiming again if the group still assigns it here"
+                    "{place}: another process claimed it or changed its offset; claiming again if it is \
+                     still assigned to this process"
                 );
             }
             Gone::Contended => {
-                tracing::warn!("{place}: its offset row is held by another transaction; the others flow on")
+                tracing::warn!(
+                    "{place}: its offset row is locked by another transaction; other partitions continue"
+                )
             }
             Gone::Rewound { found } | Gone::Odd { found } => {
                 let expected = self.partitions.get(place).and_then(|partition| partition.stored);
                 self.rewound(place, expected, *found);
             }
             Gone::Broken(Break::Truncated { .. }) => {
-                tracing::warn!("{place}: the log was truncated; looking what of it is stored")
+                tracing::warn!(
+                    "{place}: the log was truncated; checking which of the lost records were already written"
+                )
             }
             // Told with the stop.
             Gone::Broken(Break::Missing { .. }) => emit::write_gap(group, &place.topic),
@@ -57,14 +62,18 @@ impl<S: Store> Supervisor<S> {
     /// The row went back, or elsewhere, without a word of ours: a failover or a restore.
     pub(super) fn rewound(&self, place: &TopicPartition, expected: Option<i64>, found: i64) {
         tracing::warn!(
-            "{place}: the stored offset was {} and is {found}; reading again from there",
+            "{place}: the stored offset was {} and is now {found}; reading again from there",
             shown(expected)
         );
         let (kind, reason) = if expected.is_none_or(|expected| found < expected) {
             emit::rewound(&self.settings.group, &place.topic);
-            ("rewound", "found below the offset that was stored: a failover, a restore or lost commits")
+            ("rewound", "the stored offset was lower than expected: a failover, a restore or lost commits")
         } else {
-            ("moved", "found beyond the offset that was stored, although nobody else had claimed it")
+            (
+                "moved",
+                "the stored offset was higher than expected, although no other process had claimed the \
+                 partition",
+            )
         };
         let (old_offset, new_offset) = (expected, Some(found));
         let event = EventRow { place: place.clone(), kind, old_offset, new_offset, reason: reason.into() };
@@ -72,8 +81,8 @@ impl<S: Store> Supervisor<S> {
         tokio::spawn(async move {
             match tokio::time::timeout(NOTE_MAX, store.record(&event)).await {
                 Ok(Ok(())) => {}
-                Ok(Err(failure)) => tracing::warn!("the event of a rewind could not be recorded: {failure}"),
-                Err(_) => tracing::warn!("the event of a rewind could not be recorded in time"),
+                Ok(Err(failure)) => tracing::warn!("the rewind event could not be recorded: {failure}"),
+                Err(_) => tracing::warn!("the rewind event could not be recorded in time"),
             }
         });
     }
@@ -83,10 +92,9 @@ impl<S: Store> Supervisor<S> {
         let Some(gone) = halt.gone else { return halt.clone() };
         let rows = match self.subscription.origin(&place.topic) {
             Some(origin) => format!("to list their rows: {}", origin.query(place, gone)),
-            None => {
-                "their rows cannot be distinguished from others, since no columns of the table take partition and offset"
-                    .to_owned()
-            }
+            None => "their rows cannot be distinguished from others, because the table does not store the \
+                 partition and the offset"
+                .to_owned(),
         };
         Halt { reason: format!("{}; {rows}", halt.reason), ..halt.clone() }
     }
@@ -126,8 +134,8 @@ impl<S: Store> Supervisor<S> {
                 let noted = store.note_state(&place, fence, state, Some(&reason), leader_epoch);
                 match tokio::time::timeout(NOTE_MAX, noted).await {
                     Ok(Ok(())) => return,
-                    Ok(Err(failure)) => tracing::debug!("{place}: its state could not be noted: {failure}"),
-                    Err(_) => tracing::debug!("{place}: its state could not be noted in time"),
+                    Ok(Err(failure)) => tracing::debug!("{place}: its state could not be stored: {failure}"),
+                    Err(_) => tracing::debug!("{place}: its state could not be stored in time"),
                 }
                 attempts += 1;
                 tokio::time::sleep(back_off(AGAIN_AFTER, attempts)).await;
@@ -149,8 +157,8 @@ impl<S: Store> Supervisor<S> {
             return;
         }
         let why = format!(
-            "group {}: it has not taken us back yet. It may wait for another member, or its coordinator does not answer; the join is tried again \
-             after max.poll.interval.ms",
+            "group {}: the sink has not rejoined it yet. The group may be waiting for another member, or \
+             its coordinator does not answer; the join is retried after max.poll.interval.ms",
             self.settings.group
         );
         self.live.standstills().hints(Scope::Sink, Cause::Group, &why, Instant::now());
@@ -208,7 +216,8 @@ impl<S: Store> Supervisor<S> {
         match self.credentials.refused(self.settings.properties(), Instant::now()) {
             Verdict::Renew => {
                 tracing::warn!(
-                    "{}: Kafka refuses the login, and the secrets have changed: making a new client ({reason})",
+                    "{}: Kafka refuses the login, and the secrets have changed: creating a new client \
+                     ({reason})",
                     self.settings.name
                 );
                 self.replace_client("login");
@@ -234,16 +243,19 @@ impl<S: Store> Supervisor<S> {
         self.over = Some(match kind {
             FatalKind::FencedInstanceId if by_ourselves => {
                 tracing::warn!(
-                    "the group took us, coming back, for another process with our group.instance.id; making a new client ({reason})"
+                    "while rejoining, this process was mistaken for another one with the same \
+                     group.instance.id; creating a new client ({reason})"
                 );
                 Over::ClientLost
             }
             FatalKind::FencedInstanceId => Over::Ended(Ended::Fatal(Failure::fatal(format!(
-                "two processes have the same group.instance.id, and the other one pushed us out: give each its own ({reason})"
+                "two processes have the same group.instance.id, and the other one has fenced this one; give \
+                 each process its own id ({reason})"
             )))),
             FatalKind::UnreleasedInstanceId => {
                 let why = format!(
-                    "the group keeps our group.instance.id until the session of its former holder ends ({reason})"
+                    "this group.instance.id stays reserved until the session of its previous holder expires \
+                     ({reason})"
                 );
                 self.live.stands(Scope::Sink, Cause::Group, "released", &why, "; trying again");
                 Over::ClientLost
@@ -254,7 +266,7 @@ impl<S: Store> Supervisor<S> {
             }
             FatalKind::Other(name) => {
                 let why = format!("the Kafka client ended with {name}: {reason}");
-                self.live.stands(Scope::Sink, Cause::Group, name, &why, "; making a new one");
+                self.live.stands(Scope::Sink, Cause::Group, name, &why, "; creating a new one");
                 Over::ClientLost
             }
         });

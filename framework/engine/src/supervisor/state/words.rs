@@ -98,8 +98,10 @@ impl Halt {
     /// So many bad records that they are an outage and no data.
     pub(crate) fn flooded(bad: &BadRecord, records: u64) -> Self {
         let reason = format!(
-            "{FLOODED}: {records} bad records in a row for one reason ({}) are an outage and no data; the first that was not passed over is {}: {}. Mend the table, the file or the \
-             producer. To have them set aside all the same, write bad_records_max = \"none\" and restart first",
+            "{FLOODED}: paused after {records} bad records in a row for the same reason ({}); the first \
+             unhandled one is at offset {}: {}. Fix the table, the configuration or the producer, or skip \
+             the bad range with reset --to TIME, and then resume. To handle all such records by \
+             on_bad_record instead, set bad_records_max = \"none\" and restart first",
             bad.code(),
             bad.offset,
             bad.message
@@ -110,13 +112,18 @@ impl Halt {
     /// The log was cut and goes on otherwise than it was read, from the begin of this interval; its end is the stored offset.
     pub(crate) fn truncated(gone: Option<Interval>) -> Self {
         let records = gone.map_or_else(
-            || "records that are in the target".to_owned(),
+            || "records that were already written to the target".to_owned(),
             |gone| {
-                format!("the records at offsets {} to {}, which are in the target,", gone.from, gone.to - 1)
+                format!(
+                    "the records at offsets {} to {}, which were already written to the target,",
+                    gone.from,
+                    gone.to - 1
+                )
             },
         );
         let reason = format!(
-            "the log was truncated below the stored offset (an unclean leader election): {records} are gone from the topic, and others may have taken their offsets"
+            "the log was truncated below the stored offset (an unclean leader election): {records} are gone \
+             from the topic, and other records may now have their offsets"
         );
         Self { gone, ..Self::stopped(reason) }
     }
@@ -125,8 +132,10 @@ impl Halt {
     pub(crate) fn paused(reason: Option<String>) -> Self {
         let (state, reason) = match reason {
             Some(reason) if reason.starts_with(FLOODED) => (HaltState::Flooded, reason),
-            Some(reason) if !reason.is_empty() => (HaltState::Paused, format!("its row says so ({reason})")),
-            _ => (HaltState::Paused, "its row says so".to_owned()),
+            Some(reason) if !reason.is_empty() => {
+                (HaltState::Paused, format!("set in the offsets table ({reason})"))
+            }
+            _ => (HaltState::Paused, "set in the offsets table".to_owned()),
         };
         Self { state, ..Self::in_place(reason) }
     }
@@ -150,13 +159,14 @@ impl Halt {
         };
         if self.renamed {
             format!(
-                "If the sink or its table was renamed, to go on from the stored offsets: {}. To fill another, empty table from the beginning: {}. Another sink of the \
-                 same group needs a group of its own",
+                "If the sink or its table was renamed, continue from the stored offsets with: {}. To fill \
+                 another, empty table from the beginning, run: {}. If this is a different sink, it needs a \
+                 consumer group of its own",
                 reset("stored"),
                 reset("earliest")
             )
         } else {
-            format!("To start over in this topic: {}", reset("earliest"))
+            format!("To start over in this topic, run: {}", reset("earliest"))
         }
     }
 

@@ -341,7 +341,7 @@ async fn a_dead_letter_that_no_table_could_take_is_named_and_not_tried() {
     let named: Vec<_> = records.iter().map(|bad| (bad.place.partition, bad.offset)).collect();
     assert_eq!(named, [(0, 8), (1, 8)]);
     assert!(
-        records[0].message.contains("it has 1 bytes, and 0 is the most by a setting: raise it"),
+        records[0].message.contains("it has 1 bytes, but at most 0 are allowed by a setting: raise it"),
         "{records:?}"
     );
     assert_eq!(told.calls.all(), ["begin", "advance", "write", "rollback"]);

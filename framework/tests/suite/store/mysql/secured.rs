@@ -75,7 +75,7 @@ async fn certificates_are_verified_shown_and_their_faults_told_by_key() {
         (
             &at_localhost,
             format!("ssl-mode=VERIFY_IDENTITY&ssl-ca={strange_ca}"),
-            "the file of ssl-ca does not hold",
+            "not in the file named by ssl-ca",
         ),
         (
             &schema.url().to_owned(),
@@ -87,7 +87,7 @@ async fn certificates_are_verified_shown_and_their_faults_told_by_key() {
         (
             &at_localhost,
             format!("ssl-mode=VERIFY_CA&ssl-ca={ca}&ssl-cert={own}&ssl-key={other_key}"),
-            "does not belong to the certificate",
+            "does not match the certificate",
         ),
         (&at_localhost, format!("ssl-mode=VERIFY_IDENTITY&ssl-ca={ca}"), "demand TLS or a certificate"),
     ] {

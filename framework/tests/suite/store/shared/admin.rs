@@ -22,10 +22,10 @@ async fn skip_leaves_out_one_record_and_fences_the_owner() {
     let owner = bench.claim(&store, 0).await;
     let place = TopicPartition::new("t", 0);
     let why = refusal(store.skip(&place, 11, "broken").await);
-    assert!(why.contains("t/0 stands at offset 10, not at 11"), "{why}");
+    assert!(why.contains("t/0 is at offset 10, not at 11"), "{why}");
     let why = refusal(store.skip(&place, 10, "broken").await);
     assert!(
-        why.contains("t/0 has not stopped before a bad record: it is running, at offset 10"),
+        why.contains("t/0 has not stopped at a bad record: it is running, at offset 10"),
         "a good record: {why}"
     );
     store.note_state(&place, owner.fence, "stopped", Some("bad record"), None).await.unwrap();
@@ -158,7 +158,7 @@ async fn reset_of_one_partition_goes_back_with_an_event() {
         reason: "again",
     };
     let why = refusal(store.reset(&reset(0, Some(11))).await);
-    assert!(why.contains("stands at offset 10"), "{why}");
+    assert!(why.contains("is at offset 10"), "{why}");
     refusal(store.reset(&reset(2, None)).await);
     assert_eq!((bench.stands(0).await, bench.events().await.len()), ((1, 10), 0));
 

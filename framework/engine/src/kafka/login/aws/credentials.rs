@@ -28,7 +28,7 @@ impl Credentials {
         session: &str,
         from: &str,
     ) -> Result<Self, NoToken> {
-        let without = |name: &str| NoToken::away(format!("{from} answers without {name}"));
+        let without = |name: &str| NoToken::away(format!("the response from {from} lacks {name}"));
         let field = |name| get(name).ok_or_else(|| without(name));
         Ok(Self {
             id: field("AccessKeyId")?,
@@ -79,8 +79,9 @@ fn of_profile() -> Result<Option<Credentials>, NoToken> {
         None if keys.is_empty() && named.is_none() => Ok(None),
         Some(credentials) if !keys.contains_key("ROLE_ARN") => Ok(Some(credentials)),
         _ => Err(NoToken::refused(format!(
-            "the AWS profile {name} is not one of plain keys in the credentials file; SSO, credential_process and role_arn are not read. \
-             Set the variables that this prints: aws configure export-credentials --format env"
+            "the AWS profile {name} has no plain access keys in the credentials file; SSO, \
+             credential_process and role_arn are not supported. Set the variables printed by: aws configure \
+             export-credentials --format env"
         ))),
     }
 }
