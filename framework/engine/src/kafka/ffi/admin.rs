@@ -49,7 +49,7 @@ pub(in crate::kafka) enum OffsetQuery {
     AtTime(i64),
 }
 
-/// The answer for one partition; the offset is -1 when no record is that late.
+/// The answer for one partition. The offset is never negative, except for -1 when a search by time finds no record.
 #[derive(Clone, Debug)]
 pub(in crate::kafka) struct OffsetAnswer {
     pub(in crate::kafka) place: TopicPartition,
@@ -272,7 +272,7 @@ pub(in crate::kafka) fn list_offsets<C: Patience>(
 ) -> Result<Vec<Vec<OffsetAnswer>>, AdminError> {
     let asked: Vec<Asked<'_, C>> =
         queries.iter().map(|query| ask_offsets(client, places, *query, timeout)).collect();
-    asked.into_iter().map(|asked| asked.answer().and_then(|event| offset_answers(&event))).collect()
+    asked.into_iter().zip(queries).map(|(asked, query)| offset_answers(&asked.answer()?, *query)).collect()
 }
 
 fn ask_offsets<'a, C: ConsumerContext>(
@@ -316,7 +316,21 @@ pub(in crate::kafka) fn nudge<C: ConsumerContext>(client: &BaseConsumer<C>, plac
     ask_offsets(client, places, OffsetQuery::HighWatermark, NUDGE_MAX);
 }
 
-fn offset_answers(event: &NativeEvent) -> Result<Vec<OffsetAnswer>, AdminError> {
+/// Accepts only an offset that a broker has sent.
+///
+/// librdkafka sends one request to each leader and drops the error of a request that times out or loses its
+/// connection. The partitions of that request keep their initial state: no error, and the offset -1001.
+fn checked_offset(offset: i64, query: OffsetQuery) -> Result<i64, AdminError> {
+    match (offset, query) {
+        (0.., _) | (-1, OffsetQuery::AtTime(_)) => Ok(offset),
+        _ => Err(AdminError::new(
+            ErrorCode::OperationTimedOut,
+            "the partition's leader did not return an offset",
+        )),
+    }
+}
+
+fn offset_answers(event: &NativeEvent, query: OffsetQuery) -> Result<Vec<OffsetAnswer>, AdminError> {
     // SAFETY: the event is valid and owns all that is read out of it; strings are copied; the words for a code are static.
     unsafe {
         let result = native::rd_kafka_event_ListOffsets_result(event.as_ptr());
@@ -331,7 +345,8 @@ fn offset_answers(event: &NativeEvent) -> Result<Vec<OffsetAnswer>, AdminError> 
             let found = match (*element).err {
                 RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR => {
                     let epoch = native::rd_kafka_topic_partition_get_leader_epoch(element);
-                    Ok(((*element).offset, (epoch >= 0).then_some(epoch)))
+                    checked_offset((*element).offset, query)
+                        .map(|offset| (offset, (epoch >= 0).then_some(epoch)))
                 }
                 code => Err(AdminError { code: code.into(), reason: text(native::rd_kafka_err2str(code)) }),
             };
@@ -361,5 +376,22 @@ pub(in crate::kafka) fn describe_cluster<C: Patience>(
         let first = native::rd_kafka_DescribeCluster_result_nodes(result, &raw mut brokers);
         let brokers = (0..brokers).map(|index| native::rd_kafka_Node_id(*first.add(index)));
         Ok((text(native::rd_kafka_DescribeCluster_result_cluster_id(result)), brokers.collect()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_negative_offset_is_an_error_unless_a_search_by_time_found_nothing() {
+        for query in [OffsetQuery::LogStart, OffsetQuery::HighWatermark, OffsetQuery::LastStable] {
+            assert_eq!(
+                [-1001, -1, 0].map(|offset| checked_offset(offset, query).ok()),
+                [None, None, Some(0)]
+            );
+        }
+        let by_time = [-1001, -1, 7].map(|offset| checked_offset(offset, OffsetQuery::AtTime(0)).ok());
+        assert_eq!(by_time, [None, Some(-1), Some(7)]);
     }
 }
