@@ -94,8 +94,6 @@ pub use oncesink_engine::Sink;
 /// The name that it had at first.
 #[doc(hidden)]
 pub use oncesink_engine::command_hints as remedy;
-#[doc(hidden)]
-pub use oncesink_engine::rehearse;
 #[doc(inline)]
 pub use oncesink_engine::{
     BadRecord, Batch, BatchLimits, Checked, Class, CommitFailure, ConfigSource, Counts, DataError,
@@ -103,6 +101,8 @@ pub use oncesink_engine::{
     SinkError, SinkSettings, SinkTask, Slice, SliceBuilder, SliceEnd, Statements, TopicIds, TopicPartition,
     Topics, Touches, Uuid, Written, check, command_hints, kafka, metrics, position, run,
 };
+#[doc(hidden)]
+pub use oncesink_engine::{FailureCause, rehearse};
 #[doc(inline)]
 pub use oncesink_engine::{inbox, letters, schemas, tables};
 #[doc(hidden)]

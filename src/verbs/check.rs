@@ -108,9 +108,12 @@ pub(crate) async fn look(context: &Context) -> Result<Findings, Failed> {
             let named = sink.topics.iter().filter(|topic| !topic.starts_with('^'));
             named.map(|topic| topic.as_str().into()).collect()
         });
-        database(context, sink, &topics, promised, &mut findings).await?;
+        let promise = database(context, sink, &topics, promised, &mut findings).await?;
         if findings.checks.iter().skip(before).all(|finding| finding.ok) {
             rehearse(context, sink, &mut findings).await?;
+        }
+        if findings.checks.iter().skip(before).all(|finding| finding.ok) {
+            findings.promises.extend(promise);
         }
     }
     Ok(findings)
@@ -151,10 +154,7 @@ async fn rehearse(context: &Context, sink: &SinkSection, findings: &mut Findings
                 exact => Finding::new("mirror", &sink.group, exact),
             }));
         }
-        Err(failure) => {
-            findings.checks.push(Finding::new("start", &sink.name, Err(failure.to_string())));
-            findings.promises.retain(|promise| !promise.starts_with(&format!("{}: ", sink.name)));
-        }
+        Err(failure) => findings.checks.push(Finding::new("start", &sink.name, Err(failure.to_string()))),
     }
     Ok(())
 }
@@ -182,9 +182,9 @@ async fn kafka(
     };
     let mut ids = TopicIds::Told;
     let verdict = async {
-        let topics = topics.as_ref().map_err(|error| error.with_remedy(section.brokers()))?;
+        let topics = topics.as_ref().map_err(|error| monitor.explain(error, section.brokers()))?;
         let cluster = monitor.cluster().await;
-        let brokers = cluster.map_err(|error| error.with_remedy(section.brokers()))?.brokers;
+        let brokers = cluster.map_err(|error| monitor.explain(&error, section.brokers()))?.brokers;
         let mut said = vec![format!(
             "{brokers} broker{}; {}",
             if brokers == 1 { "" } else { "s" },
@@ -264,14 +264,15 @@ async fn renamed(context: &Context, sink: &SinkSection, targets: &[(Arc<str>, St
     })
 }
 
-/// `promised` is what the brokers have to do with the promise; none when it may not be given.
+/// Checks the target and returns the guarantee that the sink can give. `promised` is what the brokers contribute to
+/// it, and is `None` if their check failed.
 async fn database(
     context: &Context,
     sink: &SinkSection,
     topics: &[Arc<str>],
     promised: Option<TopicIds>,
     findings: &mut Findings,
-) -> Result<(), Failed> {
+) -> Result<Option<String>, Failed> {
     let shown = sink.target.shown();
     let preflight = match context.store(sink) {
         Ok(store) => store.preflight().await.map_err(|failure| failure.to_string()),
@@ -281,7 +282,7 @@ async fn database(
         Ok(preflight) => preflight,
         Err(problem) => {
             findings.checks.push(Finding::new("target", shown, Err(problem)));
-            return Ok(());
+            return Ok(None);
         }
     };
     let targets =
@@ -341,9 +342,9 @@ async fn database(
             policy: sink.on_bad_record,
             ids,
         };
-        findings.promises.push(promise.to_string());
+        return Ok(Some(promise.to_string()));
     }
-    Ok(())
+    Ok(None)
 }
 
 /// Whether the first records of a topic have the id that `dedupe` names; also for connectors that cannot show a mapping.

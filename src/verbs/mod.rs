@@ -59,11 +59,8 @@ impl Context {
 /// Puts the sink in front of what its database says.
 pub(crate) fn at(sink: &SinkSection, failure: oncesink::Failure) -> Failed {
     // Our own tables are all that verbs ask for.
-    let no_table = match failure.sql_state.as_deref() {
-        Some("42P01") => true,
-        Some("SQLITE_ERROR") => failure.message.contains("no such table"),
-        _ => false,
-    };
+    let no_table = failure.sql_state.as_deref() == Some("42P01")
+        || failure.has_cause(oncesink::FailureCause::MissingTable);
     let remedy =
         if no_table { format!(". Run: {}", command_hints::command("migrate")) } else { String::new() };
     Failed::preflight(format!("{}: {}: {failure}{remedy}", sink.name, sink.target.shown()))

@@ -81,7 +81,8 @@ impl Cluster {
     async fn reach(kafka: &KafkaSection) -> Result<Self, String> {
         let properties = kafka.current()?;
         let monitor = Monitor::new(&properties).map_err(|error| error.to_string())?;
-        let brokers = monitor.cluster().await.map_err(|error| error.with_remedy(kafka.brokers()))?.brokers;
+        let brokers =
+            monitor.cluster().await.map_err(|error| monitor.explain(&error, kafka.brokers()))?.brokers;
         Ok(Self { monitor, properties, brokers })
     }
 

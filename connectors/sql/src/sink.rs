@@ -272,7 +272,7 @@ impl<D: Database, C: TableKeys> TableSink<D, C> {
         found.sort_by_key(|(_, topic, _)| before(topic).is_some());
         for (_, topic, sections) in &mut found {
             for (name, section) in config.sections(topic) {
-                let wrong = |error: String| Failure::fatal(format!("{name}: {error}"));
+                let wrong = |error: String| Failure::configuration(format!("{name}: {error}"));
                 let table = if section.way == Way::Skip {
                     sections.push(Taker::Skip(section.when));
                     continue;

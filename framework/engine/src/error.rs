@@ -64,7 +64,29 @@ pub struct Failure {
     pub later: Vec<String>,
 }
 
+/// Why a call failed, for code that has to act on the reason. It is kept in [`Failure::source`], so that no
+/// decision depends on the wording of a message.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum FailureCause {
+    /// The configuration file has to be changed.
+    #[error("invalid configuration")]
+    Configuration,
+    /// A statement named a table that does not exist. Set by databases that have no SQLSTATE for this.
+    #[error("missing table")]
+    MissingTable,
+    /// The error number that a MySQL or MariaDB server sent.
+    #[error("server error {0}")]
+    ErrorNumber(u16),
+}
+
 impl Failure {
+    /// The path of a sink's section, as a connector writes it in a message. A connector does not know the name
+    /// of its sink, so [`Failure::of_sink`] fills it in.
+    #[doc(hidden)]
+    pub const SINK_SECTION: &'static str = "sinks.<name>";
+
     /// A failure without a server's answer.
     pub fn new(class: Class, message: impl Into<String>) -> Self {
         Self {
@@ -84,6 +106,26 @@ impl Failure {
         Self::new(Class::Fatal, message)
     }
 
+    /// A fatal failure that only a change of the configuration file can fix. When [`Sink::open`](crate::Sink::open)
+    /// returns it at startup, the sink is refused. For any other fatal failure of `open`, such as a missing table,
+    /// the sink waits.
+    pub fn configuration(message: impl Into<String>) -> Self {
+        Self::fatal(message).with_source(FailureCause::Configuration)
+    }
+
+    /// Returns whether this is the cause of the failure.
+    #[doc(hidden)]
+    pub fn has_cause(&self, cause: FailureCause) -> bool {
+        self.source.as_ref().and_then(|source| source.downcast_ref::<FailureCause>()) == Some(&cause)
+    }
+
+    /// Returns whether only a change of the configuration file can fix the failure.
+    pub(crate) fn is_configuration_error(&self) -> bool {
+        // Third-party connectors may say so by starting a fatal message with the section. Ours set the cause.
+        let names_section = || self.class == Class::Fatal && self.message.starts_with("[sinks.");
+        self.has_cause(FailureCause::Configuration) || names_section()
+    }
+
     /// Adds what was being done, in front.
     #[must_use]
     pub fn context(mut self, doing: &str) -> Self {
@@ -94,7 +136,7 @@ impl Failure {
     /// Puts a sink's name where its connector, which does not know it, wrote `[sinks.<name>`.
     #[must_use]
     pub fn of_sink(mut self, name: &str) -> Self {
-        self.message = self.message.replace("[sinks.<name>", &format!("[sinks.{name}"));
+        self.message = self.message.replace(&format!("[{}", Self::SINK_SECTION), &format!("[sinks.{name}"));
         self
     }
 
@@ -384,6 +426,15 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
+
+    #[test]
+    fn a_configuration_error_is_recognized_whatever_its_message_says() {
+        assert!(Failure::configuration("any text").context("while opening").is_configuration_error());
+        assert!(!Failure::fatal("no table orders").is_configuration_error());
+        let third_party = Failure::fatal("[sinks.<name>.target]: hook is empty");
+        assert!(third_party.is_configuration_error());
+        assert_eq!(third_party.of_sink("s").message, "[sinks.s.target]: hook is empty");
+    }
 
     #[test]
     fn every_reason_has_a_code_of_its_own_and_one_of_four_classes() {

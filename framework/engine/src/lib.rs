@@ -23,6 +23,8 @@ pub use record::{Headers, Record, TopicPartition};
 mod batch;
 pub use batch::{Batch, Encoded, Part, Records, Slice, SliceBuilder, SliceEnd};
 mod error;
+#[doc(hidden)]
+pub use error::FailureCause;
 pub use error::{BadRecord, Class, CommitFailure, DataError, Failure, Reason, SinkError};
 mod dead_letter;
 pub use dead_letter::DeadLetter;

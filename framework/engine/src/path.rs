@@ -29,11 +29,20 @@ impl Path {
     /// # Errors
     /// No such place.
     pub fn parse(text: &str) -> Result<Self, String> {
+        Self::parse_or(text, |message| message)
+    }
+
+    /// Like [`Path::parse`], for a caller that accepts more than paths. If the text names no part of a record,
+    /// `if_unknown` can extend the message, which ends with the list of known paths.
+    ///
+    /// # Errors
+    /// As [`Path::parse`].
+    pub fn parse_or(text: &str, if_unknown: impl Fn(String) -> String) -> Result<Self, String> {
         let unknown = || {
-            format!(
+            if_unknown(format!(
                 "unknown path {text:?}; expected one of: value.<field>, key.<field>, header.<name>, topic, \
                  partition, offset, timestamp"
-            )
+            ))
         };
         let names = names(text).ok_or_else(unknown)?;
         let (first, below) = names.split_first().ok_or_else(unknown)?;

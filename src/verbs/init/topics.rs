@@ -94,7 +94,11 @@ async fn names(monitor: &Monitor, kafka: &KafkaSection, asked: &[String]) -> Res
     let topics = if asked.is_empty() { Topics::parse(["^[^_].*"]) } else { Topics::parse(asked) }
         .map_err(Failed::configuration)?;
     monitor.cluster().await.map_err(|error| {
-        Failed::preflight(format!("--brokers {}: {}", kafka.brokers(), error.with_remedy(kafka.brokers())))
+        Failed::preflight(format!(
+            "--brokers {}: {}",
+            kafka.brokers(),
+            monitor.explain(&error, kafka.brokers())
+        ))
     })?;
     let matching = monitor.matching(&topics).await.map_err(|error| cluster::at(kafka, &error))?;
     let mut names: Vec<Arc<str>> = matching.into_iter().map(|(name, _)| name).collect();

@@ -34,8 +34,9 @@ pub(crate) async fn migration_text(
 async fn make_ledger(context: &Context, sink: &SinkSection) -> Result<bool, Failed> {
     let (kafka, ledger) = (&context.config.kafka, ledger_of(sink));
     // Who may not create topics is refused one that is there, too.
-    let facts = cluster::monitor(kafka)?.topics(&[ledger.as_str().into()]).await;
-    let facts = facts.map_err(|error| Failed::preflight(error.with_remedy(kafka.brokers())))?;
+    let monitor = cluster::monitor(kafka)?;
+    let facts = monitor.topics(&[ledger.as_str().into()]).await;
+    let facts = facts.map_err(|error| Failed::preflight(monitor.explain(&error, kafka.brokers())))?;
     if facts.iter().any(|facts| matches!(facts.state, TopicState::Exists { .. })) {
         return Ok(false);
     }

@@ -67,3 +67,21 @@ async fn the_file() {
     ];
     super::all("file", rows).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_mistake_in_a_list_of_sections_ends_run() {
+    use crate::harness::{PATIENCE, Rig};
+
+    let rig = Rig::new("section_list", 1).await;
+    let file = format!(
+        "{}[[sinks.ledger.table]]\n[[sinks.ledger.table]]\nmode = 'upsert'\ndelete = 'none'\nkey = ['nope']\n",
+        rig.config()
+    );
+    let process = rig.command(&["run"]).file("oncesink.toml", &file).start();
+    let decided = async || (!process.is_running() || process.text().contains("waiting for")).then_some(());
+    oncesink_test_support::eventually(PATIENCE, decided).await;
+    assert!(!process.text().contains("waiting for"), "{}", process.text());
+    assert_eq!(process.wait_exit(PATIENCE).await, 3);
+    let log = process.text();
+    assert!(log.contains("[[sinks.ledger.table]] number 2") && log.contains("nope"), "{log}");
+}

@@ -59,6 +59,7 @@ pub(super) fn judged(number: u16, state: &str, words: &str) -> Failure {
         None => words.split(['\'', '"', '`']).next().unwrap_or_default().trim_end().to_owned(),
     };
     let mut failure = Failure::new(class, format!("{told} (error {number}){}", remedy(number)));
+    failure.source = Some(Box::new(oncesink_engine::FailureCause::ErrorNumber(number)));
     failure.sql_state = (!state.is_empty()).then(|| state.to_owned());
     failure.session_alive = !ends_the_session(number);
     if class == Class::BadRecord {

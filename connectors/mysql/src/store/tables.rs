@@ -35,7 +35,10 @@ pub(super) const DIALECT: Dialect = Dialect {
         matches!(failure.sql_state.as_deref(), Some("23000" | "40001")) || failure.class == Class::SickObject
     },
     may_not_create: |failure| {
-        failure.message.contains("(error 1142)") || failure.message.contains("(error 1044)")
+        // Access to the table, or to its database, is denied.
+        [1142, 1044]
+            .into_iter()
+            .any(|number| failure.has_cause(oncesink_engine::FailureCause::ErrorNumber(number)))
     },
 };
 

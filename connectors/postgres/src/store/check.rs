@@ -68,10 +68,9 @@ async fn look(
     found: &mut Preflight,
 ) -> Result<(), Failure> {
     for (table, needed) in needed(&names.table, applied) {
-        if let Some(problem) =
-            storage(control.sql(), &names.schema, table).await?.problem(&names.schema, table)
-        {
-            let missing = problem.ends_with("no such table");
+        let stored_as = storage(control.sql(), &names.schema, table).await?;
+        if let Some(problem) = stored_as.problem(&names.schema, table) {
+            let missing = matches!(stored_as, super::storage::Storage::Missing);
             let remedy =
                 missing.then(|| format!(". Run: {}", oncesink_engine::command_hints::command("migrate")));
             found.problems.push(format!("{problem}{}", remedy.unwrap_or_default()));

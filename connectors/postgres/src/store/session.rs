@@ -166,6 +166,9 @@ async fn refused(error: sqlx::Error, options: &PgConnectOptions) -> Failure {
     {
         return Failure::fatal(cause);
     }
+    // The server uses one SQLSTATE for several reasons, which only its own message tells apart.
+    let server_message =
+        error.as_database_error().map(|error| error.message().to_owned()).unwrap_or_default();
     let mut failure = Failure::from(error);
     let remedy = match failure.sql_state.as_deref() {
         Some("28P01") if encryption::has_certificate(options) => {
@@ -173,14 +176,14 @@ async fn refused(error: sqlx::Error, options: &PgConnectOptions) -> Failure {
              certificate of sslcert"
         }
         Some("28P01") => "Check the user and the password in the target's url, or its key password",
-        Some("28000") if failure.message.contains("no encryption") => {
+        Some("28000") if server_message.contains("no encryption") => {
             "The server may demand TLS: write sslmode=verify-full into the target's url, or let this user in by its pg_hba.conf"
         }
-        Some("28000") if failure.message.contains("certificate") => {
+        Some("28000") if server_message.contains("certificate") => {
             "Write sslcert and sslkey into the target's url; the name in the certificate must be the role's, or mapped to it by the server"
         }
         Some("28000") => "Check the user in the target's url, and the server's pg_hba.conf",
-        Some("08P01") if failure.message.contains("startup parameter") => {
+        Some("08P01") if server_message.contains("startup parameter") => {
             failure.class = Class::Fatal;
             "A transaction pooler such as PgBouncer stands in front of the database: write pooler = true into the target"
         }

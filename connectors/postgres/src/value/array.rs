@@ -111,9 +111,10 @@ impl Writer<'_> {
         let start = self.out.len();
         self.out.extend_from_slice(&[0; 4]);
         scalar(self.kind, raw, self.form, self.out).map_err(|fault| {
-            match fault.what.strip_prefix("an array") {
-                Some("") => not_rectangular(),
-                _ => Fault::new(fault.reason, format!("an array with {}", fault.what)),
+            if fault.reason == Reason::WrongType && raw.starts_with('[') {
+                not_rectangular()
+            } else {
+                Fault::new(fault.reason, format!("an array with {}", fault.what))
             }
         })?;
         let length = (self.out.len() - start - 4) as i32;

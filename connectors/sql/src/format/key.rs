@@ -43,10 +43,7 @@ impl<'b> Key<'b> {
 
     /// Reads the bytes of a key that names no schema of a registry.
     pub(crate) fn read(bytes: &'b [u8], envelopes: &mut Envelopes<'b>) -> Result<Self, Refusal> {
-        let refused = |(reason, message): Refusal| {
-            let verb = if message.starts_with("not ") { " is" } else { ":" };
-            (reason, format!("the key{verb} {message}"))
-        };
+        let refused = |(reason, message): Refusal| (reason, format!("the key cannot be read: {message}"));
         let object = match envelopes.payload(bytes).map_err(refused)? {
             Some(payload) if payload.node.raw.starts_with('{') => payload,
             Some(payload) => return Ok(Self::Scalar(payload.node)),

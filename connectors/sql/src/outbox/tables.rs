@@ -69,7 +69,7 @@ impl Tables {
                     format!("{}. Run: {}", failure.message, self.grants(&account).join(" "))
                 }
                 // Allowed, and refused for the columns without a default.
-                _ if failure.message.contains("(error 1364)") => continue,
+                _ if failure.has_cause(oncesink_engine::FailureCause::ErrorNumber(1364)) => continue,
                 _ => return Err(failure),
             }));
         }

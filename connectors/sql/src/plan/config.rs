@@ -34,9 +34,9 @@ impl Config {
     /// The section of the file that a message about this topic should name.
     pub fn section(&self, topic: &str) -> String {
         if self.tables.contains_key(topic) {
-            format!("[sinks.<name>.tables.{topic:?}]")
+            format!("[{}.tables.{topic:?}]", oncesink_engine::Failure::SINK_SECTION)
         } else {
-            "[sinks.<name>.table]".to_owned()
+            format!("[{}.table]", oncesink_engine::Failure::SINK_SECTION)
         }
     }
 }

@@ -23,6 +23,9 @@ fn judged(code: i32, words: &str) -> Failure {
     let class = class(code, words);
     let mut failure = Failure::new(class, message(code, words));
     failure.sql_state = Some(name(code));
+    if code == native::SQLITE_ERROR && words.starts_with("no such table") {
+        failure = failure.with_source(oncesink_engine::FailureCause::MissingTable);
+    }
     failure.session_alive = matches!(
         primary(code),
         native::SQLITE_ERROR

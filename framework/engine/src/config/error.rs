@@ -54,25 +54,33 @@ impl fmt::Display for Problem {
 
 /// The mistakes found so far; reading goes on, so that one run names all of them.
 #[derive(Debug, Default)]
-pub(crate) struct Problems(Vec<Problem>);
+pub(crate) struct Problems {
+    found: Vec<Problem>,
+    /// The paths of the keys whose values could not be read.
+    invalid_keys: Vec<String>,
+}
 
 impl Problems {
     pub(crate) fn add(&mut self, at: &Place, message: impl Into<String>) {
         let problem = Problem { at: at.clone(), message: message.into() };
-        if !self.0.contains(&problem) {
-            self.0.push(problem);
+        if !self.found.contains(&problem) {
+            self.found.push(problem);
         }
     }
 
-    /// Whether something was said about this key already.
-    pub(crate) fn mentions(&self, path: &str) -> bool {
-        self.0
-            .iter()
-            .any(|problem| problem.message.strip_prefix(path).is_some_and(|rest| rest.starts_with(':')))
+    /// Adds a mistake in the value of the key at `path`.
+    pub(crate) fn add_invalid(&mut self, at: &Place, path: &str, message: impl fmt::Display) {
+        self.invalid_keys.push(path.to_owned());
+        self.add(at, format!("{path}: {message}"));
+    }
+
+    /// Returns whether a mistake in the value of this key was already reported.
+    pub(crate) fn is_invalid(&self, path: &str) -> bool {
+        self.invalid_keys.iter().any(|key| key == path)
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.found.is_empty()
     }
 
     /// The value, unless a mistake was found; in the order of the lines, variables first.
@@ -80,8 +88,8 @@ impl Problems {
         match value {
             Some(value) if self.is_empty() => Ok(value),
             _ => {
-                self.0.sort();
-                Err(ConfigError { problems: self.0 })
+                self.found.sort();
+                Err(ConfigError { problems: self.found })
             }
         }
     }

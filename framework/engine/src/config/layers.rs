@@ -106,7 +106,7 @@ impl Layers {
                     return None;
                 }
                 Err(message) => {
-                    problems.add(&at, format!("{shown}: {message}"));
+                    problems.add_invalid(&at, &shown, message);
                     return None;
                 }
             },
@@ -197,8 +197,8 @@ impl Reader<'_> {
                 match i64::from_str_radix(&number.as_str().replace('_', ""), number.radix()) {
                     Ok(number) => Value::from(number),
                     Err(_) => {
-                        let message = format!("{}: {} is out of range", path.join("."), number.as_str());
-                        self.problems.add(&Place::line(self.file, line), message);
+                        let message = format!("{} is out of range", number.as_str());
+                        self.problems.add_invalid(&Place::line(self.file, line), &path.join("."), message);
                         return None;
                     }
                 }

@@ -13,7 +13,7 @@ pub(crate) fn read(mut section: Section<'_>) -> Option<Schemas> {
     let files = FILES.map(|key| section.optional(key, |node| section::filled(node).map(str::to_owned)));
     // A key that could not be read is not also missing.
     let is_flawed =
-        LOGIN.iter().chain(&FILES).any(|key| section.problems.mentions(&format!("schema_registry.{key}")));
+        LOGIN.iter().chain(&FILES).any(|key| section.problems.is_invalid(&format!("schema_registry.{key}")));
     let schemas = settings.filter(|_| !is_flawed).and_then(|mut settings| {
         [settings.username, settings.password, settings.token] = login;
         [settings.ca, settings.certificate, settings.key] = files;

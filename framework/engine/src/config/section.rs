@@ -26,7 +26,7 @@ impl<'p> Section<'p> {
         let table = match value {
             Value::Table(table) => table,
             other => {
-                problems.add(&at, format!("{path}: expected a table, found {}", other.kind()));
+                problems.add_invalid(&at, &path, format!("expected a table, found {}", other.kind()));
                 Table::new()
             }
         };
@@ -49,7 +49,7 @@ impl<'p> Section<'p> {
         match read(&node) {
             Ok(value) => Some(value),
             Err(message) => {
-                self.problems.add(&node.at, format!("{}: {}", node.path, node.hidden_in(message)));
+                self.problems.add_invalid(&node.at, &node.path, node.hidden_in(message));
                 None
             }
         }
@@ -64,7 +64,7 @@ impl<'p> Section<'p> {
     ) -> Option<T> {
         if !self.table.contains_key(key) {
             self.known.push(key);
-            if self.problems.mentions(&format!("{}.{key}", self.path)) {
+            if self.problems.is_invalid(&format!("{}.{key}", self.path)) {
                 return None;
             }
             self.problems.add(

@@ -401,17 +401,20 @@ fn start(node: &Node) -> Result<(StartPolicy, Option<String>), String> {
             Err(format!("write the group name after the colon, without surrounding spaces, as in {EXAMPLE}"))
         }
         Some(name) => Ok((StartPolicy::Earliest, Some(name.to_owned()))),
-        None => Ok((policy(node).map_err(|message| format!("{message}, or a group like {EXAMPLE}"))?, None)),
+        None => {
+            Ok((policy(node, "").map_err(|message| format!("{message}, or a group like {EXAMPLE}"))?, None))
+        }
     }
 }
 
-fn policy(node: &Node) -> Result<StartPolicy, String> {
+/// Reads a start policy. `other_values` lists what else the key accepts, for the error message.
+fn policy(node: &Node, other_values: &str) -> Result<StartPolicy, String> {
     let text = match &node.value {
         Value::Time(time) => time.as_str(),
         _ => section::text(node)?,
     };
     parse_policy(text).ok_or_else(|| {
-        format!("unknown value {text:?}; write earliest, latest or a time like \"2026-11-01T00:00:00Z\"")
+        format!("unknown value {text:?}; write {other_values}earliest, latest or a time like \"2026-11-01T00:00:00Z\"")
     })
 }
 
@@ -430,9 +433,7 @@ fn on_expired(node: &Node) -> Result<OnExpired, String> {
     if matches!(&node.value, Value::Text(text) if text.expose() == "stop") {
         return Ok(OnExpired::Stop);
     }
-    policy(node)
-        .map(OnExpired::Continue)
-        .map_err(|message| message.replace("write earliest", "write stop, earliest"))
+    policy(node, "stop, ").map(OnExpired::Continue)
 }
 
 fn on_bad_record(node: &Node) -> Result<OnBadRecord, String> {

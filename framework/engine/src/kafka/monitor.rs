@@ -31,7 +31,7 @@ use rdkafka::error::KafkaError;
 
 use super::consumer::ClientError;
 use super::ffi::{self, AdminError, OffsetAnswer, OffsetQuery, Patience};
-use super::login::{self, LoggedIn, NO_TOKEN, NoToken};
+use super::login::{self, LoggedIn, NoToken};
 use super::silence::Silence;
 use super::{ErrorCode, Secrets, context, refusal, settings};
 use crate::diagnose::brokers::{self, LastWords};
@@ -66,7 +66,6 @@ impl MonitorError {
     /// The error of the first question, with what helps; a refusal says that itself.
     pub fn with_remedy(&self, brokers: &str) -> String {
         match self {
-            Self::Transient(words) if words.starts_with(NO_TOKEN) => words.clone(),
             Self::Transient(words) => advertised::misled(words, brokers).unwrap_or_else(|| {
                 format!("{self}. Check brokers = {brokers:?} and security.protocol in [kafka]")
             }),
@@ -240,6 +239,16 @@ impl Monitor {
         let silence = silence.map(|silence| (silence.clone(), Mutex::new(Instant::now())));
         let unknown = Mutex::default();
         Ok(Self(Arc::new(Inner { source, properties, secrets, client, unknown, silence })))
+    }
+
+    /// Describes the error of a first request together with its fix. If the client has no token to log in with,
+    /// that is the cause, and the address of the brokers is not to blame.
+    pub fn explain(&self, error: &MonitorError, brokers: &str) -> String {
+        let missing_token = locked(&self.0.client).tokens.lack();
+        match (error, missing_token) {
+            (MonitorError::Transient(_), Some(missing_token)) => missing_token.to_string(),
+            _ => error.with_remedy(brokers),
+        }
     }
 
     /// The cluster's id.

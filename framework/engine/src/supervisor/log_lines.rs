@@ -91,12 +91,15 @@ impl LogLines {
     }
 
     /// A partition does not flow while others do: one line at the begin and when the server answers otherwise, none per attempt.
-    pub(crate) fn sick(&self, place: &TopicPartition, reason: &str, outlook: &str) {
-        let kind = match reason.rfind(" (SQLSTATE ") {
-            Some(state) => reason.get(state..).unwrap_or_default().to_owned(),
-            // What is counted or measured is no news.
-            None => reason.chars().filter(|c| !c.is_ascii_digit()).collect(),
-        };
+    pub(crate) fn sick(
+        &self,
+        place: &TopicPartition,
+        reason: &str,
+        sql_state: Option<String>,
+        outlook: &str,
+    ) {
+        // Without a SQLSTATE, the text identifies the problem. A changed number alone does not make a new one.
+        let kind = sql_state.unwrap_or_else(|| reason.chars().filter(|c| !c.is_ascii_digit()).collect());
         self.live.stands(place.into(), Cause::Table, &kind, reason, outlook);
     }
 

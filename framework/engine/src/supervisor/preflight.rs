@@ -285,7 +285,7 @@ impl<S: Store> First<'_, S> {
 pub(crate) async fn cluster_id(monitor: &Monitor, settings: &SinkSettings) -> Result<String, Failure> {
     monitor.cluster_id().await.map_err(|error| {
         let brokers = settings.kafka.get("bootstrap.servers").map(Secret::expose).unwrap_or_default();
-        let message = error.with_remedy(brokers);
+        let message = monitor.explain(&error, brokers);
         Failure { message, ..starts::from_kafka(error) }
     })
 }
@@ -307,7 +307,8 @@ async fn opened<S: Store, K: Sink<S>>(
     }
     let session = store.connect().await?;
     let sink = open_on::<S, K>(store, session, config()?, names).await;
-    let (session, sink) = sink.map_err(|failure| of_target(failure).of_sink(&settings.name))?;
+    let (session, sink) =
+        sink.map_err(|failure| retry_unless_config_error(failure).of_sink(&settings.name))?;
     drop(session);
     let tables = names.iter().map(|topic| (topic.as_str().into(), sink.target(topic))).collect();
     Ok(Opened { sink: Some(sink), tables })
@@ -518,13 +519,11 @@ async fn ends(
     Ok(places.into_iter().zip(ends).map(|(place, ends)| (place, ends.last_stable)).collect())
 }
 
-/// What a connector says of a section of the file is fixed there. Whatever else keeps it from opening, as a table that is missing, is fixed in the database, and waited
-/// for as it is while the sink runs.
-fn of_target(failure: Failure) -> Failure {
+/// A configuration error ends the start. Anything else that keeps a sink from opening, such as a missing table, is
+/// fixed in the database, so the start waits for it just as a running sink does.
+fn retry_unless_config_error(failure: Failure) -> Failure {
     match failure.class {
-        Class::Fatal if !failure.message.starts_with("[sinks.") => {
-            Failure { class: Class::SickObject, ..failure }
-        }
+        Class::Fatal if !failure.is_configuration_error() => Failure { class: Class::SickObject, ..failure },
         _ => failure,
     }
 }

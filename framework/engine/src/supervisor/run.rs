@@ -415,9 +415,9 @@ impl<S: Store> Supervisor<S> {
                 self.confirmed.insert(place, claim);
             }
             WriterMessage::Report(report) => self.report(report),
-            WriterMessage::Sick { place, reason } => {
+            WriterMessage::Sick { place, reason, sql_state } => {
                 let reason = Failure::fatal(reason).of_sink(&self.settings.name).message;
-                self.log_lines.sick(&place, &reason, "; trying again, other partitions continue");
+                self.log_lines.sick(&place, &reason, sql_state, "; trying again, other partitions continue");
             }
             WriterMessage::Ill(reason) => self.ill(writer, Cause::Database, Some(&reason)),
             WriterMessage::Well => self.ill(writer, Cause::Database, None),

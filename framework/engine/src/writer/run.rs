@@ -69,7 +69,7 @@ pub(crate) enum WriterMessage {
     /// See [`Report`].
     Report(Report),
     /// Why the partition that is reported next does not flow: for people.
-    Sick { place: TopicPartition, reason: String },
+    Sick { place: TopicPartition, reason: String, sql_state: Option<String> },
     /// Nothing of this writer's is written: the database does not answer, or refuses it. For people.
     Ill(String),
     /// It commits again.
@@ -139,6 +139,8 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     trouble: Option<(Instant, Vec<Trouble>)>,
     /// The last failure of an object's own.
     sick: String,
+    /// The SQLSTATE of that failure.
+    sick_state: Option<String>,
     holdings: BufferedCounts,
     last_empty: Moment,
     meters: HashMap<Arc<str>, TopicMeter>,
@@ -440,7 +442,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 self.holdings.stored(place, *offset, *records);
             }
             Report::Gone { place, why: Gone::Sick, .. } => {
-                self.say(WriterMessage::Sick { place: place.clone(), reason: self.sick.clone() });
+                let (reason, sql_state) = (self.sick.clone(), self.sick_state.clone());
+                self.say(WriterMessage::Sick { place: place.clone(), reason, sql_state });
             }
             _ => {}
         }

@@ -12,6 +12,7 @@ mod when;
 use std::collections::BTreeMap;
 use std::fmt;
 
+use oncesink_engine::Failure;
 use serde::Deserialize;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{self, DeserializeOwned, Deserializer, MapAccess, SeqAccess, Visitor};
@@ -56,8 +57,8 @@ impl Keys {
 impl TableKeys for Keys {
     fn sections(&self, topic: &str) -> Vec<(String, Section)> {
         let (path, Sections(sections)) = match self.tables.get(topic) {
-            Some(sections) => (format!("sinks.<name>.tables.{topic:?}"), sections),
-            None => ("sinks.<name>.table".to_owned(), &self.table),
+            Some(sections) => (format!("{}.tables.{topic:?}", Failure::SINK_SECTION), sections),
+            None => (format!("{}.table", Failure::SINK_SECTION), &self.table),
         };
         let name = |nth: usize| {
             if sections.len() == 1 { format!("[{path}]") } else { format!("[[{path}]] number {nth}") }

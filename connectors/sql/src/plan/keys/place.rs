@@ -28,13 +28,14 @@ impl TryFrom<String> for Place {
             ("index", _) => Ok(Self::Index),
             ("schema", _) => Ok(Self::Schema),
             (_, Some(Ok(Path::Value(names)))) => Ok(Self::Row(names)),
-            _ => Path::parse(&text).map(Self::Record).map_err(|error| {
-                match error.starts_with("unknown path") {
-true if text.contains(['(', ' ']) => error + ". Expressions and scripts are not run: compute it in a view, a generated column or a connector of your own",
-true => error + ", row.<field>, index, schema",
-false => error,
-}
-            }),
+            _ => {
+                let more = if text.contains(['(', ' ']) {
+                    ". Expressions and scripts are not run: compute it in a view, a generated column or a connector of your own"
+                } else {
+                    ", row.<field>, index, schema"
+                };
+                Path::parse_or(&text, |message| message + more).map(Self::Record)
+            }
         }
     }
 }

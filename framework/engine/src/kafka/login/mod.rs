@@ -19,7 +19,7 @@ use rdkafka::{ClientConfig, ClientContext};
 use self::keeper::Keeper;
 pub(super) use self::keeper::renew_all;
 pub(crate) use self::method::{KEYS, Login, METHOD, MSK};
-pub(super) use self::token::{NO_TOKEN, NoToken};
+pub(super) use self::token::NoToken;
 use super::ffi::{Owner, WithInlet};
 
 /// A client that is given tokens for as long as it lives, if its login needs any.

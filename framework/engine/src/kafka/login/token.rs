@@ -9,11 +9,8 @@ use jiff::Timestamp;
 
 use super::method::TOKEN_FILE;
 
-/// What the words of a [`NoToken`] begin with.
-pub(in crate::kafka) const NO_TOKEN: &str = "no token: ";
-
 #[derive(Clone, Debug, thiserror::Error)]
-#[error("{NO_TOKEN}{why}")]
+#[error("no token: {why}")]
 pub(in crate::kafka) struct NoToken {
     pub(super) why: String,
     /// Waiting will hardly mend it.

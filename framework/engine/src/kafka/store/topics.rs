@@ -35,7 +35,7 @@ impl Kafka {
         if !self.0.inputs.select(topic) {
             return Ok(());
         }
-        Err(Failure::fatal(format!(
+        Err(Failure::configuration(format!(
             "[sinks.{}.target]: topic {topic} is both an output and an input of this sink, so each record \
              would be copied in an endless loop. Write to another topic, or exclude it from topics",
             self.0.sink
@@ -44,7 +44,7 @@ impl Kafka {
 
     /// The partition count of a topic that records can go to. One that is missing is no record's fault, and is waited for as a table is.
     pub(super) async fn output(&self, topic: &str) -> Result<i32, Failure> {
-        let unnamed = |why| Failure::fatal(format!("[sinks.{}.target]: {why}", self.0.sink));
+        let unnamed = |why| Failure::configuration(format!("[sinks.{}.target]: {why}", self.0.sink));
         crate::topics::check_name(topic).map_err(unnamed)?;
         self.refuse_input(topic)?;
         let properties = || (self.0.properties)().unwrap_or_default();

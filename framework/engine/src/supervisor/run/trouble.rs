@@ -16,7 +16,7 @@ impl<S: Store> Supervisor<S> {
         let (message, wait) = (&bad.message, show_duration(self.settings.foreign_key_wait));
         let reason =
             format!("offset {}: {message}; waiting up to {wait} for the row that it refers to", bad.offset);
-        self.log_lines.sick(&bad.place, &reason, "");
+        self.log_lines.sick(&bad.place, &reason, None, "");
     }
 
     pub(super) fn gone(&mut self, place: &TopicPartition, why: &Gone) {

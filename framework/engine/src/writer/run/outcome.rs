@@ -184,6 +184,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             Class::SickObject | Class::StaleCatalog => {
                 tracing::debug!(class = class.label(), "{failure}");
                 self.sick = failure.to_string();
+                self.sick_state.clone_from(&failure.sql_state);
                 Event::RolledBack { class }
             }
             Class::Transient | Class::WrongServer | Class::Timeout => {

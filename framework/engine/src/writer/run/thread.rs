@@ -72,6 +72,7 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
         schema_wait: None,
         trouble: None,
         sick: String::new(),
+        sick_state: None,
         holdings,
         last_empty: last_empty.clone(),
         meters: HashMap::new(),

@@ -53,10 +53,15 @@ fn endpoint(msk: &Msk) -> String {
 }
 
 fn ask(call: &Call<'_>) -> Result<Credentials, NoToken> {
-    let answer = call.send(|body| element(body, "Code")).map_err(|lack| {
-        // They come with the status of a refusal.
-        let passes = ["(Throttling)", "(IDPCommunicationError)"].iter().any(|code| lack.why.contains(code));
-        if passes { NoToken::away(lack.why) } else { lack }
+    let mut code = None;
+    let answer = call.send(|body| {
+        code = element(body, "Code");
+        code.clone()
+    });
+    let answer = answer.map_err(|lack| match code.as_deref() {
+        // These errors are temporary, although they come with the HTTP status of a refusal.
+        Some("Throttling" | "IDPCommunicationError") => NoToken::away(lack.why),
+        _ => lack,
     })?;
     Credentials::temporary(|name| element(&answer, name), "SessionToken", http::place(call.url))
 }
