@@ -1,8 +1,8 @@
-//! Does the connector keep the promise? `cargo test` asks it, on a database of its own; no Kafka is needed.
+//! Tests that the connector writes each record exactly once. Needs a database, but no Kafka.
 
 use oncesink::testing::{Kit, PostgresTarget};
 
-/// What the kit must know: the tables, the keys, how a record is made, and how what was written is read back.
+/// Gives the kit the tables, the options, a generator of records, and a query that reads the rows back.
 pub(crate) fn kit() -> Kit<PostgresTarget> {
     Kit::postgres()
         .schema(

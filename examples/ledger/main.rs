@@ -1,4 +1,4 @@
-//! A command with a connector of one's own beside the bundled ones: `run`, `check`, `migrate`, metrics, all of it.
+//! The complete oncesink program, with the ledger connector added to the built-in ones.
 
 mod ledger;
 

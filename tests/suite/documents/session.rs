@@ -22,10 +22,10 @@ struct Step<'p> {
     expected: Vec<&'p str>,
 }
 
-/// The block in which `oncesink check` is typed.
-fn session(page: &Page) -> &str {
-    let mut blocks = page.blocks("console").into_iter();
-    blocks.find(|block| block.contains("$ oncesink check")).expect("the session")
+/// The console blocks from `oncesink check` on. The test itself does the preparation that comes before them.
+fn session(page: &Page) -> String {
+    let blocks = page.blocks("console").into_iter();
+    blocks.skip_while(|block| !block.contains("$ oncesink check")).collect()
 }
 
 fn steps(session: &str) -> Vec<Step<'_>> {
@@ -167,7 +167,8 @@ async fn the_session_says_what_is_written() {
     let page = Page::read(PAGE);
     let world = World::new(&page, Servers::shared().await.kafka()).await;
     let mut run: Option<Process> = None;
-    for step in steps(session(&page)) {
+    let session = session(&page);
+    for step in steps(&session) {
         if step.command.starts_with("kill -9 ") {
             run.take().expect("a sink to kill").kill9();
         }

@@ -99,9 +99,10 @@ async fn the_example_of_the_manual_gives_its_rows() {
             .await;
     let records = page.blocks("records boats")[0]
         .lines()
-        .map(|line| Record::to(0).value(line.trim_start_matches("-  ")));
+        .skip(1)
+        .map(|line| Record::to(0).value(line.trim_start_matches("null  ")));
     rig.kafka.produce(&rig.topic, Vec::from_iter(records)).await;
     rig.run_until_end().await;
-    let found = rig.schema.texts("SELECT trim(concat(id, ' | ', name)) FROM made").await;
-    assert_eq!(found.join("\n"), page.blocks("rows boats")[0].trim());
+    let found = rig.schema.texts("SELECT concat(id, '  | ', coalesce(name, 'null')) FROM made").await;
+    assert_eq!(format!("id | name\n{}", found.join("\n")), page.blocks("rows boats")[0].trim());
 }
