@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes a Rust program that names every public item of a crate: interface.py CRATE.json, from rustdoc's JSON.
+"""Writes a Rust program that names every public item of some crates: interface.py CRATE.json..., from rustdoc's JSON.
 
 Each function is called with the types that it has, each struct whose fields are public is made by a full literal and taken apart, each enum is matched without `_`,
 each trait is implemented with all of its methods, and each trait that a type implements is asked of it. What compiles against the crate as it was, and does not against
@@ -26,13 +26,65 @@ ELSEWHERE = {name.split("::")[-1]: name for name in USED} | {name: name for name
 # Of the language or the derives, and named by nobody.
 UNNAMED = {"StructuralPartialEq", "Drop", "Unpin", "Freeze", "RefUnwindSafe", "UnwindSafe", "UnsafeUnpin"}
 
+# Crates that programs do not depend on. Their items are public only where another crate re-exports them.
+INTERNAL = {"oncesink_engine", "oncesink_sql"}
+# The members of rustdoc's JSON that hold the numbers of items.
+NUMBERED = {"id", "root", "items", "impls", "implementations", "fields", "variants", "tuple"}
+
+
+def without_hidden(index):
+    """Removes what is `#[doc(hidden)]`. The items of a hidden module stay, because a public path may re-export them."""
+    hidden = {number for number, item in index.items() if "doc(hidden)" in str(item["attrs"])}
+    for item in index.values():
+        inner = next(iter(item["inner"].values()))
+        if not isinstance(inner, dict):
+            continue
+        for key in {"items", "impls"} & inner.keys():
+            inner[key] = [one for one in inner[key] if one not in hidden]
+        if "struct" in item["inner"] and "plain" in inner["kind"]:
+            plain = inner["kind"]["plain"]
+            plain["has_stripped_fields"] |= not hidden.isdisjoint(plain["fields"])
+            plain["fields"] = [one for one in plain["fields"] if one not in hidden]
+    return {number: item for number, item in index.items() if number not in hidden}
+
+
+def link(crates):
+    """Merges the JSON of several crates into one, in which a re-export leads to the item that it names."""
+    defined = {}
+    for nth, data in enumerate(crates):
+        for number, summary in data["paths"].items():
+            if summary["crate_id"] == 0 and number in data["index"]:
+                defined[summary["kind"], *summary["path"]] = f"{nth}:{number}"
+    index, paths, roots = {}, {}, []
+    for nth, data in enumerate(crates):
+        foreign = {
+            number: defined.get((summary["kind"], *summary["path"]))
+            for number, summary in data["paths"].items()
+            if summary["crate_id"] != 0
+        }
+
+        def renumbered(value, key, nth=nth, foreign=foreign):
+            if isinstance(value, dict):
+                return {name: renumbered(one, name) for name, one in value.items()}
+            if isinstance(value, list):
+                return [renumbered(one, key) for one in value]
+            if isinstance(value, int) and key in NUMBERED:
+                return foreign.get(str(value)) or f"{nth}:{value}"
+            return value
+
+        index |= {f"{nth}:{number}": renumbered(item, None) for number, item in data["index"].items()}
+        paths |= {f"{nth}:{number}": summary for number, summary in data["paths"].items()}
+        roots.append(renumbered(data["root"], "root"))
+    return without_hidden(index), paths, [root for root in roots if index[root]["name"] not in INTERNAL]
+
 
 class Crate:
-    def __init__(self, data):
-        self.index, self.paths, self.root = data["index"], data["paths"], str(data["root"])
+    def __init__(self, index, paths, roots):
+        self.index, self.paths = index, paths
         self.public, self.lines, self.left_out, self.names, self.used = {}, [], [], set(), set()
         self.order = []
-        self.walk(self.root, [self.index[self.root]["name"]])
+        for root in roots:
+            self.enter(root, [index[root]["name"]])
 
     def item(self, number):
         return self.index.get(str(number))
@@ -55,7 +107,7 @@ class Crate:
                 if inner["id"] is not None:
                     self.public.setdefault(str(inner["id"]), "::".join(path + [inner["name"]]))
             return
-        self.enter(number, path if str(number) == self.root else path + [item["name"]])
+        self.enter(number, path + [item["name"]])
 
     def enter(self, number, path):
         item, number = self.item(number), str(number)
@@ -89,6 +141,8 @@ class Crate:
             if full[-1] in ELSEWHERE:
                 self.used.add(ELSEWHERE[full[-1]])
                 return full[-1]
+        if full[0].startswith(("oncesink", "rdkafka")) and "::".join(full) not in FOREIGN:
+            raise ValueError(f"{'::'.join(full)} has no public path")
         return FOREIGN.get("::".join(full)) or "::".join(full)
 
     def arguments(self, args, elided):
@@ -197,7 +251,7 @@ class Crate:
 
     # Lines of the program.
 
-    own = None
+    own = number = None
 
     def name(self, *parts):
         text = re.sub(r"\W+", "_", "_".join(parts)).strip("_").lower()
@@ -211,18 +265,20 @@ class Crate:
         seen = set()
         for number, name in self.order:
             if number == "use":
-                self.lines.append(f"pub use {name};")
+                self.lines.append(f"pub use {name} as {self.name('path', name)};")
                 continue
             item = self.item(number)
             if number in seen:
                 self.lines.append(f"pub use {name} as {self.name('path', name)};" if "macro" not in item["inner"] else f"pub use {name};")
                 continue
             seen.add(number)
+            self.number = number
             kind, inner = next(iter(item["inner"].items()))
             try:
                 getattr(self, f"a_{kind}", self.another)(name, item, inner)
             except (ValueError, KeyError, AttributeError, TypeError) as error:
                 self.left_out.append(f"{name}: {error!r}")
+                self.lines.append(f"pub use {name} as {self.name('path', name)};")
         return self.lines
 
     def another(self, name, item, inner):
@@ -243,7 +299,8 @@ class Crate:
     a_static = a_constant
 
     def a_type_alias(self, name, item, inner):
-        params, names, where = self.generics(inner["generics"])
+        params, _, where = self.generics(inner["generics"])
+        names = [one["name"] for one in inner["generics"]["params"]]
         own = name + (f"<{', '.join(names)}>" if names else "")
         self.lines.append(f"pub fn {self.name(name)}<{', '.join(params)}>(it: {own}) -> {self.type(inner['type'])}{where} {{ it }}")
 
@@ -340,7 +397,10 @@ class Crate:
             one = self.item(number)["inner"]["impl"]
             if one["blanket_impl"] or one["is_negative"] or one["is_synthetic"] and one["generics"]["params"]:
                 continue
-            trait = one["trait"]
+            trait, target = one["trait"], one["for"].get("resolved_path")
+            # rustdoc also lists implementations for other types that only mention this one.
+            if target and self.public.get(str(target["id"])) != self.public[self.number]:
+                continue
             self.own = self.type(one["for"])
             if trait is None:
                 for child in one["items"]:
@@ -353,13 +413,19 @@ class Crate:
                     else:
                         self.left_out.append(f"{name}::{method['name']}: {kind}")
             elif trait["path"].split("::")[-1] not in UNNAMED:
-                bound = self.named(trait, "'static")
+                try:
+                    bound = self.named(trait, "'static")
+                except ValueError as error:
+                    self.left_out.append(f"{name}: {error!r}")
+                    continue
                 params, _, where = self.generics(one["generics"])
                 if not one["generics"]["params"]:
                     plain.append(bound)
                 elif all("lifetime" in param["kind"] for param in one["generics"]["params"]) and "'" not in bound:
                     lives = ", ".join(param["name"] for param in one["generics"]["params"])
                     self.lines.append(f"pub fn {self.name(name, 'is', trait['path'])}<{lives}>() {{ fn is<T: {bound}>() {{}} is::<{self.own}>() }}")
+                elif "Deserialize" in bound and "<" in own:
+                    self.left_out.append(f"{name}: Deserialize with type parameters")
                 elif "Deserialize" in bound:
                     plain.append("serde::de::DeserializeOwned")
                 elif "<" not in bound:
@@ -411,6 +477,7 @@ SELF = {"self: &Self": "&self", "self: &mut Self": "&mut self", "self: Self": "s
 FOREIGN = {
     "serde_json::value::Value": "serde_json::Value",
     "sqlx_core::error::Error": "oncesink::sqlx::Error",
+    "sqlx_core::error::DatabaseError": "oncesink::sqlx::error::DatabaseError",
     "sqlx_core::executor::Executor": "oncesink::sqlx::Executor",
     "sqlx_postgres::connection::PgConnection": "oncesink::sqlx::PgConnection",
     "sqlx_sqlite::connection::SqliteConnection": "oncesink::sqlx::SqliteConnection",
@@ -419,29 +486,26 @@ FOREIGN = {
     "tokio::sync::mpsc::unbounded::UnboundedSender": "tokio::sync::mpsc::UnboundedSender",
     "uuid::Uuid": "oncesink::Uuid",
 }
-ASSOCIATED = {"Store": "Own"}
+ASSOCIATED = {"Store": "Own", "Config": "oncesink::relay::OutboxKeys"}
 VALUES = {"&'static str": '""', "&'static [&'static str]": "&[]", "oncesink::Statements": "oncesink::Statements::Foreign"}
 
-HEAD = """//! Every public item of a version by its path, as a program of then may use it. Written by interface.py.
+HEAD = """//! Every public item of a version by its path, as a program of that time may use it. Written by interface.py.
 
 #![allow(clippy::all, deprecated, missing_docs, unused_imports, unused_parens, unused_variables)]
 """
 
 
 def main():
-    lines, used = [], set()
+    crates = []
     for name in sys.argv[1:]:
         with open(name, encoding="utf-8") as file:
-            crate = Crate(json.load(file))
-        lines += crate.write()
-        used |= crate.used
-        for number, public in crate.public.items():
-            if number in crate.paths:
-                FOREIGN["::".join(crate.paths[number]["path"])] = public
-        print("\n".join(crate.left_out), file=sys.stderr)
+            crates.append(json.load(file))
+    crate = Crate(*link(crates))
+    lines, used = crate.write(), crate.used
+    print("\n".join(crate.left_out), file=sys.stderr)
     print(HEAD)
     print("\n".join(f"use {name};" for name in sorted(used) if "::" in name))
-    print("\n/// Implements every public trait.\n#[derive(Debug)]\npub struct Own;")
+    print("\n/// Implements every public trait.\n#[derive(Debug, serde::Deserialize)]\npub struct Own;")
     print("\n".join(lines))
 
 

@@ -1,3 +1,4 @@
 //! Programs that name everything public, each of one version.
 
+pub mod at_05516f1;
 pub mod at_70e146e;

@@ -2,19 +2,20 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use oncesink::metrics::{Kind, LIST, PartitionSeries, render};
+use oncesink::metrics::{Kind, PartitionSeries, catalog, render};
 use oncesink_cli::Exit;
 use oncesink_test_support::process::Launch;
 use serde_json::Value;
 
+use crate::events::Events;
 use crate::place::PATIENCE;
 use crate::programs::program;
 use crate::session::Session;
 
 /// The list has nothing that is not there any more. With `ONCESINK_RELEASED`, which names the version that is being released, what is new is added to it.
-fn compare(name: &str, now: &BTreeSet<String>) {
+pub(crate) fn compare(name: &str, now: &BTreeSet<String>) {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("lists").join(name);
     let text = fs::read_to_string(&path).unwrap_or_default();
     let listed: BTreeSet<String> = text.lines().map(str::to_owned).collect();
@@ -75,10 +76,29 @@ async fn answers_for_machines_exit_codes_and_routes_stay() {
     compare("answers", &session.said);
 }
 
-/// A file with every key of then, and what each comes to.
+#[tokio::test(flavor = "multi_thread")]
+async fn answers_about_dead_letters_the_inbox_and_the_relay_stay() {
+    let mut events = Events::new("postgres", oncesink_test_support::unique("released")).await;
+    events.whole().await;
+    compare("answers-events", &events.said);
+}
+
+/// Each `every-key*.toml` still resolves to the values in the list of the same name.
 #[tokio::test(flavor = "multi_thread")]
 async fn every_key_of_the_file_stays() {
-    let file = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("every-key.toml");
+    let mut files = 0;
+    for entry in fs::read_dir(env!("CARGO_MANIFEST_DIR")).expect("the folder") {
+        let file = entry.expect("an entry").path();
+        let name = file.file_stem().and_then(|stem| stem.to_str()).expect("a name");
+        if name.starts_with("every-key") {
+            compare(name, &resolved(&file).await);
+            files += 1;
+        }
+    }
+    assert!(files > 0);
+}
+
+async fn resolved(file: &Path) -> BTreeSet<String> {
     let text = fs::read_to_string(file).expect("the file");
     let launch = Launch::new(program("ledger")).file("oncesink.toml", &text).env("PASSWORD", "x");
     let (code, lines) = launch.args(["config", "--resolved", "--json"]).run(PATIENCE).await;
@@ -89,12 +109,17 @@ async fn every_key_of_the_file_stays() {
         format!("{} = {}", path.join("."), key["value"])
     };
     let keys: Vec<Value> = serde_json::from_str(&lines[0].text).expect("a list");
-    compare("every-key", &keys.iter().map(told).collect());
+    keys.iter().map(told).collect()
+}
+
+#[test]
+fn reason_codes_stay() {
+    compare("reason-codes", &oncesink::BadRecord::codes().map(str::to_owned).collect());
 }
 
 #[test]
 fn metrics_and_their_labels_stay() {
-    let listed = LIST.iter().map(|metric| {
+    let listed = catalog().into_iter().flat_map(|(_, metrics)| metrics).map(|metric| {
         let kind = match metric.kind {
             Kind::Counter => "counter",
             Kind::Gauge => "gauge",

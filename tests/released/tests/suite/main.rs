@@ -1,6 +1,9 @@
 //! What was written against earlier versions, and what they stored, against this one. See README.md.
 
+mod answers;
 mod command;
+mod events;
+mod offline;
 mod place;
 mod programs;
 mod session;

@@ -16,6 +16,10 @@ pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
 const OF_THE_TOOL: [&str; 7] =
     ["--", "/*", "SET ", "SELECT pg_catalog.set_config", "\\", "CREATE SCHEMA", "PRAGMA"];
 
+/// The statements that create the views of a MySQL database.
+const MYSQL_VIEWS: &str = "SELECT CAST(CONCAT('CREATE SQL SECURITY ', security_type, ' VIEW `', table_name, '` AS ', \
+                           view_definition, ';') AS CHAR) FROM information_schema.views WHERE table_schema = DATABASE()";
+
 /// The kinds of the bundled sinks.
 pub(crate) const KINDS: [&str; 3] = ["postgres", "mysql", "sqlite"];
 
@@ -55,7 +59,7 @@ impl Place {
     }
 
     /// Everything in it, as the database's own tool writes it.
-    pub(crate) fn dump(&self) -> String {
+    pub(crate) async fn dump(&self) -> String {
         let mut tool = match self.kind {
             "postgres" => {
                 let mut tool = Command::new("pg_dump");
@@ -75,7 +79,10 @@ impl Place {
                     "--create-options",
                     "--compact",
                     "--complete-insert",
+                    "--hex-blob",
                 ]);
+                // The tool writes a view inside of comments. It is added below instead.
+                tool.arg(format!("--ignore-table={name}.oncesink_complete_until"));
                 tool.args([format!("--host={host}"), format!("--port={port}"), format!("--user={user}")]);
                 tool.args([&format!("--password={password}"), name]);
                 tool
@@ -93,7 +100,12 @@ impl Place {
             .lines()
             .filter(|line| !line.is_empty() && !OF_THE_TOOL.iter().any(|word| line.starts_with(word)));
         // The server's default, which MariaDB does not know.
-        lines.map(|line| format!("{}\n", line.replace(" COLLATE=utf8mb4_0900_ai_ci", ""))).collect()
+        let mut lines = Vec::from_iter(lines.map(|line| line.replace(" COLLATE=utf8mb4_0900_ai_ci", "")));
+        if self.kind == "mysql" {
+            lines = lines.iter().map(|line| with_readable_literals(line)).collect();
+            lines.extend(self.database.lines(MYSQL_VIEWS).await);
+        }
+        lines.iter().map(|line| format!("{line}\n")).collect()
     }
 
     pub(crate) async fn load(&self, text: &str) {
@@ -102,7 +114,28 @@ impl Place {
 
     /// Bytes as they are written here.
     pub(crate) fn bytes(&self, text: &str) -> String {
-        let digits: String = text.bytes().map(|byte| format!("{byte:02x}")).collect();
+        let digits = to_hex(text.as_bytes());
         if self.kind == "postgres" { format!("'\\x{digits}'::bytea") } else { format!("x'{digits}'") }
     }
+}
+
+pub(crate) fn to_hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+pub(crate) fn from_hex(digits: &str) -> Option<Vec<u8>> {
+    (0..digits.len()).step_by(2).map(|at| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok()).collect()
+}
+
+/// Turns the hexadecimal literals of a MySQL dump into strings where they hold plain text, so that the names in
+/// them can be replaced by placeholders.
+fn with_readable_literals(line: &str) -> String {
+    let is_plain = |byte: &u8| byte.is_ascii_graphic() && !b"'\\".contains(byte);
+    let readable = |piece: &str| {
+        let digits = piece.strip_prefix("0x")?.trim_end_matches([',', ')']);
+        let text = String::from_utf8(from_hex(digits).filter(|bytes| bytes.iter().all(is_plain))?).ok()?;
+        Some(format!("'{text}'{}", &piece[2 + digits.len()..]))
+    };
+    let pieces = line.split_inclusive(['(', ',', ')']);
+    pieces.map(|piece| readable(piece).unwrap_or_else(|| piece.to_owned())).collect()
 }

@@ -127,11 +127,28 @@ async fn a_procedure_in_the_transaction_on_mysql() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_connector_from_kafka_to_kafka() {
+    let kafka = Servers::shared().await.kafka();
+    let (orders, totals) = (kafka.topic("orders", 1).await, kafka.topic("totals", 1).await);
+    kafka.produce(&orders, [Record::to(0).value(r#"{"customer":"ada","cents":[250,1200]}"#)]).await;
+    run("totals", &ALL, &orders, &format!("kind = \"totals\", topic = {totals:?}")).await;
+    kafka.wait_decided(&totals).await;
+    let written = kafka.read_committed(&totals).await;
+    let written = Vec::from_iter(written.iter().map(|record| (record.key_text(), record.value_text())));
+    assert_eq!(written, [("ada", "1450")]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_store_without_a_database() {
+    file_store("file_store").await;
+    file_store("file_store_05516f1").await;
+}
+
+async fn file_store(program: &str) {
     let (topic, place) = movements("sqlite").await;
     let folder = PathBuf::from(&place.url["sqlite://".len()..]).with_file_name("archive");
     let target = format!("kind = \"lines\", url = \"lines://{}\", largest_line = 1000", folder.display());
-    run("file_store", &ALL, &topic, &target).await;
+    run(program, &ALL, &topic, &target).await;
     let files = std::fs::read_dir(folder.join("data")).expect("the lines");
     let lines = files
         .map(|file| std::fs::read_to_string(file.expect("a file").path()).expect("a text").lines().count());

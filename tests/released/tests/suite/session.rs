@@ -9,6 +9,7 @@ use oncesink_test_support::scrape::Http;
 use oncesink_test_support::{Servers, eventually_within};
 use serde_json::Value;
 
+use crate::answers::{ask, members, output};
 use crate::place::{PATIENCE, Place};
 
 /// Partitions of each topic.
@@ -85,26 +86,15 @@ impl Session {
         launch.args(words.split(' ')).env("RUST_LOG", "info").env("USER", "somebody")
     }
 
-    /// Runs a verb, and gives what it prints.
+    /// Runs a command and returns its standard output.
     pub(crate) async fn run(&self, line: &str, code: i32) -> String {
-        let (ended, lines) = self.launch(line).run(PATIENCE).await;
-        assert_eq!(ended, code, "{line}: {lines:#?}");
-        let out = lines.iter().filter(|line| line.stream == oncesink_test_support::process::Stream::Out);
-        out.map(|line| format!("{}\n", line.text)).collect()
+        output(self.launch(line), line, code).await
     }
 
-    /// The same with `--json`; notes the members of the answer.
+    /// Runs a command with `--json` and notes the members of the answer.
     async fn ask(&mut self, line: &str, code: i32) -> Value {
-        let text = self.run(&format!("{line} --json"), code).await;
-        let answer: Value =
-            serde_json::from_str(&text).unwrap_or_else(|error| panic!("{line}: {error}: {text}"));
-        let verb: String =
-            line.split(' ').take_while(|word| !word.contains('@')).collect::<Vec<_>>().join(" ");
-        self.said.insert(format!("{verb}: exit {code}"));
-        let mut found = Vec::new();
-        members(&answer, "", &mut found);
-        self.said.extend(found.iter().map(|member| format!("{verb}: {member}")));
-        answer
+        let launch = self.launch(line);
+        ask(&mut self.said, launch, line, code).await
     }
 
     /// Everything from the first `check` on.
@@ -205,19 +195,4 @@ impl Session {
 
 const fn id(partition: i32, offset: i64) -> i64 {
     partition as i64 * 1000 + offset
-}
-
-/// The paths of a value's members: `checks[].ok`.
-fn members(value: &Value, path: &str, found: &mut Vec<String>) {
-    match value {
-        Value::Object(object) => {
-            for (name, value) in object {
-                let path = if path.is_empty() { name.clone() } else { format!("{path}.{name}") };
-                members(value, &path, found);
-                found.push(path);
-            }
-        }
-        Value::Array(array) => array.iter().for_each(|value| members(value, &format!("{path}[]"), found)),
-        _ => {}
-    }
 }

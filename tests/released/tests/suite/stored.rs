@@ -1,10 +1,11 @@
 //! Databases that earlier versions filled, each a folder in `stored/`: opened whole, and gone on with.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
+use crate::events::Events;
 use crate::place::KINDS;
 use crate::session::{AFTER, BEFORE, Session};
 
@@ -28,20 +29,32 @@ fn holds(now: &Value, before: &Value) -> bool {
     }
 }
 
-async fn open_and_go_on(kind: &'static str) {
+fn versions() -> Vec<PathBuf> {
     let versions: Vec<PathBuf> = fs::read_dir(folder("stored"))
         .expect("the folder")
         .map(|entry| entry.expect("an entry").path())
         .collect();
     assert!(!versions.is_empty());
-    for version in versions {
+    versions
+}
+
+/// Reads a stored text and puts the names of this test in place of its placeholders.
+fn read(file: &Path, words: &[(String, String)]) -> String {
+    let text = fs::read_to_string(file).expect("a text");
+    words.iter().fold(text, |text, (word, here)| text.replace(word, here))
+}
+
+/// Stores a text with placeholders in place of the names of this test.
+fn write(file: &Path, text: String, words: &[(String, String)]) {
+    fs::write(file, words.iter().fold(text, |text, (word, here)| text.replace(here, word))).expect("writing");
+}
+
+async fn open_and_go_on(kind: &'static str) {
+    for version in versions() {
         let mut session = Session::new(kind).await;
         session.produce(BEFORE, AFTER).await;
         let words = session.words().await;
-        let read = |name: &str| {
-            let text = fs::read_to_string(version.join(name)).expect("a text");
-            words.iter().fold(text, |text, (word, here)| text.replace(word, here))
-        };
+        let read = |name: &str| read(&version.join(name), &words);
         session.place.load(&read(&format!("{kind}.sql"))).await;
 
         let before: Value = serde_json::from_str(&read(&format!("{kind}.status.json"))).expect("JSON");
@@ -69,10 +82,33 @@ async fn open_and_go_on(kind: &'static str) {
     }
 }
 
+async fn continue_with_events(kind: &'static str) {
+    let dump = format!("{kind}.events.sql");
+    // The first release had neither an inbox nor a relay.
+    let versions = Vec::from_iter(versions().into_iter().filter(|version| version.join(&dump).exists()));
+    assert!(!versions.is_empty());
+    for version in versions {
+        let events = Events::with_stored_group(kind).await;
+        if events.has_relay() {
+            events.restore_ledger(&read(&version.join(format!("{kind}.events.ledger")), &[])).await;
+        }
+        events.place.load(&read(&version.join(&dump), &events.words().await)).await;
+        events.continue_inbox().await;
+        if events.has_relay() {
+            events.continue_relay().await;
+        }
+    }
+}
+
 mod postgres {
     #[tokio::test(flavor = "multi_thread")]
     async fn a_database_of_earlier_versions_opens_whole_and_goes_on() {
         super::open_and_go_on("postgres").await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn the_inbox_and_the_relay_of_earlier_versions_continue() {
+        super::continue_with_events("postgres").await;
     }
 }
 
@@ -81,12 +117,22 @@ mod mysql {
     async fn a_database_of_earlier_versions_opens_whole_and_goes_on() {
         super::open_and_go_on("mysql").await;
     }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn the_inbox_and_the_relay_of_earlier_versions_continue() {
+        super::continue_with_events("mysql").await;
+    }
 }
 
 mod sqlite {
     #[tokio::test(flavor = "multi_thread")]
     async fn a_database_of_earlier_versions_opens_whole_and_goes_on() {
         super::open_and_go_on("sqlite").await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn the_inbox_of_earlier_versions_continues() {
+        super::continue_with_events("sqlite").await;
     }
 }
 
@@ -102,9 +148,15 @@ async fn record() {
         session.whole().await;
         let status = serde_json::to_string_pretty(&session.status().await).expect("JSON");
         let words = session.words().await;
-        for (file, text) in [("sql", session.place.dump()), ("status.json", status)] {
-            let text = words.iter().fold(text, |text, (word, here)| text.replace(here, word));
-            fs::write(version.join(format!("{kind}.{file}")), text).expect("writing");
+        let file = |end: &str| version.join(format!("{kind}.{end}"));
+        write(&file("sql"), session.place.dump().await, &words);
+        write(&file("status.json"), status, &words);
+
+        let mut events = Events::with_stored_group(kind).await;
+        events.whole().await;
+        write(&file("events.sql"), events.place.dump().await, &events.words().await);
+        if events.has_relay() {
+            write(&file("events.ledger"), events.publish_and_dump_ledger().await, &[]);
         }
     }
 }

@@ -1,0 +1,244 @@
+//! The directory: its newest manifest, and the one way to the next.
+//!
+//! Invariant: manifest N+1 is made only of what N says, only where no N+1 stands, and only after everything that it names was synced. So whoever was overtaken,
+//! for however long he was frozen and wherever, finds the number taken and looks again.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+
+use oncesink::{Class, Failure, Uuid, command_hints};
+
+use super::disk::Disk;
+use super::manifest::{Added, Manifest};
+
+/// A directory of manifests and data files.
+pub(super) struct Directory {
+    path: PathBuf,
+    pub(super) disk: Disk,
+    /// Number and attempt of the newest manifest that was seen; none before the first look. Held while a step is made: steps of one process take turns.
+    seen: Mutex<Option<Seen>>,
+}
+
+type Seen = (u64, Uuid);
+
+/// A step that may not have been made.
+pub(super) enum Undone {
+    /// It was not.
+    Before(Failure),
+    /// It may have been: the next manifest tells.
+    Unknown(Failure),
+}
+
+impl From<Undone> for Failure {
+    fn from(undone: Undone) -> Self {
+        match undone {
+            Undone::Before(failure) | Undone::Unknown(failure) => failure,
+        }
+    }
+}
+
+impl Directory {
+    pub(super) fn new(path: PathBuf, disk: Disk) -> Self {
+        Self { path, disk, seen: Mutex::new(None) }
+    }
+
+    pub(super) fn shown(&self) -> String {
+        self.path.display().to_string()
+    }
+
+    fn folder(&self, name: &str) -> PathBuf {
+        self.path.join(name)
+    }
+
+    pub(super) fn data_file(&self, name: &str) -> PathBuf {
+        self.folder("data").join(name)
+    }
+
+    fn manifest(&self, number: u64) -> PathBuf {
+        self.folder("manifests").join(format!("{number:020}.json"))
+    }
+
+    /// Makes the folders and the first manifest, unless they are there; answers whether it did.
+    pub(super) fn make(&self) -> Result<bool, Failure> {
+        for name in ["manifests", "data", "pending"] {
+            fs::create_dir_all(self.folder(name)).map_err(|error| failed(&self.folder(name), error))?;
+        }
+        for folder in [Some(&*self.path), self.path.parent()].into_iter().flatten() {
+            let folder = if folder == Path::new("") { Path::new(".") } else { folder };
+            self.disk.sync_folder(folder).map_err(|error| failed(folder, error))?;
+        }
+        let first = Manifest { number: 1, attempt: Uuid::new_v4(), ..Manifest::default() };
+        Ok(self.create(&first)?)
+    }
+
+    /// Looks whether the directory is there and may be written.
+    pub(super) fn verify(&self) -> Result<(), Failure> {
+        self.newest()?;
+        for name in ["data", "pending"] {
+            // One that is left behind is collected, as a manifest of a number long taken.
+            let path = self.folder(name).join(format!("0-probe-{}", Uuid::new_v4()));
+            let probed = self.disk.write(&path, b"").and_then(|()| self.disk.remove(&path));
+            probed.map_err(|error| Failure {
+                class: Class::Fatal,
+                ..failed(&path, error).context("the directory cannot be written by this user")
+            })?;
+        }
+        Ok(())
+    }
+
+    /// The newest manifest.
+    pub(super) fn newest(&self) -> Result<Manifest, Failure> {
+        self.look(&mut self.seen.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// From the last one seen on, one by one. If that is not there any more, somebody restored the directory, and what stands now counts.
+    fn look(&self, seen: &mut Option<Seen>) -> Result<Manifest, Failure> {
+        let known = match seen.take() {
+            Some((number, attempt)) => self.read(number)?.filter(|stands| stands.attempt == attempt),
+            None => None,
+        };
+        let mut newest = match known {
+            Some(known) => known,
+            None => self.last_listed()?,
+        };
+        while let Some(next) = self.read(newest.number + 1)? {
+            newest = next;
+        }
+        *seen = Some((newest.number, newest.attempt));
+        Ok(newest)
+    }
+
+    /// The first look.
+    fn last_listed(&self) -> Result<Manifest, Failure> {
+        let none = || {
+            Failure::fatal(format!(
+                "{}: no manifest is there. Run: {}",
+                self.shown(),
+                command_hints::command("migrate")
+            ))
+        };
+        let numbers = match self.list("manifests") {
+            Ok(names) => names.iter().filter_map(|name| name.strip_suffix(".json")?.parse().ok()).collect(),
+            Err(error) if error.kind() == ErrorKind::NotFound => BTreeSet::<u64>::new(),
+            Err(error) => return Err(failed(&self.folder("manifests"), error)),
+        };
+        let last = numbers.last().copied().ok_or_else(none)?;
+        if numbers.len() as u64 != last {
+            return Err(Failure::fatal(format!(
+                "{}: a manifest below number {last} is missing: restore the directory as a whole",
+                self.shown()
+            )));
+        }
+        self.read(last)?.ok_or_else(none)
+    }
+
+    pub(super) fn read(&self, number: u64) -> Result<Option<Manifest>, Failure> {
+        let path = self.manifest(number);
+        let bytes = match fs::read(&path) {
+            Ok(bytes) => bytes,
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+            Err(error) => return Err(failed(&path, error)),
+        };
+        match serde_json::from_slice::<Manifest>(&bytes) {
+            Ok(manifest) if manifest.number == number => Ok(Some(manifest)),
+            _ => Err(Failure::fatal(format!(
+                "{} is damaged: restore the directory as a whole, with its offsets",
+                path.display()
+            ))),
+        }
+    }
+
+    /// Makes the next manifest by `change`, which decides by what stands and may be asked again: once for every step of somebody else that came before. One that
+    /// refuses, or changes nothing, makes none.
+    pub(super) fn step<T, E>(
+        &self,
+        mut change: impl FnMut(&mut Manifest) -> Result<T, E>,
+    ) -> Result<Result<T, E>, Undone> {
+        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+        loop {
+            let stands = self.look(&mut seen).map_err(Undone::Before)?;
+            let number = stands.number + 1;
+            let mut next = Manifest { added: Added::default(), ..stands };
+            let unchanged = next.clone();
+            let answer = match change(&mut next) {
+                Err(refused) => return Ok(Err(refused)),
+                Ok(answer) if next == unchanged => return Ok(Ok(answer)),
+                Ok(answer) => answer,
+            };
+            (next.number, next.attempt) = (number, Uuid::new_v4());
+            if self.create(&next)? {
+                return Ok(Ok(answer));
+            }
+        }
+    }
+
+    /// Gives a manifest its number; answers whether that was free.
+    fn create(&self, manifest: &Manifest) -> Result<bool, Undone> {
+        let name = self.manifest(manifest.number);
+        let pending = self.folder("pending").join(format!("{:020}-{}", manifest.number, manifest.attempt));
+        let before = |error| Undone::Before(failed(&pending, error));
+        let bytes = serde_json::to_vec(manifest).map_err(|error| before(error.into()))?;
+        self.disk.write(&pending, &bytes).map_err(before)?;
+        let unknown = |error| Undone::Unknown(failed(&name, error));
+        let linked = self.disk.link(&pending, &name).map_err(unknown)?;
+        // On a network file system "taken" may be the answer to a link that was made and asked for again.
+        let mine = linked || {
+            let stands = self.read(manifest.number).map_err(Undone::Unknown)?;
+            stands.is_some_and(|stands| stands.attempt == manifest.attempt)
+        };
+        if mine {
+            self.disk.sync_folder(&self.folder("manifests")).map_err(unknown)?;
+        }
+        // What is left behind is collected at a start.
+        let _ = self.disk.remove(&pending);
+        Ok(mine)
+    }
+
+    /// Removes what killed processes left: data files that no manifest names or ever will, and manifests whose number was taken. Beside other processes: a data
+    /// file bears the token of an owner in its name, and while that owner may still commit, its token stands in the newest manifest.
+    pub(super) fn collect(&self) -> Result<usize, Failure> {
+        let listed = |folder: &str| self.list(folder).map_err(|error| failed(&self.folder(folder), error));
+        // Listed before the manifests are read: what is made afterwards is not looked at.
+        let (data, pending) = (listed("data")?, listed("pending")?);
+        let newest = self.newest()?;
+        let mut named = BTreeSet::new();
+        if data.iter().any(|name| !may_commit(&newest, name)) {
+            for number in 1..=newest.number {
+                named.extend(
+                    self.read(number)?.and_then(|manifest| manifest.added.file).map(|file| file.name),
+                );
+            }
+        }
+        let orphans = data.iter().filter(|name| !may_commit(&newest, name) && !named.contains(*name));
+        let late = |name: &&String| {
+            let number = name.split('-').next().and_then(|number| number.parse::<u64>().ok());
+            number.is_some_and(|number| number <= newest.number)
+        };
+        let gone: Vec<PathBuf> = orphans
+            .map(|name| self.data_file(name))
+            .chain(pending.iter().filter(late).map(|name| self.folder("pending").join(name)))
+            .collect();
+        for path in &gone {
+            self.disk.remove(path).map_err(|error| failed(path, error))?;
+        }
+        Ok(gone.len())
+    }
+
+    fn list(&self, folder: &str) -> io::Result<Vec<String>> {
+        let names = fs::read_dir(self.folder(folder))?.map(|entry| Ok(entry?.file_name().into_string().ok()));
+        names.filter_map(io::Result::transpose).collect()
+    }
+}
+
+/// Whether the owner that wrote a data file may still have it named by a manifest.
+fn may_commit(newest: &Manifest, name: &str) -> bool {
+    name.get(..36).is_some_and(|token| newest.bears(token))
+}
+
+/// Waiting may mend it: a full disk, a network share that is away.
+pub(super) fn failed(path: &Path, error: io::Error) -> Failure {
+    Failure::new(Class::Transient, format!("{}: {error}", path.display())).with_source(error)
+}
