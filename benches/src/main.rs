@@ -85,7 +85,7 @@ async fn main() -> std::process::ExitCode {
         }
     };
     let figures = measure(&asked).await;
-    let report = Report { figures };
+    let report = Report { figures, profile: process::profile() };
     eprintln!("\n{}", report.table());
     let json = report.json();
     if let Some(file) = &asked.json

@@ -27,6 +27,13 @@ pub(crate) fn built() -> PathBuf {
     sibling("oncesink")
 }
 
+/// The Cargo profile of that command, which is the name of the folder that it was built in.
+pub(crate) fn profile() -> String {
+    let command = built();
+    let folder = command.parent().and_then(Path::file_name).expect("the folder of the command");
+    if folder == "debug" { "dev".to_owned() } else { folder.to_string_lossy().into_owned() }
+}
+
 fn command(binary: &Path, config: &str, args: &[&str]) -> Launch {
     let mut all = vec!["--config", "oncesink.toml"];
     all.extend(args);

@@ -42,6 +42,9 @@ pub(crate) const NAMES: [&str; 36] = [
     "inbox",
 ];
 
+/// The target of a figure that is only reported.
+pub(crate) const NO_TARGET: &str = "none";
+
 /// One ratio, and what it is to be.
 pub(crate) struct Figure {
     pub(crate) name: &'static str,
@@ -49,7 +52,7 @@ pub(crate) struct Figure {
     pub(crate) against: &'static str,
     /// One ratio for each round.
     pub(crate) ratios: Vec<f64>,
-    /// `>= x` or `<= x`.
+    /// `>= x`, `<= x` or [`NO_TARGET`].
     pub(crate) target: &'static str,
     /// An earlier build: for people only, the program's own list has one figure of a name.
     pub(crate) base: bool,
@@ -63,6 +66,7 @@ struct Line<'f> {
     against: &'f str,
     ratio: f64,
     target: &'f str,
+    profile: &'f str,
     command: String,
 }
 
@@ -76,17 +80,23 @@ impl Figure {
 
 pub(crate) struct Report {
     pub(crate) figures: Vec<Figure>,
+    /// The Cargo profile that the measured command was built with.
+    pub(crate) profile: String,
 }
 
 impl Report {
     pub(crate) fn table(&self) -> String {
         let mut table = format!(
-            "{:<22} {:>7} {:>15}  {:<8} {:<4} {}\n",
-            "name", "ratio", "min..max", "target", "met", "against"
+            "cargo profile: {}\n{:<22} {:>7} {:>15}  {:<8} {:<4} {}\n",
+            self.profile, "name", "ratio", "min..max", "target", "met", "against"
         );
         for figure in &self.figures {
             let span = format!("{:.3}..{:.3}", least(&figure.ratios), most(&figure.ratios));
-            let met = if figure.met() { "yes" } else { "no" };
+            let met = match figure.target {
+                NO_TARGET => "-",
+                _ if figure.met() => "yes",
+                _ => "no",
+            };
             table += &format!(
                 "{:<22} {:>7.3} {:>15}  {:<8} {:<4} {}\n",
                 figure.name,
@@ -113,6 +123,7 @@ impl Report {
                 against: figure.against,
                 ratio: (median(&figure.ratios) * 1000.0).round() / 1000.0,
                 target: figure.target,
+                profile: &self.profile,
                 command: format!("scripts/bench {}", figure.name),
             })
             .collect();

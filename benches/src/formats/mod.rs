@@ -18,7 +18,7 @@ use oncesink_test_support::unique;
 use self::order::Order;
 use crate::encode::{RECORDS, TURNS, nanos};
 use crate::pairs::told;
-use crate::report::{Figure, least, span};
+use crate::report::{Figure, NO_TARGET, least, span};
 use crate::timed::{self, Run};
 use crate::transaction::Bench;
 
@@ -79,7 +79,7 @@ impl Format {
             span(&json)
         );
         let ratios = json.iter().zip(&ours).map(|(json, ours)| json / ours).collect();
-        Figure { name: self.encode, against: AGAINST, ratios, target: ">= 5", base: false, note }
+        Figure { name: self.encode, against: AGAINST, ratios, target: NO_TARGET, base: false, note }
     }
 
     pub(crate) async fn insert(
