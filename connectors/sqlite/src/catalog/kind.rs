@@ -274,7 +274,8 @@ mod tests {
     #[test]
     fn the_documented_types_and_readings_are_these() {
         let text = include_str!("../../README.md");
-        let rows = text.lines().skip_while(|line| !line.starts_with("| column type | takes | as |")).skip(2);
+        let rows =
+            text.lines().skip_while(|line| !line.starts_with("| Column type | Accepted values |")).skip(2);
         let mut documented = Vec::new();
         for row in rows.take_while(|line| line.starts_with('|')) {
             let cells: Vec<_> = row.trim_matches('|').split('|').map(str::trim).collect();

@@ -5,7 +5,7 @@ fn every_type_is_documented_and_every_documented_type_is_there() {
     let text = include_str!("../../../README.md");
     let rows: Vec<Vec<&str>> = text
         .lines()
-        .skip_while(|line| !line.starts_with("| column type |"))
+        .skip_while(|line| !line.starts_with("| Column type |"))
         .skip(2)
         .take_while(|line| line.starts_with('|'))
         .map(|line| line.trim_matches('|').split('|').map(str::trim).collect())
