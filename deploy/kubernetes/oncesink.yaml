@@ -1,4 +1,4 @@
-# For Kubernetes 1.30 or later. Name your image and your servers, run `oncesink migrate` once, then:
+# Requires Kubernetes 1.30 or later. Fill in your image and servers, run `oncesink migrate` once, then run:
 #   kubectl create secret generic oncesink --from-file=db=./password
 #   kubectl apply -f oncesink.yaml
 apiVersion: v1
@@ -6,7 +6,7 @@ kind: ConfigMap
 metadata:
   name: oncesink
 data:
-  # Read at the start. After a change: kubectl rollout restart deployment/oncesink
+  # This file is read only at startup. After a change, run: kubectl rollout restart deployment/oncesink
   oncesink.toml: |
     [kafka]
     brokers = "kafka:9092"
@@ -28,7 +28,7 @@ metadata:
   name: oncesink
 spec:
   replicas: 2
-  # A wrong file or a refused login ends a new pod sooner than this, which halts the rollout.
+  # An invalid configuration or password ends a new pod within this time, which halts the rollout.
   minReadySeconds: 30
   strategy:
     rollingUpdate:
@@ -45,7 +45,7 @@ spec:
         prometheus.io/scrape: "true"
         prometheus.io/port: "9719"
     spec:
-      # Longer than preStop, drain (20 s) and leaving the group.
+      # Must cover preStop, the drain option (20 s) and the time to leave the consumer group.
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
@@ -64,14 +64,14 @@ spec:
             httpGet:
               path: /healthz
               port: metrics
-          # Not /readyz: that is 503 in a pod whose partitions are all stopped. A new pod can be
-          # given just those, and the rollout that brings their cure would wait for ever.
+          # Do not use /readyz here. It returns 503 if all partitions of a pod are stopped, so stopped
+          # partitions could block the rollout that fixes them.
           readinessProbe:
             httpGet:
               path: /healthz
               port: metrics
           lifecycle:
-            # Time for a last scrape. The image has no shell, so the kubelet does the waiting.
+            # Leaves time for a last scrape. The image has no shell, so the kubelet does the waiting.
             preStop:
               sleep:
                 seconds: 15
@@ -89,7 +89,7 @@ spec:
           volumeMounts:
             - name: config
               mountPath: /etc/oncesink
-            # As a folder: with subPath a changed secret would not reach the pod.
+            # Mount the whole directory. With subPath, a rotated secret would not reach the pod.
             - name: secrets
               mountPath: /run/secrets/oncesink
       volumes:

@@ -17,7 +17,7 @@ tests:
         eval_time: 6m
         exp_alerts:
           - exp_labels: { severity: critical, sink: orders }
-            exp_annotations: { summary: "Sink orders does not work. /readyz says why." }
+            exp_annotations: { summary: "Sink orders is not working. See /readyz for the reason." }
 
   - name: a sink without a process, not one whose process was replaced
     interval: 1m
@@ -34,7 +34,7 @@ tests:
         eval_time: 2h
         exp_alerts:
           - exp_labels: { severity: critical, sink: orders }
-            exp_annotations: { summary: "No process of sink orders answers." }
+            exp_annotations: { summary: "No process of sink orders is reachable." }
 
   - name: a partition that is stopped or refused, not one that a person has paused
     interval: 1m
@@ -54,9 +54,9 @@ tests:
         eval_time: 2m
         exp_alerts:
           - exp_labels: { severity: critical, topic: t, partition: "0" }
-            exp_annotations: { summary: "t/0 waits for a person. See oncesink status." }
+            exp_annotations: { summary: "t/0 needs an operator. See oncesink status." }
           - exp_labels: { severity: critical, topic: t, partition: "1" }
-            exp_annotations: { summary: "t/1 waits for a person. See oncesink status." }
+            exp_annotations: { summary: "t/1 needs an operator. See oncesink status." }
       - { alertname: OncesinkPartitionStopped, eval_time: 4m, exp_alerts: [] }
 
   - name: what is blocked for long, not what passes
@@ -74,7 +74,7 @@ tests:
         eval_time: 6m
         exp_alerts:
           - exp_labels: { severity: warning, sink: orders, cause: table }
-            exp_annotations: { summary: "Sink orders is held up (table). /readyz says why." }
+            exp_annotations: { summary: "Sink orders is blocked (table). See /readyz for the reason." }
 
   - name: lag of one partition, not a burst
     interval: 1m
@@ -153,7 +153,7 @@ tests:
         eval_time: 1m
         exp_alerts:
           - exp_labels: { severity: warning, topic: t }
-            exp_annotations: { summary: "Records of t were set aside. See oncesink dead-letters list." }
+            exp_annotations: { summary: "Records of t were saved as dead letters. See oncesink dead-letters list." }
       - { alertname: OncesinkDeadLetters, eval_time: 20m, exp_alerts: [] }
 
   - name: an event that waits in an outbox
@@ -169,4 +169,4 @@ tests:
         eval_time: 15m
         exp_alerts:
           - exp_labels: { severity: warning, relay: shop }
-            exp_annotations: { summary: "An event of relay shop waits for 15m 0s." }
+            exp_annotations: { summary: "An event of relay shop has been waiting for 15m 0s." }

@@ -1,6 +1,6 @@
-# Alerts for oncesink; docs/reference/metrics.md says what to do about each.
-# After a change: promtool test rules rules.test.yml
-# Most leave out the label `instance`: a partition that moves to another process is the same trouble.
+# Alert rules for oncesink. docs/operations/monitoring.md explains how to respond to each alert.
+# After a change, run: promtool test rules rules.test.yml
+# Most rules drop the label `instance`, so that an alert continues when its partition moves to another process.
 groups:
   - name: oncesink
     rules:
@@ -9,9 +9,9 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "Sink {{ $labels.sink }} does not work. /readyz says why."
+          summary: "Sink {{ $labels.sink }} is not working. See /readyz for the reason."
 
-      # Without a process there is no series, and every other alert is silent.
+      # If no process is running, there are no series and none of the other alerts can fire.
       - alert: OncesinkSinkGone
         expr: >
           count by (job, sink) (last_over_time(oncesink_sink_up[1d]))
@@ -19,21 +19,21 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "No process of sink {{ $labels.sink }} answers."
+          summary: "No process of sink {{ $labels.sink }} is reachable."
 
       - alert: OncesinkPartitionStopped
         expr: max by (job, group, topic, partition) (oncesink_partition_state{state=~"stopped|refused"}) == 1
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.topic }}/{{ $labels.partition }} waits for a person. See oncesink status."
+          summary: "{{ $labels.topic }}/{{ $labels.partition }} needs an operator. See oncesink status."
 
       - alert: OncesinkBlocked
         expr: sum by (job, sink, cause) (oncesink_standstills{cause!="stopped"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Sink {{ $labels.sink }} is held up ({{ $labels.cause }}). /readyz says why."
+          summary: "Sink {{ $labels.sink }} is blocked ({{ $labels.cause }}). See /readyz for the reason."
 
       - alert: OncesinkLag
         expr: max by (job, group, topic) (oncesink_lag_seconds) > 300
@@ -42,11 +42,11 @@ groups:
         annotations:
           summary: "{{ $labels.topic }} is {{ $value | humanizeDuration }} behind."
 
-      # How many records retention can delete before it reaches one that is not stored.
+      # The number of records that retention can delete before it reaches an unread one.
       - record: partition:oncesink_retention_margin:records
         expr: max by (job, group, topic, partition) (oncesink_stored_offset - oncesink_log_start_offset)
 
-      # More than half of what the broker keeps is unread, and the sink does not gain on retention.
+      # More than half of the partition is unread, and the sink reads no faster than retention deletes.
       - alert: OncesinkRetentionNear
         expr: >
           max by (job, group, topic, partition) (oncesink_lag_records)
@@ -61,11 +61,11 @@ groups:
         expr: sum by (job, group, topic) (increase(oncesink_records_dead_lettered_total[15m])) > 0
         labels: { severity: warning }
         annotations:
-          summary: "Records of {{ $labels.topic }} were set aside. See oncesink dead-letters list."
+          summary: "Records of {{ $labels.topic }} were saved as dead letters. See oncesink dead-letters list."
 
       - alert: OncesinkOutboxLag
         expr: max by (job, relay) (oncesink_relay_oldest_event_seconds) > 300
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "An event of relay {{ $labels.relay }} waits for {{ $value | humanizeDuration }}."
+          summary: "An event of relay {{ $labels.relay }} has been waiting for {{ $value | humanizeDuration }}."

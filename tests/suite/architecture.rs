@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
+const TEST_INDEX: &str = "docs/contributing/test-index.md";
+
 /// All Rust sources below a folder, in one text.
 fn sources(folder: &Path, text: &mut String) {
     for entry in fs::read_dir(folder).expect("a folder of the tree") {
@@ -75,7 +77,7 @@ fn entries(rows: &[String]) -> usize {
 #[test]
 fn every_invariant_names_a_test_that_is_there() {
     let there = names_there();
-    for (document, least) in [("ARCHITECTURE.md", 10), ("docs/contributing/testing.md", 70)] {
+    for (document, least) in [("ARCHITECTURE.md", 10), (TEST_INDEX, 70)] {
         let rows = table(document, "## Invariants");
         assert!(entries(&rows) >= least, "{document}: {} invariants", entries(&rows));
         for row in rows.iter().filter(|row| !row.starts_with("| **")) {
@@ -86,14 +88,14 @@ fn every_invariant_names_a_test_that_is_there() {
 
 #[test]
 fn every_fault_of_the_guarantees_names_a_test_that_is_there() {
-    let rows = table("docs/concepts/guarantees.md", "## What happens when");
+    let rows = table(TEST_INDEX, "## Failures");
     let named = tests_named(&rows, 2, &names_there());
     assert!(named >= entries(&rows), "{named} names were found");
 }
 
 #[test]
 fn the_guarantees_have_every_kind_of_fault_that_the_torture_harness_knows() {
-    let rows = table("docs/concepts/guarantees.md", "## What happens when");
+    let rows = table(TEST_INDEX, "## Failures");
     let told: BTreeSet<&str> = rows.iter().flat_map(|row| names(row, 1)).collect();
     let text = sources_of(&["tests/torture/src/fault"]);
     let kinds = text.split("Kind::new(").skip(1).filter_map(|after| after.trim_start().strip_prefix('"'));

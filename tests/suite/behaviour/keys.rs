@@ -8,7 +8,7 @@ cases!(
     c103_a_uuid_is_a_key_like_any_other,
     c115_a_null_inside_a_composite_key_is_no_key,
     c153_a_table_that_is_all_key_takes_a_key_twice,
-    c173_identity_and_generated_columns_are_found_in_the_catalog only postgres "only Postgres has identity columns that refuse a value",
+    c173_identity_and_generated_columns_are_found_in_the_catalog only postgres "only Postgres has identity columns that reject a supplied value",
     c173_generated_columns_are_left_out_in_every_mode,
     equal_keys_are_one_key_however_they_are_written,
     equal_keys_in_a_column_without_a_type only sqlite "only SQLite has columns without a type",
@@ -18,8 +18,8 @@ cases!(
     two_topics_write_one_table_by_one_key,
     two_modes_write_one_table_in_one_transaction,
     two_thousand_keys_twice_in_one_batch,
-    rows_that_change_places_under_a_unique_index but mysql "an upsert cannot name its index on MySQL: a table with another unique index is refused, unless the file accepts it by name",
-    another_unique_index_that_was_accepted_leads_to_its_row only mysql "elsewhere an upsert names the index of its key, and a row that another index keeps out is a bad record",
+    rows_that_change_places_under_a_unique_index but mysql "a table with a second unique index is refused unless `accept_unique_indexes` lists it",
+    another_unique_index_that_was_accepted_leads_to_its_row only mysql "an upsert matches only on its key, so a conflict on another index is a bad record",
 );
 
 fn c005_the_last_of_a_key_wins() -> Case {
@@ -314,7 +314,7 @@ fn rows_that_change_places_under_a_unique_index() -> Case {
     ])
     .rows("SELECT id, place FROM t ORDER BY id", ["1|2", "2|3", "3|1"])
     .bad([("t", 0, 4, "unique", None)])
-    .differs(Database::Sqlite, "the message of SQLite names the column of the index, Postgres the constraint", |case| {
+    .differs(Database::Sqlite, "SQLite reports the column of the index, while Postgres reports the constraint", |case| {
         case.bad([("t", 0, 4, "unique", Some("place"))])
     })
 }

@@ -46,7 +46,7 @@ fn c009_counts_of_the_server_decide_nothing() -> Case {
     .rows("SELECT id, v FROM u", ["1|1"])
     .bad([("u", 0, 1, "missing_row", None)])
     .books([4, 1, 0, 0])
-    .differs(Database::Mysql, "no trigger of MySQL can leave out a row in silence; a row that is changed counts as two there", |case| {
+    .differs(Database::Mysql, "a trigger cannot silently suppress a row, and the server counts an updated row twice", |case| {
         case.no_rows()
             .rows("SELECT id, v FROM t ORDER BY id", ["12|1", "13|1", "14|1"])
             .rows("SELECT id, v FROM u", ["1|1"])
@@ -191,10 +191,12 @@ fn insert_takes_no_notice_of_keys() -> Case {
     .rows("SELECT count(*) FROM t", ["2"])
     .rows("SELECT id, v FROM k ORDER BY id", ["1|1", "2|3"])
     .bad([("k", 0, 1, "unique", None)])
-    .differs(Database::Sqlite, "SQLite names the column of the index, Postgres the constraint", |case| {
-        case.bad([("k", 0, 1, "unique", Some("id"))])
-    })
-    .differs(Database::Mysql, "the constraint's name stands where the server names no column", |case| {
+    .differs(
+        Database::Sqlite,
+        "SQLite reports the column of the index, while Postgres reports the constraint",
+        |case| case.bad([("k", 0, 1, "unique", Some("id"))]),
+    )
+    .differs(Database::Mysql, "the name of the constraint is reported instead of a column", |case| {
         case.bad([("k", 0, 1, "unique", Some("PRIMARY"))])
     })
 }

@@ -3,8 +3,8 @@
 use super::case::{Case, Database, gone, kv, v};
 
 cases!(
-    c061_a_schema_that_is_named_is_the_only_one_looked_in but sqlite "a file is one name space: there are no schemas",
-    c091_names_are_compared_with_the_catalogs_own_spelling but sqlite "two tables of a file cannot differ by case only",
+    c061_a_schema_that_is_named_is_the_only_one_looked_in but sqlite "SQLite has no schemas",
+    c091_names_are_compared_with_the_catalogs_own_spelling but sqlite "table names are not case-sensitive",
     names_that_need_quotes_are_names_like_any_other,
     c091_a_field_that_differs_from_its_column_by_case_is_unknown,
 );

@@ -106,13 +106,13 @@ fn readings_say_what_a_number_or_a_string_means() -> Case {
         [r#"2023-11-14 22:13:20+00|2023-11-14 22:13:20.123+00|2023-11-14 22:13:20.123456+00|2023-11-14 22:13:20.123456+00|2023-11-14 22:13:20.5+00|2023-11-14 22:13:20+00|{"a": [1]}"#],
     )
     .bad([("t", 0, 1, "wrong_type", Some("plain")), ("t", 0, 2, "not_a_number", Some("s"))])
-    .differs(Database::Mysql, "MySQL shows as many digits of a second as the column has, and an instant without its zone, in that of the session that reads", |case| {
+    .differs(Database::Mysql, "timestamps are printed with the column's precision, in the session's time zone and without an offset", |case| {
         case.no_rows().rows(
             "SELECT s, ms, us, ns, at, plain, doc FROM t",
             [r#"2023-11-14 22:13:20.000000|2023-11-14 22:13:20.123000|2023-11-14 22:13:20.123456|2023-11-14 22:13:20.123456|2023-11-14 22:13:20.500000|2023-11-14 22:13:20.000000|{"a": [1]}"#],
         )
     })
-    .differs(Database::Sqlite, "SQLite has no type for times: they are texts of one width, so that texts sort as times do", |case| {
+    .differs(Database::Sqlite, "times are stored as fixed-width text, which sorts in chronological order", |case| {
         case.no_rows().rows(
             "SELECT s, ms, us, ns, at, plain, doc FROM t",
             [r#"2023-11-14T22:13:20.000000Z|2023-11-14T22:13:20.123000Z|2023-11-14T22:13:20.123456Z|2023-11-14T22:13:20.123456Z|2023-11-14T22:13:20.500000Z|2023-11-14T22:13:20.000000Z|{"a": [1]}"#],

@@ -74,9 +74,9 @@ fn what_a_path_leaves_of_the_key_is_a_field_like_any_other() -> Case {
     .bad([("strict", 0, 1, "unknown_field", Some("tenant.name"))])
 }
 
-const TIMES: &str =
-    "SQLite has no type for times: they are texts of one width, so that texts sort as times do";
-const DIGITS: &str = "MySQL shows as many digits of a second as the column has, and an instant without its zone, in that of the session that reads";
+const TIMES: &str = "times are stored as fixed-width text, which sorts in chronological order";
+const DIGITS: &str =
+    "timestamps are printed with the column's precision, in the session's time zone and without an offset";
 
 fn times_without_seconds_and_short_offsets_are_one_moment() -> Case {
     let query = "SELECT id, at, since FROM t ORDER BY id";

@@ -6,9 +6,9 @@ cases!(
     a_statement_runs_for_each_record_in_order,
     text_of_records_is_only_ever_a_parameter,
     statements_and_tables_keep_the_order_of_the_records,
-    a_procedure_is_called_with_exact_amounts but sqlite "it has no procedures",
-    a_function_takes_arrays_and_documents only postgres "only there parameters have such types",
-    what_ignore_hides_in_a_statement_is_found only mysql "only there a statement has IGNORE",
+    a_procedure_is_called_with_exact_amounts but sqlite "SQLite has no stored procedures",
+    a_function_takes_arrays_and_documents only postgres "only Postgres has parameters of these types",
+    what_ignore_hides_in_a_statement_is_found only mysql "only MySQL and MariaDB have statements with IGNORE",
 );
 
 fn a_statement_runs_for_each_record_in_order() -> Case {

@@ -15,11 +15,11 @@ cases!(
 );
 
 /// SQLite writes times as texts of one width.
-const TIMES: &str =
-    "SQLite has no type for times: they are texts of one width, so that texts sort as times do";
+const TIMES: &str = "times are stored as fixed-width text, which sorts in chronological order";
 
 /// MySQL writes six digits of a second where the column has them.
-const DIGITS: &str = "MySQL shows as many digits of a second as the column has, and an instant without its zone, in that of the session that reads";
+const DIGITS: &str =
+    "timestamps are printed with the column's precision, in the session's time zone and without an offset";
 
 fn c023_an_instant_stays_an_instant_whatever_the_zones() -> Case {
     let columns =
@@ -180,7 +180,7 @@ fn c181_a_label_is_met_exactly() -> Case {
         .bad([1, 2, 3].map(|offset| ("t", 0, offset, "wrong_type", Some("state"))))
         .differs(
             Database::Postgres,
-            "Postgres alone knows its labels at any moment, so that it is the one that refuses: the reason is server_data and names no column",
+            "the server validates enum labels, so the reason code is `server_data` and no column is reported",
             |case| {
                 case.bad([
                     ("t", 0, 1, "server_data", None),

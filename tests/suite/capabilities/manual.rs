@@ -1,4 +1,6 @@
-//! `docs/reference/capabilities.md` is what the table says, and nothing else: `ONCESINK_WRITE_MANUAL=1 cargo test -p oncesink-cli --test suite -- capabilities::manual` writes it.
+//! Generates the capabilities page from the table in the code, and the list of database differences from the
+//! shared test cases. To update both pages, run:
+//! `ONCESINK_WRITE_MANUAL=1 cargo test -p oncesink-cli --test suite -- capabilities::manual`
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -8,72 +10,56 @@ use oncesink::plan::capability::{self, Choice, Class, Goes, Holds, Row, Target};
 
 use crate::behaviour;
 
-const HEAD: &str = "\
-# What works on which database
+const CAPABILITIES: &str = r#"# Capabilities by database
 
-For whoever chooses a mode, an option or the type of a column. The sink itself refuses by this table
-(`connectors/sql/src/plan/capability`), in the same words, and a test tries every cell on the
-databases.
+Use this page to check whether a mode, an option or a column type works on your database. For
+example, the tables below show that this configuration works on Postgres but not on MySQL, which
+does not support `pooler`:
 
-MySQL means MySQL 8 and MariaDB from 10.11 on. What a column takes from a record is in the pages of
-[Postgres](../connectors/postgres/README.md), [MySQL](../connectors/mysql/README.md) and
-[SQLite](../connectors/sqlite/README.md).
+```toml
+[sinks.orders]
+topics = ["orders"]
+target = { kind = "postgres", url = "postgres://app@pgbouncer/shop", pooler = true }
+table = { mode = "upsert", delete = "tombstone" }
+```
 
-Every [format](../guides/formats.md), text and CSV among them, and `flatten` work on each database.
+oncesink refuses to start with an unsupported mode or option. All
+[record formats](../guides/formats.md) and the `flatten` option work on every database. See
+[Compatibility](compatibility.md) for the supported server versions.
 
-`-` means that the database has no such thing. The note says what takes its place.
+<!-- This page is generated: ONCESINK_WRITE_MANUAL=1 scripts/test capabilities::manual -->
+"#;
+
+const COLUMN_TYPES: &str = "
+## Column types
+
+A table can have columns of an unsupported type, as long as no record has a value for them. The
+column \"As key\" shows whether a type can be used in the `key` option. The table always needs a
+unique index on exactly the key columns.
+
+The pages for [Postgres](../../connectors/postgres/README.md),
+[MySQL and MariaDB](../../connectors/mysql/README.md) and
+[SQLite](../../connectors/sqlite/README.md) describe which values each type accepts.
 ";
 
-/// Columns of a line of prose.
-const WIDTH: usize = 100;
+const DIFFERENCES: &str = "# Database differences in the tests
 
-/// Notes under a table, numbered as they are asked for; the same words are one note.
-#[derive(Default)]
-struct Notes(Vec<&'static str>);
+The cases in `tests/suite/behaviour` write the same records to every database and expect the same
+result. This page lists the exceptions, so that you can tell an intended difference from a bug. To
+run the cases:
 
-impl Notes {
-    fn of(&mut self, why: &'static str) -> usize {
-        let at = self.0.iter().position(|known| *known == why);
-        at.unwrap_or_else(|| {
-            self.0.push(why);
-            self.0.len() - 1
-        }) + 1
-    }
+```console
+$ scripts/test behaviour::
+```
 
-    /// A cell, with the types that it speaks of.
-    fn cell(&mut self, holds: Holds, types: &[&str]) -> String {
-        let types = types.iter().map(|name| quoted(name)).collect::<Vec<_>>().join(", ");
-        let (word, why) = match holds {
-            Holds::Yes => ("yes", None),
-            Holds::With(why) => ("yes", Some(why)),
-            Holds::No(why) => ("no", Some(why)),
-            Holds::Absent(why) => ("-", Some(why)),
-        };
-        let said = match (types.as_str(), holds.holds()) {
-            ("", _) => word.to_owned(),
-            (types, true) => types.to_owned(),
-            (types, false) => format!("{word}: {types}"),
-        };
-        match why {
-            Some(why) => format!("{said} ({})", self.of(why)),
-            None => said,
-        }
-    }
+<!-- This page is generated: ONCESINK_WRITE_MANUAL=1 scripts/test capabilities::manual -->
 
-    fn row(&mut self, row: Row) -> String {
-        Target::ALL.iter().map(|target| format!(" {} |", self.cell(row.on(*target), &[]))).collect()
-    }
+| Case | Database | Why the result differs or the case is not run |
+|---|---|---|
+";
 
-    fn end(self, text: &mut String) {
-        text.push('\n');
-        for (nth, note) in self.0.iter().enumerate() {
-            let _ = writeln!(text, "{}", item(&format!("{}.", nth + 1), &format!("{}.", capital(note))));
-        }
-    }
-}
-
-/// An item of a list, in lines that are not too long. What is in backticks stays in one line.
-fn item(label: &str, text: &str) -> String {
+/// Formats a list item and wraps it at 100 columns. Text in backticks is not broken.
+fn item(text: &str) -> String {
     let mut words: Vec<String> = Vec::new();
     for word in text.split(' ') {
         match words.last_mut() {
@@ -81,21 +67,85 @@ fn item(label: &str, text: &str) -> String {
             _ => words.push(word.to_owned()),
         }
     }
-    let mut lines = vec![label.to_owned()];
+    let (mut wrapped, mut line) = (String::new(), "-".to_owned());
     for word in words {
-        if lines.last().is_some_and(|line| line.chars().count() + 1 + word.chars().count() > WIDTH) {
-            lines.push(" ".repeat(label.len()));
+        if line.chars().count() + 1 + word.chars().count() > 100 {
+            let _ = writeln!(wrapped, "{line}");
+            line = " ".to_owned();
         }
-        if let Some(line) = lines.last_mut() {
-            line.push(' ');
-            line.push_str(&word);
-        }
+        let _ = write!(line, " {word}");
     }
-    lines.join("\n")
+    format!("{wrapped}{line}\n")
 }
 
-/// A type as code; one that somebody makes in words.
-fn quoted(name: &str) -> String {
+fn capitalized(text: &str) -> String {
+    if text.starts_with("oncesink") {
+        return text.to_owned();
+    }
+    let mut characters = text.chars();
+    characters.next().map(|first| first.to_uppercase().chain(characters).collect()).unwrap_or_default()
+}
+
+/// Returns the explanation of a cell as a sentence, if it has one.
+fn note(holds: Holds) -> Option<String> {
+    match holds {
+        Holds::Yes => None,
+        Holds::With(why) | Holds::No(why) | Holds::Absent(why) => Some(format!("{}.", capitalized(why))),
+    }
+}
+
+const fn yes_or_no(supported: bool) -> &'static str {
+    if supported { "Yes" } else { "No" }
+}
+
+/// Appends a table with one column per database, followed by the notes for each database.
+fn comparison(text: &mut String, heading: &str, rows: &[(String, Row)]) {
+    let names: Vec<&str> = Target::ALL.iter().map(|target| target.name()).collect();
+    let _ = writeln!(text, "\n| {heading} | {} |\n|---|{}", names.join(" | "), "---|".repeat(names.len()));
+    for (name, row) in rows {
+        let cells: Vec<&str> = Target::ALL.iter().map(|target| yes_or_no(row.on(*target).holds())).collect();
+        let _ = writeln!(text, "| {} | {} |", capitalized(name), cells.join(" | "));
+    }
+    for target in Target::ALL {
+        let _ = writeln!(text, "\nNotes for {}:\n", target.name().replace(", ", " and "));
+        for (name, row) in rows {
+            if let Some(note) = note(row.on(*target)) {
+                text.push_str(&item(&format!("**{}**: {note}", capitalized(name))));
+            }
+        }
+    }
+}
+
+const fn requirement(goes: Goes) -> &'static str {
+    match goes {
+        Goes::Must => "Required",
+        Goes::May => "Optional",
+        Goes::Not => "Not allowed",
+    }
+}
+
+fn modes(text: &mut String) {
+    text.push_str("\n## Write modes\n");
+    let rows = Mode::ALL.iter().map(|mode| (format!("`{}`", mode.name()), capability::mode(*mode)));
+    comparison(text, "Mode", &rows.collect::<Vec<_>>());
+    text.push_str("\nThe mode determines which other options the table mapping needs:\n\n");
+    text.push_str("| Mode | `key` | `delete` | Tombstones can delete rows |\n|---|---|---|---|\n");
+    for mode in Mode::ALL {
+        let rules = capability::rules(*mode);
+        let cells =
+            [requirement(rules.key), requirement(rules.delete), yes_or_no(rules.tombstone != Goes::Not)];
+        let _ = writeln!(text, "| `{}` | {} |", mode.name(), cells.join(" | "));
+    }
+}
+
+fn options(text: &mut String) {
+    text.push_str("\n## Options and features\n");
+    let rows = Choice::ALL.iter().map(|choice| (choice.name().to_owned(), capability::option(*choice)));
+    comparison(text, "Feature", &rows.collect::<Vec<_>>());
+}
+
+/// Formats a type name as code, unless it is a description such as "an enum".
+fn type_name(name: &str) -> String {
     if name.starts_with("an ") || name.starts_with("a ") || name == "no type" {
         name.to_owned()
     } else {
@@ -103,128 +153,60 @@ fn quoted(name: &str) -> String {
     }
 }
 
-fn capital(text: &str) -> String {
-    let mut characters = text.chars();
-    characters.next().map(|first| first.to_uppercase().chain(characters).collect()).unwrap_or_default()
-}
-
-fn head(text: &mut String, title: &str, words: &str, columns: &[&str]) {
-    let names: Vec<&str> =
-        columns.iter().copied().chain(Target::ALL.iter().map(|target| target.name())).collect();
-    let _ = write!(text, "\n## {title}\n\n");
-    if !words.is_empty() {
-        let _ = write!(text, "{words}\n\n");
+fn column_type(text: &mut String, class: Class, target: Target) {
+    let (written, as_key) = (capability::written(class).on(target), capability::as_key(class).on(target));
+    let types: Vec<String> = class.types(target).iter().map(|name| type_name(name)).collect();
+    // Other databases have nothing that corresponds to SQLite's misleading type names.
+    if class == Class::Misread && types.is_empty() {
+        return;
     }
-    let _ = writeln!(text, "| {} |\n|{}", names.join(" | "), "---|".repeat(names.len()));
+    let types = if types.is_empty() { "None".to_owned() } else { capitalized(&types.join(", ")) };
+    let key_note = note(as_key).filter(|_| written.holds());
+    let notes: Vec<String> = note(written).into_iter().chain(key_note).collect();
+    let supported = [written, as_key].map(|holds| yes_or_no(holds.holds())).join(" | ");
+    let _ = writeln!(text, "| {} | {types} | {supported} | {} |", capitalized(class.name()), notes.join(" "));
 }
 
-const fn goes(goes: Goes) -> &'static str {
-    match goes {
-        Goes::Must => "must be given",
-        Goes::May => "may be given",
-        Goes::Not => "no",
-    }
-}
-
-fn modes(text: &mut String) {
-    let mut notes = Notes::default();
-    let columns = ["mode", "`key`", "`delete`", "`delete = \"tombstone\"`"];
-    head(text, "Ways of writing", "", &columns);
-    for mode in Mode::ALL {
-        let rules = capability::rules(*mode);
-        let tombstone = if rules.tombstone == Goes::Not { "no" } else { "yes" };
-        let cells = [goes(rules.key), goes(rules.delete), tombstone].join(" | ");
-        let _ = writeln!(text, "| `{}` | {cells} |{}", mode.name(), notes.row(capability::mode(*mode)));
-    }
-    notes.end(text);
-}
-
-fn choices(text: &mut String) {
-    let mut notes = Notes::default();
-    head(text, "What else may be asked for", "", &["what"]);
-    for choice in Choice::ALL {
-        let _ = writeln!(text, "| {} |{}", choice.name(), notes.row(capability::option(*choice)));
-    }
-    notes.end(text);
-}
-
-fn classes(text: &mut String) {
-    let mut notes = Notes::default();
-    let words = "A column of a type that is not written is fine as long as no record brings a value for it.";
-    head(text, "Column types", words, &["values"]);
-    for class in Class::ALL {
-        let _ = write!(text, "| {} |", class.name());
-        for target in Target::ALL {
-            let _ = write!(
-                text,
-                " {} |",
-                notes.cell(capability::written(*class).on(*target), class.types(*target))
-            );
+fn column_types(text: &mut String) {
+    text.push_str(COLUMN_TYPES);
+    for target in Target::ALL {
+        let _ = writeln!(text, "\n### {}\n", target.name().replace(", ", " and "));
+        text.push_str("| Data | Column types | Supported | As key | Notes |\n|---|---|---|---|---|\n");
+        for class in Class::ALL {
+            column_type(text, *class, *target);
         }
-        text.push('\n');
     }
-    notes.end(text);
 }
 
-fn keys(text: &mut String) {
-    let mut notes = Notes::default();
-    let words = "Columns that a key may consist of, of those types that are written. A unique index on exactly the\nkey's columns is needed everywhere.";
-    head(text, "Key columns", words, &["values"]);
-    let written =
-        |class: &&Class| Target::ALL.iter().any(|target| capability::written(**class).on(*target).holds());
-    for class in Class::ALL.iter().filter(written) {
-        let _ = write!(text, "| {} |", class.name());
-        for target in Target::ALL {
-            // What stands in for a type that is not there was told above.
-            let cell = match capability::as_key(*class).on(*target) {
-                Holds::Absent(_) => "-".to_owned(),
-                holds => notes.cell(holds, &[]),
-            };
-            let _ = write!(text, " {cell} |");
-        }
-        text.push('\n');
+/// Compares a page with its generated text, after writing it if `ONCESINK_WRITE_MANUAL` is set.
+fn assert_current(page: &str, text: &str) {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(page);
+    if std::env::var_os("ONCESINK_WRITE_MANUAL").is_some() {
+        std::fs::write(&path, text).expect("writing the page");
     }
-    notes.end(text);
-}
-
-fn differences(text: &mut String) {
-    text.push_str(
-        "\n## Where the same record ends differently\n\nThe tests run the same records on every database (`tests/suite/behaviour`). These end differently.\n\n\
-         | case | database | what differs, and why |\n|---|---|---|\n",
+    let stored = std::fs::read_to_string(&path).unwrap_or_default();
+    let difference = text.lines().zip(stored.lines()).find(|(generated, stored)| generated != stored);
+    assert!(
+        text == stored,
+        "{page} is out of date, first at {difference:?}. To update it, run: \
+         ONCESINK_WRITE_MANUAL=1 scripts/test capabilities::manual"
     );
-    for (name, target, why) in behaviour::differences() {
-        let _ = writeln!(text, "| {} | {} | {why} |", spoken(name), target.name());
-    }
-}
-
-/// `c023_an_instant_stays` as words.
-fn spoken(name: &str) -> String {
-    let bare = match name.split_once('_') {
-        Some((case, rest)) if case.len() == 4 && case[1..].chars().all(|c| c.is_ascii_digit()) => rest,
-        _ => name,
-    };
-    bare.replace('_', " ")
-}
-
-fn manual() -> String {
-    let mut text = HEAD.to_owned();
-    for part in [modes, choices, classes, keys, differences] {
-        part(&mut text);
-    }
-    text
 }
 
 #[test]
 fn the_manual_is_what_the_table_says() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/reference/capabilities.md");
-    let text = manual();
-    if std::env::var_os("ONCESINK_WRITE_MANUAL").is_some() {
-        std::fs::write(&path, &text).expect("writing the manual");
+    let mut text = CAPABILITIES.to_owned();
+    for part in [modes, options, column_types] {
+        part(&mut text);
     }
-    let there = std::fs::read_to_string(&path).unwrap_or_default();
-    let differs = text.lines().zip(there.lines()).find(|(now, then)| now != then);
-    assert!(
-        text == there,
-        "docs/reference/capabilities.md is not what the table says, first here: {differs:?}. Write it again: ONCESINK_WRITE_MANUAL=1 cargo test -p oncesink-cli --test suite -- capabilities::manual"
-    );
+    assert_current("docs/reference/capabilities.md", &text);
+}
+
+#[test]
+fn the_list_of_database_differences_is_current() {
+    let mut text = DIFFERENCES.to_owned();
+    for (name, target, why) in behaviour::differences() {
+        let _ = writeln!(text, "| `{name}` | {} | {}. |", target.name(), capitalized(why));
+    }
+    assert_current("docs/contributing/database-differences.md", &text);
 }

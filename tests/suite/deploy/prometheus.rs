@@ -29,7 +29,10 @@ async fn promtool_checks_and_tests_every_rule() {
     }
     for alert in values(&text(RULES), "- alert: ") {
         assert!(values(&text(TESTS), "- alertname: ").contains(&alert), "{alert} has no test");
-        assert!(Page::read("docs/reference/metrics.md").text.contains(alert), "{alert} is not in the manual");
+        assert!(
+            Page::read("docs/operations/monitoring.md").text.contains(alert),
+            "{alert} is not in the manual"
+        );
     }
 }
 

@@ -4,7 +4,8 @@ use oncesink::metrics::{Kind, Metric, catalog};
 use oncesink_test_support::documents::{Page, root};
 
 const PAGE: &str = "docs/reference/metrics.md";
-const MARK: &str = "<!-- From here on: ONCESINK_WRITE_MANUAL=1 scripts/test documents::metrics -->\n";
+const MARK: &str =
+    "<!-- The rest is generated: ONCESINK_WRITE_MANUAL=1 scripts/test documents::metrics -->\n";
 
 fn row(metric: &Metric) -> String {
     let kind = match metric.kind {
@@ -19,7 +20,7 @@ fn row(metric: &Metric) -> String {
 fn the_list_is_that_of_the_code() {
     let mut page = format!("{}{MARK}", Page::read(PAGE).text.split_once(MARK).expect("the mark").0);
     for (title, metrics) in catalog() {
-        page += &format!("\n## {title}\n\n| metric | type | labels | meaning |\n|---|---|---|---|\n");
+        page += &format!("\n## {title}\n\n| Metric | Type | Labels | Description |\n|---|---|---|---|\n");
         page.extend(metrics.iter().map(row));
     }
     if std::env::var_os("ONCESINK_WRITE_MANUAL").is_some() {

@@ -1,5 +1,6 @@
 //! The documents: what they show works as it is written, and their links lead somewhere.
 
+mod codes;
 mod configurations;
 mod form;
 mod metrics;

@@ -173,7 +173,7 @@ async fn keys_that_the_table_does_not_keep_unique_are_refused() {
             r#"{"table":{"mode":"upsert","key":["a"],"delete":"none"}}"#,
             "no unique index on exactly these columns",
         ),
-        (r#"{"table":{"mode":"upsert","key":["j"],"delete":"none"}}"#, "two of its values can be equal"),
+        (r#"{"table":{"mode":"upsert","key":["j"],"delete":"none"}}"#, "whether two values of this type"),
         (r#"{"table":{"mode":"upsert","key":["nope"],"delete":"none"}}"#, "no column \"nope\""),
     ] {
         let message = fixture.refusal(config, "t").await;

@@ -45,7 +45,7 @@ async fn a_schema_is_main_or_refused_with_the_reason_on_sqlite() {
         ("orders", "there is Orders: names are compared exactly"),
         ("nowhere", "no table nowhere in the file. Create it, or name another in [sinks.<name>.table] table"),
         ("temp.Orders", "no table temp.Orders: a temporary table ends with its connection"),
-        ("sales.Orders", "other files are never attached"),
+        ("sales.Orders", "Other files are never attached"),
         ("MAIN.Orders", "the only schema is main"),
     ] {
         let refusal = fixture.refusal(&at(table), "t").await;

@@ -75,7 +75,7 @@ impl Choice {
             Self::AsynchronousCommit => "`durability = \"asynchronous\"`",
             Self::Pooler => "`pooler = true`",
             Self::Hosts => "several hosts in `url`",
-            Self::OwnStatements => "a connector's own SQL",
+            Self::OwnStatements => "SQL in a custom connector",
         }
     }
 }

@@ -93,7 +93,7 @@ async fn a_key_needs_an_index_on_exactly_its_columns_on_mysql() {
         ),
         ("\"a\"", "has no unique index on exactly these columns"),
         ("\"not_unique\"", "ADD UNIQUE INDEX (`not_unique`)"),
-        ("\"j\"", ".j is json: two of its values can be equal and still differ"),
+        ("\"j\"", ".j is json: oncesink cannot tell reliably whether two values of this type are equal"),
         ("\"p\"", ".p is point"),
         ("\"ID\"", "has no column \"ID\""),
         // A key that could be written by, but not beside the others.

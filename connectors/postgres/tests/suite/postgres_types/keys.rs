@@ -101,7 +101,7 @@ async fn a_key_may_be_named_in_another_order_than_the_tables() {
 
 #[tokio::test]
 async fn what_has_no_one_form_is_refused_as_a_key() {
-    const DIFFER: &str = "two of its values can be equal and still differ";
+    const DIFFER: &str = "oncesink cannot tell reliably whether two values of this type are equal";
     for (sort, why) in [
         ("jsonb", DIFFER),
         ("integer[]", DIFFER),

@@ -186,6 +186,9 @@ async fn text_of_citext_is_kept() {
         [r#"{"v":"ÄbC ","w":"X"}"#]
     );
     let message = fixture.refusal(r#"{"table":{"mode":"upsert","key":["v"],"delete":"none"}}"#, "t").await;
-    assert!(message.contains("two of its values can be equal and still differ"), "{message}");
+    assert!(
+        message.contains("oncesink cannot tell reliably whether two values of this type are equal"),
+        "{message}"
+    );
     fixture.schema.execute("DROP TABLE t").await;
 }

@@ -13,18 +13,16 @@ pub const fn mode(mode: Mode) -> Row {
     match mode {
         Mode::Insert | Mode::Update => row(Yes, Yes, Yes),
         Mode::Upsert => row(
+            With("BEFORE INSERT triggers also fire for rows that already exist"),
             With(
-                "a BEFORE INSERT trigger fires also for a row that turns out to be there: that is how ON CONFLICT works",
+                "ON DUPLICATE KEY UPDATE matches on any unique index, so a table with a second unique index is refused unless you list it in `accept_unique_indexes`. BEFORE INSERT triggers also fire for rows that already exist",
             ),
-            With(
-                "ON DUPLICATE KEY UPDATE cannot name the index that it goes by: a table with another unique index is refused, unless `accept_unique_indexes` names it; BEFORE INSERT triggers fire also for a row that turns out to be there",
-            ),
-            With("BEFORE INSERT triggers fire also for a row that turns out to be there"),
+            With("BEFORE INSERT triggers also fire for rows that already exist"),
         ),
         Mode::InsertIgnore => row(
             Yes,
             With(
-                "by ON DUPLICATE KEY UPDATE of a column with itself, which needs the right to UPDATE: INSERT IGNORE would cut and clamp values in silence",
+                "this mode needs the UPDATE privilege. It uses ON DUPLICATE KEY UPDATE, because INSERT IGNORE would silently truncate values",
             ),
             Yes,
         ),
@@ -35,61 +33,55 @@ pub const fn mode(mode: Mode) -> Row {
 pub const fn option(choice: Choice) -> Row {
     match choice {
         Choice::Tombstone | Choice::Zone | Choice::DeadLetters => row(Yes, Yes, Yes),
-        Choice::ForeignKeyWait => row(Yes, Yes, With("PRAGMA foreign_keys is on for every session")),
+        Choice::ForeignKeyWait => {
+            row(Yes, Yes, With("oncesink turns on PRAGMA foreign_keys for its connections"))
+        }
         Choice::AcceptUniqueIndexes => row(
-            No(
-                "ON CONFLICT names the index of the key, and no other decides which row is met; leave the key out",
-            ),
-            With("for upsert, and for insert-ignore with a key"),
-            No(
-                "ON CONFLICT names the index of the key, and no other decides which row is met; leave the key out",
-            ),
+            No("this option is not needed, because ON CONFLICT matches only on the key columns"),
+            With("this option applies to `upsert`, and to `insert-ignore` with the `key` option"),
+            No("this option is not needed, because ON CONFLICT matches only on the key columns"),
         ),
         Choice::ExtraColumn => row(Yes, Yes, Yes),
         Choice::Schema => row(
             Yes,
-            With(
-                "the schema is another database of the same server, which commits together with the offsets",
-            ),
+            With("the schema is the name of another database on the same server"),
             No(
-                "the only schema is main, since other files are never attached: they would not be committed together with the offsets",
+                "the only schema is main. Other files are never attached, because they would not commit atomically with the offsets",
             ),
         ),
         Choice::Writers => row(Yes, Yes, No(ONE_WRITER)),
         Choice::Processes => {
-            row(Yes, Yes, No("one process holds the file; a second one is refused, by name"))
+            row(Yes, Yes, No("only one process can write to the file, and a second one is refused"))
         }
-        Choice::Password => row(Yes, Yes, No("a SQLite file takes no password: leave the key out")),
-        Choice::Tls => row(Yes, Yes, Absent("there is no server")),
+        Choice::Password => row(Yes, Yes, No("a SQLite file takes no password, so remove this option")),
+        Choice::Tls => row(Yes, Yes, Absent("SQLite has no server")),
         Choice::AsynchronousCommit => row(
-            With(
-                "`synchronous_commit = off` for the transactions of rows; claims wait for the disk, and for everything before them",
-            ),
+            With("batches commit with `synchronous_commit = off`. Claims still wait for the disk"),
             No(
-                "what a commit waits for is the server's to say (`innodb_flush_log_at_trx_commit`), and no session may choose; leave the key out: whatever the server does, rows and offset are lost together and read again",
+                "a session cannot choose its durability. Set `innodb_flush_log_at_trx_commit` on the server instead of using this option",
             ),
-            With(
-                "`synchronous = NORMAL` for the transactions of rows; claims wait for the disk, and for everything before them",
-            ),
+            With("batches commit with `synchronous = NORMAL`. Claims still wait for the disk"),
         ),
         Choice::Pooler => row(
             With(
-                "PgBouncer in transaction mode: nothing of ours outlives a transaction; many rows by key go as arrays, since no temporary table stays",
+                "this option is for PgBouncer in transaction mode. Large batches of upserts are then sent as arrays instead of through a temporary table",
             ),
             No(
-                "its sessions have settings of their own, which a pooler would hand to others; connect past the pooler, and leave the key out",
+                "oncesink changes session settings, which a pooler would pass on to other clients. Connect directly to the server and remove this option",
             ),
-            Absent("there is no server"),
+            Absent("SQLite has no server"),
         ),
         Choice::Hosts => row(
-            With("all sessions go to the one that takes writes"),
-            With("all sessions go to the one that takes writes"),
-            Absent("there is no server"),
+            With("oncesink connects to the host that accepts writes"),
+            With("oncesink connects to the host that accepts writes"),
+            Absent("SQLite has no server"),
         ),
         Choice::OwnStatements => row(
-            With("a COMMIT of its own is found before ours, by name, and what it wrote by then stays"),
-            With("they run inside XA, where DDL and COMMIT are refused before anything is kept"),
-            With("a COMMIT of its own is refused"),
+            With(
+                "if the connector runs COMMIT, oncesink detects it and ends the sink, but the committed rows remain",
+            ),
+            With("the statements run in an XA transaction, in which the server rejects DDL and COMMIT"),
+            With("a COMMIT by the connector is rejected"),
         ),
     }
 }
@@ -133,136 +125,146 @@ pub const fn written(class: Class) -> Row {
     match class {
         Class::Integer | Class::Date | Class::TimeOfDay | Class::Bytes => row(Yes, Yes, Yes),
         Class::Unsigned => row(
-            With("32 bits; wider ones go to a `numeric` column"),
+            With("this type has 32 bits. Use `numeric` for larger values"),
             Yes,
-            No("its numbers do not fit into 64 bits with a sign; declare the column INTEGER or TEXT"),
+            No("SQLite stores only signed 64-bit integers. Declare the column as INTEGER or TEXT"),
         ),
         Class::Decimal => row(
-            With("exact, any number of digits"),
-            With("exact, within precision and scale"),
+            With("values are stored exactly, with any number of digits"),
+            With("values are stored exactly and must fit the precision and scale"),
             With(
-                "a number with a fraction has at most 15 digits, since SQLite keeps it as a float; TEXT keeps any number as it is written",
+                "a number with a fraction can have at most 15 digits, because SQLite stores it as a float. Use TEXT for longer numbers",
             ),
         ),
         Class::Float => row(Yes, Yes, Yes),
         Class::Boolean => row(
             Yes,
             With(
-                "kept as 1 and 0; other whole numbers of eight bits are taken as they are; `bit(1)` takes booleans too",
+                "booleans are stored as 1 and 0, and other 8-bit integers are also accepted. You can use `bit(1)` too",
             ),
-            With("kept as 1 and 0"),
+            With("booleans are stored as 1 and 0"),
         ),
         Class::Text => row(
-            With("U+0000 is bad, since Postgres cannot hold it"),
-            With("characters that the column's character set lacks are bad; U+0000 is kept"),
-            With("U+0000 is kept"),
+            With("text that contains U+0000 is rejected, because Postgres cannot store it"),
+            With("characters outside the column's character set are rejected. U+0000 is stored"),
+            With("U+0000 is stored"),
         ),
         Class::FoldedText => row(
-            With("the extension's type"),
-            Absent("by the column's collation"),
-            Absent("by the column's collation"),
+            With("this type comes from the citext extension"),
+            Absent("use a case-insensitive collation"),
+            Absent("use a case-insensitive collation"),
         ),
         Class::Enum => row(
-            With("a label that is added later works at once"),
-            With("a label that is added later works when the table has been read again"),
-            Absent("a TEXT column with a CHECK does the same"),
+            With("a newly added label can be used immediately"),
+            With("a newly added label can be used once oncesink has reloaded the table definition"),
+            Absent("use a TEXT column with a CHECK constraint"),
         ),
         Class::Set => row(
-            Absent("an array, or jsonb"),
-            With("a string with commas between the labels, or a JSON array of them"),
-            Absent("a JSON column"),
+            Absent("use an array or a jsonb column"),
+            With("the value is a comma-separated string or a JSON array of labels"),
+            Absent("use a JSON column"),
         ),
-        Class::Uuid => row(Yes, With("MariaDB's type; on MySQL a char(36) column keeps the text"), Yes),
+        Class::Uuid => row(Yes, With("only MariaDB has this type. On MySQL, use char(36)"), Yes),
         Class::Bits => row(
-            With("a string of `0` and `1`"),
-            With("a string of `0` and `1`, or a whole number; of one bit also `true` and `false`"),
-            Absent("an INTEGER column"),
+            With("the value is a string of `0` and `1` characters"),
+            With(
+                "the value is a string of `0` and `1` characters, or an integer. `bit(1)` also accepts booleans",
+            ),
+            Absent("use an INTEGER column"),
         ),
         Class::Json => row(
             Yes,
             With(
-                "MariaDB: a longtext column with the check json_valid, as its type JSON is; kept as the text that was received",
+                "on MariaDB, this is a longtext column with a json_valid check, and the text is stored unchanged",
             ),
-            With("kept as the text that was received"),
+            With("the JSON text is stored unchanged"),
         ),
-        Class::TimeWithOffset => row(Yes, Absent("a text column"), Absent("a TEXT column")),
-        Class::WallTime => {
-            row(Yes, With("years 0001 to 9999"), With("ISO 8601 text of one width; years 0001 to 9999"))
-        }
+        Class::TimeWithOffset => row(Yes, Absent("use a text column"), Absent("use a TEXT column")),
+        Class::WallTime => row(
+            Yes,
+            With("the year must be between 0001 and 9999"),
+            With("values are stored as fixed-width ISO 8601 text. The year must be between 0001 and 9999"),
+        ),
         Class::Instant => row(
             Yes,
-            With("`timestamp` ends with 2038-01-19; the session's zone is UTC, whatever the server's is"),
-            With("ISO 8601 text in UTC; years 0001 to 9999"),
+            With("the range ends on 2038-01-19. oncesink uses UTC regardless of the server's time zone"),
+            With("values are stored as ISO 8601 text in UTC. The year must be between 0001 and 9999"),
         ),
-        Class::Year => row(Absent("a whole number"), With("1901 to 2155"), Absent("a whole number")),
-        Class::Interval => row(Yes, Absent("a whole number, or text"), Absent("a whole number, or text")),
-        Class::Network => row(Yes, With("MariaDB's types; on MySQL a text column"), Absent("a TEXT column")),
+        Class::Year => row(
+            Absent("use an integer column"),
+            With("the range is 1901 to 2155"),
+            Absent("use an integer column"),
+        ),
+        Class::Interval => {
+            row(Yes, Absent("use an integer or a text column"), Absent("use an integer or a text column"))
+        }
+        Class::Network => row(
+            Yes,
+            With("only MariaDB has these types. On MySQL, use a text column"),
+            Absent("use a TEXT column"),
+        ),
         Class::Array => row(
-            With("a JSON array of what its elements take"),
-            Absent("a JSON column"),
-            Absent("a JSON column"),
+            With("the value is a JSON array whose elements fit the element type"),
+            Absent("use a JSON column"),
+            Absent("use a JSON column"),
         ),
         Class::Domain => row(
-            With("as the type that it is made of; its rules are the server's to judge"),
-            Absent("a CHECK of the column's own"),
-            Absent("a CHECK of the column's own"),
+            With("a domain accepts the same values as its base type. The server checks its constraints"),
+            Absent("use a CHECK constraint on the column"),
+            Absent("use a CHECK constraint on the column"),
         ),
-        Class::Untyped => {
-            row(Absent("a jsonb column"), Absent("a JSON column"), With("`ANY` in STRICT tables only"))
-        }
+        Class::Untyped => row(
+            Absent("use a jsonb column"),
+            Absent("use a JSON column"),
+            With("`ANY` is supported only in STRICT tables"),
+        ),
         Class::Money => row(
-            No("its text depends on the server's locale; make the column numeric"),
-            Absent("a decimal column"),
-            Absent("a DECIMAL column"),
+            No("its format depends on the server's locale. Use a numeric column"),
+            Absent("use a decimal column"),
+            Absent("use a DECIMAL column"),
         ),
-        Class::Xml => row(No("make the column text"), Absent("a text column"), Absent("a TEXT column")),
+        Class::Xml => row(No("use a text column"), Absent("use a text column"), Absent("use a TEXT column")),
         Class::Range => row(
-            No("JSON has no form of it; make two columns of it, and a generated one of them"),
-            Absent("two columns"),
-            Absent("two columns"),
+            No("write the two bounds to separate columns, and compute the range in a generated column"),
+            Absent("use one column for each bound"),
+            Absent("use one column for each bound"),
         ),
         Class::Geometry => row(
             No(
-                "JSON has no one form of it; make the column numbers, text or jsonb, and a generated one of them",
+                "write the data to numeric, text or jsonb columns, and compute the geometry in a generated column",
             ),
             No(
-                "JSON has no one form of it; make the column numbers, text or json, and a generated one of them",
+                "write the data to numeric, text or json columns, and compute the geometry in a generated column",
             ),
-            Absent("columns of numbers"),
+            Absent("use numeric columns"),
         ),
         Class::Search => row(
-            No("make a generated column of it, from a column of text"),
-            Absent("a FULLTEXT index"),
-            Absent("a virtual table that triggers fill"),
+            No("write the text to a text column, and compute this value in a generated column"),
+            Absent("use a FULLTEXT index"),
+            Absent("use a virtual table that is filled by triggers"),
         ),
         Class::Misread => row(
-            Absent("a text column"),
-            Absent("a text column"),
+            Absent("use a text column"),
+            Absent("use a text column"),
             No(
-                "SQLite gives such a column numeric affinity and would turn \"007\" into 7; declare it TEXT, or without a type",
+                "SQLite gives such a column numeric affinity and would turn \"007\" into 7. Declare it as TEXT or without a type",
             ),
         ),
     }
 }
 
 const NO_TYPE: &str = "there is no such type";
-const DOCUMENTS: &str = "two of its values can be equal and still differ";
+const DOCUMENTS: &str = "oncesink cannot tell reliably whether two values of this type are equal";
 
 /// Whether a column of a class can be a key column: then it is certain when two of its values are one key.
 pub const fn as_key(class: Class) -> Row {
     match class {
         Class::Text => row(
-            With("with a deterministic collation"),
-            With(
-                "texts that the column's collation takes for equal are one key: the server is asked where that is not certain",
-            ),
-            With("in an index of collation BINARY"),
+            With("a key column must have a deterministic collation"),
+            With("key values are compared using the column's collation"),
+            With("the unique index of a key column must use the BINARY collation"),
         ),
-        Class::FoldedText => row(
-            No("two of its values can be equal and still differ, as only the server knows"),
-            Absent(NO_TYPE),
-            Absent(NO_TYPE),
-        ),
+        Class::FoldedText => row(No(DOCUMENTS), Absent(NO_TYPE), Absent(NO_TYPE)),
         Class::Json => row(No(DOCUMENTS), No(DOCUMENTS), No(DOCUMENTS)),
         Class::Array => row(No(DOCUMENTS), Absent(NO_TYPE), Absent(NO_TYPE)),
         // Where every value that is written has one form, or one is made of it.
