@@ -1,6 +1,7 @@
-//! The command line.
+//! The command line. The documentation comments here are the text of `--help` and of
+//! `docs/reference/commands.md`.
 //!
-//! Must not: act; what a verb does stands in [`crate::verbs`].
+//! This module only parses. The commands are implemented in [`crate::verbs`].
 
 use std::path::PathBuf;
 
@@ -10,16 +11,23 @@ use oncesink::letters::{DISCARDED, NEW, REPLAYED};
 
 const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("BUILT_FROM"), ")");
 
-/// Rows from Kafka reach a database exactly once.
+/// Formats the examples at the end of a command's help. Every command needs at least one.
+fn examples(lines: &[&str]) -> String {
+    lines.iter().fold("Examples:".to_owned(), |text, line| format!("{text}\n  oncesink {line}"))
+}
+
+/// Stream Kafka topics into Postgres, MySQL, MariaDB or SQLite exactly once.
 #[derive(Debug, Parser)]
 #[command(name = "oncesink", version = VERSION, max_term_width = 110)]
+#[command(after_help = examples(&["init orders --target postgres://app@localhost/shop --create", "run"]))]
 pub(crate) struct Arguments {
     /// The configuration file
     #[arg(long, global = true, value_name = "FILE", default_value = oncesink::command_hints::DEFAULT_CONFIG)]
+    #[arg(display_order = 100)]
     pub(crate) config: PathBuf,
 
-    /// Print for machines: one JSON object on standard output, and with `run` a JSON object a line in the log, also on a terminal
-    #[arg(long, global = true)]
+    /// Print the result as JSON. With `run`, write the log as JSON even on a terminal
+    #[arg(long, global = true, display_order = 100)]
     pub(crate) json: bool,
 
     #[command(subcommand)]
@@ -28,105 +36,218 @@ pub(crate) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
-    /// Look at the topics, and write a first configuration and the CREATE TABLE that their records ask for
+    /// Generate a configuration file and table definitions from sample records
+    ///
+    /// Reads the oldest and newest records of each topic. Writes the configuration file and, next to it, a
+    /// .sql file with a CREATE TABLE statement for each topic. Existing files are never overwritten.
+    #[command(after_help = examples(&[
+        "init orders --target postgres://app@localhost/shop --create",
+        "init '^shop' --brokers kafka:9092 --registry http://registry:8081",
+    ]))]
     Init(crate::verbs::init::Init),
-    /// Run the sinks and relays until SIGTERM or SIGINT
+
+    /// Run the configured sinks and relays
+    ///
+    /// Runs until the process receives SIGTERM or SIGINT. SIGHUP reloads certificates, tokens and secrets.
+    #[command(after_help = examples(&["run", "run --until-end --config backfill.toml"]))]
     Run {
-        /// Stop when what is in the topics now has been stored; in a topic that does not exist there is nothing
+        /// Exit after writing the records that are in the topics now. A topic that does not exist counts as
+        /// empty
         #[arg(long)]
         until_end: bool,
     },
-    /// Show the configuration that is in force
+
+    /// Print the effective configuration
+    ///
+    /// The output is TOML. It includes defaults and environment overrides, shows where each value comes from,
+    /// and hides secrets.
+    #[command(after_help = examples(&["config"]))]
     Config {
-        /// Defaults filled in, the environment laid over the file, secrets as ***, each value with where it came from; as a file that could be read again
-        #[arg(long, required = true)]
+        /// Print the effective configuration. This is the default
+        #[arg(long)]
         resolved: bool,
     },
-    /// Look at Kafka, the target and the offsets as `run` does at its start, and change nothing
+
+    /// Check the connections, permissions, tables and mappings
+    ///
+    /// Performs the same checks as the start of `run`, but changes nothing. Each result is marked ok, WARN or
+    /// FIX. The exit code is 3 if any result is FIX.
+    #[command(after_help = examples(&["check"]))]
     Check,
-    /// See what it is worth: kills in the midst of transactions, beside the usual order of commits. Needs no Kafka, no database server and no file
+
+    /// Run a crash test that compares oncesink with an ordinary consumer
+    ///
+    /// Both programs copy a topic from an embedded Kafka broker to a SQLite file while they are killed
+    /// repeatedly. The demo then counts missing and duplicate rows. It needs no servers and no configuration,
+    /// and writes its files to the current directory.
+    #[command(after_help = examples(&["demo", "demo --records orders.jsonl"]))]
     Demo(Demo),
-    /// Write the configuration file from that of a JDBC sink of Kafka Connect; contacts nobody
+
+    /// Convert a Kafka Connect JDBC sink configuration
+    ///
+    /// Writes the configuration file and reports how each setting was converted. If a setting is not
+    /// supported, nothing is written. This command does not connect to any server.
+    #[command(after_help = examples(&[
+        "import connector.json --brokers kafka:9092",
+        "import sink.properties --worker connect-distributed.properties",
+    ]))]
     Import(Import),
-    /// Create or upgrade the tables that hold the offsets, and the tables and topics of ours that the file needs
+
+    /// Create or upgrade oncesink's internal tables and topics
+    ///
+    /// Creates the offsets table and any other internal table or topic that the configuration needs. It is
+    /// safe to run this command more than once.
+    #[command(after_help = examples(&["migrate", "migrate --print"]))]
     Migrate(Migrate),
-    /// Show the first records of the topics and the row that each becomes, and write nothing
+
+    /// Show sample records and the rows that they would produce
+    ///
+    /// Reads the first records of each topic. It writes nothing and does not join the consumer group.
+    #[command(after_help = examples(&["preview --limit 20", "preview --ddl"]))]
     Preview(Preview),
-    /// Compare what records in a file become with the rows that are expected. Needs no Kafka and no database
+
+    /// Test a table mapping against expected rows, without Kafka or a database
+    ///
+    /// The exit code is 1 if a record does not produce the expected rows.
+    #[command(after_help = examples(&[
+        "test --records records.jsonl --print > rows.jsonl",
+        "test --records records.jsonl --rows rows.jsonl",
+    ]))]
     Test(crate::verbs::test::Test),
-    /// Show where every partition stands
+
+    /// Show the offset, lag and state of each partition
+    #[command(after_help = examples(&["status", "status --json"]))]
     Status,
-    /// Leave out the one record before which a partition stopped, or such an event of a relay
+
+    /// Skip the bad record that stopped a partition, or an event that stopped a relay
+    #[command(after_help = examples(&["skip orders/3 --expect 18271 --reason \"test record\""]))]
     Skip(Skip),
-    /// End a stop: the partition tries again at its stored offset
+
+    /// Resume stopped or paused partitions at their stored offsets
+    #[command(after_help = examples(&["resume", "resume orders/3 --reason \"added the missing column\""]))]
     Resume(Resume),
-    /// Set the stored offset, also after a topic was deleted and created again
+
+    /// Change the stored offsets of a topic or a partition
+    ///
+    /// Use this command to read records again, to skip a range of records, or to continue after a topic was
+    /// recreated or a table was renamed. A reset that would write duplicate rows is refused by default.
+    #[command(after_help = examples(&[
+        "reset orders --to 2026-11-01T00:00:00Z --reason \"skip test data\"",
+        "reset orders/3 --to 20000 --expect 18271 --reason \"bad batch\"",
+        "reset orders --to stored --reason \"renamed the table\"",
+    ]))]
     Reset(Reset),
-    /// Look at the bad records that were kept, write them after all, or give them up
-    #[command(subcommand)]
+
+    /// List, inspect, replay or discard dead letters
+    ///
+    /// A dead letter is a bad record that was saved in the table oncesink_dead_letters.
+    #[command(subcommand, after_help = examples(&["dead-letters list", "dead-letters replay orders"]))]
     DeadLetters(DeadLetters),
-    /// Print the script by which a shell completes verbs and options
-    Completions { shell: clap_complete::Shell },
+
+    /// Print a shell completion script
+    #[command(after_help = examples(&["completions bash > oncesink.bash"]))]
+    Completions {
+        /// The shell to generate the script for
+        shell: clap_complete::Shell,
+    },
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DeadLetters {
-    /// Count them by topic, reason and column, and name the first
+    /// List dead letters, and count them by topic, reason code and column
+    #[command(after_help = examples(&["dead-letters list orders --code unknown_field"]))]
     List {
         #[command(flatten)]
         which: Which,
 
-        /// Only those with this status
+        /// The same as --code
+        #[arg(long, value_name = "CODE", value_parser = codes(), hide_possible_values = true)]
+        #[arg(conflicts_with = "code")]
+        reason: Option<String>,
+
+        /// Select only dead letters with this status
         #[arg(long, default_value = NEW, value_parser = [NEW, REPLAYED, DISCARDED])]
         status: String,
 
-        /// How many are named
+        /// The maximum number of dead letters to list. The counts always include all of them
         #[arg(long, value_name = "LETTERS", default_value_t = 20)]
         limit: u32,
     },
-    /// Show one with its key, value and headers
+
+    /// Show the key, value and headers of one dead letter
+    #[command(after_help = examples(&["dead-letters show orders/3@18271"]))]
     Show {
-        /// [SINK] TOPIC/PARTITION@OFFSET; SINK may be left out when there is only one
+        /// The dead letter, as TOPIC/PARTITION@OFFSET. If there are several sinks, put the sink's name first
         #[arg(required = true, num_args = 1..=2, value_name = "LETTER")]
         letter: Vec<String>,
     },
-    /// Write the new ones as the file and the tables are today, each once; the sink may run meanwhile
+
+    /// Retry pending dead letters with the current configuration
+    ///
+    /// Each dead letter is written at most once. The sink can keep running during a replay.
+    #[command(after_help = examples(&["dead-letters replay orders --column coupon"]))]
     Replay {
         #[command(flatten)]
         which: Which,
 
-        /// Also those behind which a newer record of their key was applied, or may have been: they overwrite it
+        /// The same as --code
+        #[arg(long, value_name = "CODE", value_parser = codes(), hide_possible_values = true)]
+        #[arg(conflicts_with = "code")]
+        reason: Option<String>,
+
+        /// Replay a dead letter even if a newer record with the same key was or may have been written. The
+        /// dead letter then overwrites the newer data
         #[arg(long)]
         force: bool,
 
-        /// Also those whose offsets are read again after a reset: their rows may be there twice then
+        /// Replay a dead letter even if a reset makes the sink read its offset again. This can write duplicate
+        /// rows
         #[arg(long)]
         write_again: bool,
     },
-    /// Give the new ones up: they stay in their table, and are neither counted nor replayed
-    Discard {
-        #[command(flatten)]
-        which: Which,
 
-        /// Why, for those who read the events later
-        #[arg(long, value_name = "TEXT", value_parser = filled)]
-        why: String,
-    },
+    /// Mark pending dead letters as discarded
+    ///
+    /// Discarded dead letters stay in their table, but are not counted or replayed.
+    #[command(after_help = examples(&["dead-letters discard --code invalid_json --reason \"test data\""]))]
+    Discard(Discard),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Discard {
+    #[command(flatten)]
+    pub(crate) which: Which,
+
+    /// An explanation, which is recorded in the table oncesink_events
+    ///
+    /// --reason <CODE> together with --why is the same as --code.
+    #[arg(long, value_name = "TEXT", value_parser = filled, required_unless_present = "why")]
+    #[allow(rustdoc::invalid_html_tags)]
+    pub(crate) reason: Option<String>,
+
+    /// Another way to give the explanation
+    #[arg(long, value_name = "TEXT", value_parser = filled)]
+    pub(crate) why: Option<String>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Which {
-    /// [SINK] PLACE...: TOPIC, TOPIC/PARTITION or TOPIC/PARTITION@OFFSET; without a place all of the sink. SINK may be left out when there is only one
+    /// The dead letters to select, as TOPIC, TOPIC/PARTITION or TOPIC/PARTITION@OFFSET. The default is all
+    /// topics of the sink. If there are several sinks, put the sink's name first
     #[arg(value_name = "PLACE")]
     pub(crate) places: Vec<String>,
 
-    /// Only those that were kept for this reason
-    #[arg(long, value_name = "CODE", value_parser = PossibleValuesParser::new(oncesink::BadRecord::codes()))]
-    pub(crate) reason: Option<String>,
+    /// Select only dead letters with this reason code, such as invalid_json
+    #[arg(long, value_name = "CODE", value_parser = codes(), hide_possible_values = true)]
+    pub(crate) code: Option<String>,
 
-    /// Only those that were kept because of this column
+    /// Select only dead letters that were rejected because of this column
     #[arg(long, value_name = "NAME")]
     pub(crate) column: Option<String>,
+}
+
+fn codes() -> PossibleValuesParser {
+    PossibleValuesParser::new(oncesink::BadRecord::codes())
 }
 
 #[derive(Debug, Args)]
@@ -135,37 +256,38 @@ pub(crate) struct Demo {
     #[command(subcommand)]
     pub(crate) verb: Option<DemoVerb>,
 
-    /// Your own records instead of made-up orders: JSON objects, a line each
+    /// Use the JSON objects in this file, one per line, instead of generated orders
     #[arg(long, value_name = "FILE")]
     pub(crate) records: Option<PathBuf>,
 
-    /// Orders in the topic, or records: those of a short file are repeated
+    /// The number of records in the topic. If the file has fewer records, they are repeated
     #[arg(long, value_name = "N", default_value_t = 60_000, value_parser = clap::value_parser!(i64).range(600..=200_000))]
     pub(crate) orders: i64,
 
-    /// Kills of each side, at least 5
+    /// How many times each program is killed, from 5 to 50
     #[arg(long, value_name = "N", default_value_t = 9, value_parser = clap::value_parser!(u32).range(5..=50))]
     pub(crate) kills: u32,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DemoVerb {
-    /// Print what a statement reads in demo.db, the file that the sink wrote
+    /// Run a read-only SQL query on demo.db, the database that the demo wrote
+    #[command(after_help = examples(&["demo query \"SELECT * FROM kafka_offsets\""]))]
     Query {
-        /// For instance: SELECT * FROM kafka_offsets
+        /// One SQL statement
         sql: String,
     },
-    /// Become another command, and end with the demo
+    /// Run another command, which is killed when the demo exits
     #[command(hide = true)]
     Child(Bound),
-    /// The usual order of commits
+    /// Run the ordinary consumer, which writes rows and then commits offsets to Kafka
     #[command(hide = true)]
     Naive(Naive),
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Bound {
-    /// Process id of the demo
+    /// The process id of the demo
     #[arg(long)]
     pub(crate) parent: i32,
 
@@ -178,41 +300,42 @@ pub(crate) struct Naive {
     #[arg(long)]
     pub(crate) brokers: String,
 
-    /// Records of a transaction
+    /// The number of records in each transaction
     #[arg(long)]
     pub(crate) batch: usize,
 
-    /// The records are no orders, and are kept as they come
+    /// Store each record unchanged instead of parsing it as an order
     #[arg(long)]
     pub(crate) whole: bool,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Import {
-    /// The connector's settings: a properties file, or the JSON of Connect's REST API
+    /// The connector's configuration, as a properties file or as JSON from the Kafka Connect REST API
     #[arg(value_name = "FILE")]
     pub(crate) connector: PathBuf,
 
-    /// The worker's properties, for brokers, converters and the consumers' login
+    /// The Connect worker's properties file, which supplies the brokers, converters and consumer credentials
     #[arg(long, value_name = "FILE")]
     pub(crate) worker: Option<PathBuf>,
 
-    /// Kafka's brokers, in place of those that the files name
+    /// The Kafka bootstrap servers. This overrides the value in the files
     #[arg(long, value_name = "HOST:PORT")]
     pub(crate) brokers: Option<String>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Migrate {
-    /// Print the SQL instead, for those whose DBA applies it
+    /// Print the SQL instead of running it, for example to pass it to a database administrator
     #[arg(long)]
     pub(crate) print: bool,
 
-    /// Take over a table of the three-column recipe; says whether its offset is the next one to read or the last one processed
+    /// Convert an existing kafka_offsets table that has only topic, partition and offset columns. The value
+    /// says what its offsets mean
     #[arg(long, value_enum, requires = "group")]
     pub(crate) adopt: Option<Adopt>,
 
-    /// The group that the rows taken over belong to
+    /// The consumer group that the adopted offsets belong to
     #[arg(long, requires = "adopt", value_name = "GROUP")]
     pub(crate) group: Option<String>,
 }
@@ -228,22 +351,24 @@ pub(crate) enum Adopt {
 
 #[derive(Debug, Args)]
 pub(crate) struct Preview {
-    /// The sink; all of them when left out
+    /// The sink to preview. The default is all sinks
     #[arg(value_name = "SINK")]
     pub(crate) sink: Option<String>,
 
-    /// Records of each topic
+    /// The number of records to show for each topic
     #[arg(long, value_name = "RECORDS", default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..=10_000))]
     pub(crate) limit: u16,
 
-    /// Print a CREATE TABLE for each table instead, from the oldest and the newest records. Needs no database
+    /// Print a CREATE TABLE statement for each table instead, inferred from the oldest and newest records.
+    /// This needs no database
     #[arg(long, conflicts_with = "limit")]
     pub(crate) ddl: bool,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Where {
-    /// [SINK] TOPIC/PARTITION, or RELAY; SINK may be left out when there is only one
+    /// The stopped partition, as TOPIC/PARTITION, or the name of a relay. If there are several sinks, put the
+    /// sink's name first
     #[arg(required = true, num_args = 1..=2, value_name = "PLACE")]
     pub(crate) place: Vec<String>,
 }
@@ -253,46 +378,50 @@ pub(crate) struct Skip {
     #[command(flatten)]
     pub(crate) at: Where,
 
-    /// The stored offset, which is the offset of the record to leave out, or the position of a relay's event; nothing happens when another stands there
+    /// The offset of the record to skip, or the position of the relay's event. If the partition or the relay
+    /// is stopped somewhere else, nothing is changed
     #[arg(long, value_name = "OFFSET", allow_negative_numbers = true)]
     pub(crate) expect: i64,
 
-    /// Why, for those who read the events later
+    /// An explanation, which is recorded in the table oncesink_events
     #[arg(long, value_name = "TEXT", value_parser = filled)]
     pub(crate) reason: String,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Resume {
-    /// [SINK] PLACE...: TOPIC/PARTITION, or TOPIC for all its partitions that are stopped; without a place all of the sink. SINK may be left out when there is only one
+    /// The partitions to resume, as TOPIC/PARTITION or TOPIC. The default is all stopped or paused partitions
+    /// of the sink. If there are several sinks, put the sink's name first
     #[arg(value_name = "PLACE")]
     pub(crate) places: Vec<String>,
 
-    /// Why, for those who read the events later
+    /// An explanation, which is recorded in the table oncesink_events
     #[arg(long, value_name = "TEXT", value_parser = filled)]
     pub(crate) reason: Option<String>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Reset {
-    /// [SINK] PLACE...: TOPIC/PARTITION, or TOPIC for all its partitions; SINK may be left out when there is only one
+    /// The partitions to reset, as TOPIC/PARTITION or TOPIC. If there are several sinks, put the sink's name
+    /// first
     #[arg(required = true, value_name = "PLACE")]
     pub(crate) places: Vec<String>,
 
-    /// earliest, latest, an offset, or a time like 2026-11-01T00:00:00Z; "stored" keeps the offsets of a topic, after the sink or its table was renamed. Without it
-    /// the sink's start policy
+    /// The new position: earliest, latest, an offset, or a time such as 2026-11-01T00:00:00Z. After renaming
+    /// a sink or its table, use stored to keep the current offsets. The default is the sink's start option
     #[arg(long, value_name = "POSITION", value_parser = target)]
     pub(crate) to: Option<Target>,
 
-    /// The stored offset; nothing happens when another stands there. Only with one partition
+    /// Reset only if this is the current stored offset. This requires a single partition
     #[arg(long, value_name = "OFFSET")]
     pub(crate) expect: Option<i64>,
 
-    /// Accept that records whose rows are in the table are written again: in mode insert they are there twice then, unless you remove them
+    /// Allow records that are already in the table to be written again. In insert mode, this creates
+    /// duplicates unless you delete their rows first
     #[arg(long)]
     pub(crate) write_again: bool,
 
-    /// Why, for those who read the events later
+    /// An explanation, which is recorded in the table oncesink_events
     #[arg(long, value_name = "TEXT", value_parser = filled)]
     pub(crate) reason: String,
 }
@@ -316,7 +445,7 @@ fn target(text: &str) -> Result<Target, String> {
         return Ok(Target::Offset(offset));
     }
     oncesink::config::parse_policy(text).map(Target::Policy).ok_or_else(|| {
-        "write earliest, latest, stored, an offset, or a time like 2026-11-01T00:00:00Z".to_owned()
+        "expected earliest, latest, stored, an offset, or a time such as 2026-11-01T00:00:00Z".to_owned()
     })
 }
 
@@ -350,6 +479,7 @@ mod tests {
             "oncesink --config a.toml run --until-end",
             "oncesink run --until-end --json --config a.toml",
             "oncesink check --json",
+            "oncesink config",
             "oncesink config --resolved",
             "oncesink config --resolved --json",
             "oncesink demo",
@@ -382,7 +512,8 @@ mod tests {
         for line in [
             "oncesink",
             "oncesink rnu",
-            "oncesink config",
+            "oncesink dead-letters discard",
+            "oncesink dead-letters list --code no_such_code",
             "oncesink demo --kills 4",
             "oncesink demo query",
             "oncesink preview --limit 0",

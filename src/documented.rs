@@ -1,5 +1,7 @@
 //! The commands that the documents show are commands of this program.
 
+mod reference;
+
 use clap::Parser;
 use oncesink_test_support::documents;
 

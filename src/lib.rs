@@ -29,6 +29,7 @@ mod registry;
 mod relays;
 mod signals;
 mod systemd;
+mod terminal;
 mod verbs;
 
 use std::process::ExitCode;
@@ -123,6 +124,7 @@ impl Command {
         let (text, name) = (Config::text(&path)?, path.display().to_string());
         let config = Config::parse(&text, &name, &environment, &known)?;
         self.registry.check(&config)?;
+        oncesink::command_hints::name_implied_sinks(place::implied_sinks(&config));
         if let Verb::Config { resolved: _ } = verb {
             let mut resolved = Resolved::parse(&text, &name, &environment, &known)?;
             for sink in &config.sinks {

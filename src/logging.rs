@@ -9,6 +9,7 @@ use std::fmt;
 use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
 
+use tracing::field::Field;
 use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::fmt::format::Writer;
@@ -18,6 +19,8 @@ use tracing_subscriber::registry::LookupSpan;
 
 use self::outlet::Outlet;
 use crate::exit::Failed;
+use crate::output::timestamp;
+use crate::terminal::{Colour, Terminal, escaped};
 
 /// Set first; without it the custom of other Rust programs.
 const VARIABLES: [&str; 2] = ["ONCESINK_LOG", "RUST_LOG"];
@@ -25,6 +28,9 @@ const VARIABLES: [&str; 2] = ["ONCESINK_LOG", "RUST_LOG"];
 /// What others say only when something is wrong; a directive for the same target that comes later wins. What a procedure or a trigger raises
 /// may quote a record, and is in the server's log.
 const OTHERS: &str = "librdkafka=warn,rdkafka=warn,sqlx=warn,sqlx::postgres::notice=off,hyper=warn,hyper_util=warn,axum=warn,ureq=warn,ureq_proto=warn";
+
+/// Fields that repeat a part of the message, so that programs need not parse it. The text log omits them.
+const JSON_ONLY_FIELDS: [&str; 3] = ["topic", "partition", "offset"];
 
 /// What this process says on standard error.
 static OUTLET: Outlet = Outlet::new();
@@ -49,7 +55,7 @@ pub(crate) fn start(json: bool) -> Result<(), Failed> {
         // It would be told on standard error, by a macro that panics where this fails.
         .log_internal_errors(false);
     let started = if for_people {
-        builder.event_format(ForPeople).try_init()
+        builder.event_format(TextFormat(Terminal::stderr())).try_init()
     } else {
         builder.json().flatten_event(true).with_current_span(false).with_span_list(false).try_init()
     };
@@ -92,7 +98,7 @@ impl Write for Pen {
 }
 
 fn missing_for_people(lines: u64) -> Vec<u8> {
-    format!("WARN {}\n", missing_words(lines)).into_bytes()
+    format!("{} WARN {}\n", now(), missing_words(lines)).into_bytes()
 }
 
 /// As the other lines of a log for machines.
@@ -120,32 +126,40 @@ fn filter(directives: &str) -> Result<EnvFilter, String> {
     EnvFilter::builder().parse(format!("{OTHERS},{directives}")).map_err(|error| error.to_string())
 }
 
-/// The message as it is; the level only where somebody should look, or asked for more.
-struct ForPeople;
+/// The text log: the time in UTC, the level unless it is INFO, and the message.
+struct TextFormat(Terminal);
 
-impl<S, N> FormatEvent<S, N> for ForPeople
+impl<S, N> FormatEvent<S, N> for TextFormat
 where
     S: Subscriber + for<'a> LookupSpan<'a>,
     N: for<'a> FormatFields<'a> + 'static,
 {
     fn format_event(
         &self,
-        context: &FmtContext<'_, S, N>,
+        _: &FmtContext<'_, S, N>,
         mut writer: Writer<'_>,
         event: &Event<'_>,
     ) -> fmt::Result {
-        let level = *event.metadata().level();
-        if level != Level::INFO {
-            let (before, after) = match (writer.has_ansi_escapes(), level) {
-                (true, Level::ERROR) => ("\x1b[31m", "\x1b[0m"),
-                (true, Level::WARN) => ("\x1b[33m", "\x1b[0m"),
-                _ => ("", ""),
-            };
-            write!(writer, "{before}{level}{after} ")?;
-        }
-        context.field_format().format_fields(writer.by_ref(), event)?;
-        writeln!(writer)
+        let level = match *event.metadata().level() {
+            Level::INFO => String::new(),
+            Level::ERROR => self.0.paint(Colour::Red, "ERROR") + " ",
+            Level::WARN => self.0.paint(Colour::Yellow, "WARN") + " ",
+            level => format!("{level} "),
+        };
+        let mut parts = Vec::new();
+        event.record(&mut |field: &Field, value: &dyn fmt::Debug| match field.name() {
+            "message" => parts.insert(0, format!("{value:?}")),
+            name if JSON_ONLY_FIELDS.contains(&name) => {}
+            name => parts.push(format!("{name}={value:?}")),
+        });
+        let lines: Vec<String> = parts.join(" ").lines().map(escaped).collect();
+        writeln!(writer, "{} {level}{}", now(), lines.join("\n"))
     }
+}
+
+fn now() -> String {
+    let elapsed = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
+    timestamp(i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX))
 }
 
 #[cfg(test)]
@@ -157,7 +171,7 @@ mod tests {
         let line: serde_json::Value = serde_json::from_slice(&missing(7)).unwrap();
         assert!(line["message"].as_str().unwrap().starts_with("7 lines of this log are missing"), "{line}");
         assert!(line["timestamp"].as_str().unwrap().ends_with('Z'), "{line}");
-        assert!(missing_for_people(7).starts_with(b"WARN 7 lines"));
+        assert!(String::from_utf8(missing_for_people(7)).unwrap().contains("Z WARN 7 lines"));
     }
 
     #[test]

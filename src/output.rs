@@ -1,5 +1,6 @@
 //! What a verb prints: lines for people, or one JSON object for machines. Logs go to the other stream.
 
+use std::fmt::Display;
 use std::io::{ErrorKind, Write};
 
 use serde::Serialize;
@@ -7,6 +8,7 @@ use serde_json::json;
 
 use crate::exit::{Exit, Failed};
 use crate::logging;
+use crate::terminal::{Colour, Terminal};
 
 /// How to print.
 #[derive(Clone, Copy, Debug)]
@@ -33,7 +35,8 @@ impl Output {
     pub(crate) fn fail(self, failed: &Failed) -> Exit {
         let object = json!({ "error": failed.message, "exit": failed.exit as u8 });
         if !self.json || write(&mut std::io::stdout().lock(), &object.to_string()).is_err() {
-            logging::say(&format!("error: {failed}"));
+            let terminal = Terminal::stderr();
+            logging::say(&terminal.wrap(&format!("{}: {failed}", terminal.paint(Colour::Red, "error"))));
         }
         failed.exit
     }
@@ -49,24 +52,17 @@ fn write(out: &mut impl Write, text: &str) -> Result<(), Failed> {
     }
 }
 
-/// Columns side by side, each as wide as its widest cell.
-pub(crate) fn table(rows: &[Vec<String>]) -> String {
-    let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
-    let widths: Vec<usize> = (0..columns)
-        .map(|column| {
-            rows.iter().filter_map(|row| row.get(column)).map(|cell| cell.chars().count()).max().unwrap_or(0)
-        })
-        .collect();
-    let mut text = String::new();
-    for row in rows {
-        let mut line = String::new();
-        for (cell, width) in row.iter().zip(&widths) {
-            line.push_str(&format!("{cell:<width$}  "));
-        }
-        text.push_str(line.trim_end());
-        text.push('\n');
-    }
-    text
+/// Returns a count with its noun, in the singular or with a plural `s`.
+pub(crate) fn counted(count: impl Display, noun: &str) -> String {
+    let count = count.to_string();
+    format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
+}
+
+/// Formats milliseconds since the epoch in RFC 3339, the form that `reset --to` accepts. A value outside the
+/// years 1 to 9999 is returned as a number.
+pub(crate) fn timestamp(millis: i64) -> String {
+    let time = millis.checked_mul(1000).and_then(|micros| oncesink::value::written(micros, 3));
+    time.map_or_else(|| millis.to_string(), |time| time + "Z")
 }
 
 #[cfg(test)]
@@ -74,9 +70,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn columns_line_up() {
-        let rows = [["orders/0", "12", "running"], ["o/1", "1", ""]];
-        let rows: Vec<Vec<String>> = rows.map(|row| row.map(ToOwned::to_owned).to_vec()).into();
-        assert_eq!(table(&rows), "orders/0  12  running\no/1       1\n");
+    fn counts_and_timestamps_are_readable() {
+        assert_eq!([0, 1, 2].map(|count| counted(count, "row")), ["0 rows", "1 row", "2 rows"]);
+        assert_eq!(timestamp(1_796_040_000_123), "2026-11-30T12:00:00.123Z");
+        assert_eq!(timestamp(i64::MAX), i64::MAX.to_string());
     }
 }

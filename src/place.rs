@@ -46,8 +46,22 @@ impl Place {
 
     /// The sink that is meant: the named one, or the only one.
     pub(crate) fn sink<'c>(&self, config: &'c Config) -> Result<&'c SinkSection, Failed> {
-        sink(self.sink.as_deref(), config)
+        sink(self.sink.as_deref().or_else(|| implied_sink(&self.topic, config)), config)
     }
+}
+
+/// Returns the sink that is named after a topic, if it is the only sink that reads this topic.
+pub(crate) fn implied_sink<'c>(topic: &str, config: &'c Config) -> Option<&'c str> {
+    let mut readers = config.sinks.iter().filter(|sink| reads(sink, topic));
+    match (readers.next(), readers.next()) {
+        (Some(only), None) if only.name == topic => Some(&only.name),
+        _ => None,
+    }
+}
+
+/// Returns the sinks whose names can be omitted in front of the topic of the same name.
+pub(crate) fn implied_sinks(config: &Config) -> Vec<String> {
+    config.sinks.iter().filter_map(|sink| implied_sink(&sink.name, config)).map(str::to_owned).collect()
 }
 
 /// The sink of this name, or the only one.
@@ -86,6 +100,10 @@ pub(crate) fn several<'c>(
             if !first.contains('/') && !config.sinks.iter().any(|sink| reads(sink, first)) =>
         {
             return Err(no_sink(first, config));
+        }
+        (None, [only]) => {
+            let topic = only.split_once('/').map(|(topic, _)| topic);
+            (sink(topic.and_then(|topic| implied_sink(topic, config)), config)?, words)
         }
         _ => (sink(None, config)?, words),
     };
@@ -186,6 +204,17 @@ mod tests {
             let refused = told(config, words).unwrap_err();
             assert!(refused.starts_with(expected), "{words}: {refused}");
         }
+    }
+
+    #[test]
+    fn a_topic_selects_the_sink_of_its_name_unless_another_sink_reads_it_too() {
+        let apart = config(&[("orders", "[\"orders\"]"), ("web", "[\"clicks\"]")]);
+        let shared = config(&[("orders", "[\"orders\"]"), ("audit", "[\"^ord.*\"]")]);
+        assert_eq!((implied_sinks(&apart), implied_sinks(&shared)), (vec!["orders".to_owned()], Vec::new()));
+        let (words, place) = (["orders/1".to_owned()], parse("orders/1").unwrap());
+        assert_eq!(several(&words, &apart).unwrap().0.name, "orders");
+        assert_eq!(place.sink(&apart).unwrap().name, "orders");
+        assert!(several(&words, &shared).is_err() && place.sink(&shared).is_err());
     }
 
     #[test]

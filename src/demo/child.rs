@@ -17,8 +17,20 @@ use nix::unistd::Pid;
 use crate::arguments::Bound;
 use crate::exit::{Exit, Failed};
 
+/// Returns a command that starts this program without the variables that override configuration options.
+/// Those describe the user's own cluster and database, which the demo must not contact.
+pub(super) fn command() -> Result<Command, Failed> {
+    let mut command = Command::new(myself()?);
+    for (name, _) in std::env::vars_os() {
+        if name.to_str().is_some_and(|name| name.starts_with("ONCESINK_") && name.contains("__")) {
+            command.env_remove(name);
+        }
+    }
+    Ok(command)
+}
+
 /// The program that runs.
-pub(super) fn myself() -> Result<PathBuf, Failed> {
+fn myself() -> Result<PathBuf, Failed> {
     std::env::current_exe()
         .map_err(|error| Failed::preflight(format!("cannot find the oncesink executable: {error}")))
 }
@@ -67,7 +79,7 @@ pub(super) struct Child {
 impl Child {
     /// Starts `oncesink` with these arguments; what it says goes to the log.
     pub(super) fn start(arguments: &[String], log: (File, File)) -> Result<Self, Failed> {
-        let mut command = Command::new(myself()?);
+        let mut command = command()?;
         command.args(["demo", "child", "--parent", &std::process::id().to_string(), "--"]).args(arguments);
         command.stdin(Stdio::null()).stdout(log.0).stderr(log.1);
         let child = command

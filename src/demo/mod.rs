@@ -18,7 +18,6 @@ mod side;
 mod tables;
 
 use std::path::Path;
-use std::process::Command;
 
 use serde_json::json;
 
@@ -93,7 +92,7 @@ fn joined<T>(side: std::thread::Result<Result<T, Failed>>) -> Result<T, Failed> 
 
 /// Makes the tables of the offsets, by the verb that everybody uses.
 fn migrate(files: &Files) -> Result<(), Failed> {
-    let mut command = Command::new(child::myself()?);
+    let mut command = child::command()?;
     command.args(["--config", file::CONFIGURATION, "migrate"]).stdout(files.log()?).stderr(files.log()?);
     let status = command.status().map_err(|error| Failed::preflight(format!("oncesink migrate: {error}")))?;
     if status.success() {

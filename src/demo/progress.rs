@@ -77,12 +77,8 @@ impl Board {
             other => format!("{other} kills"),
         };
         [
-            self.once.text(
-                "oncesink",
-                plan.orders,
-                &format!("{kills} kills with SIGKILL, {inside} of them inside a transaction"),
-            ),
-            self.naive.text("naive", plan.orders, &format!("{naive}; writes rows, then commits to Kafka")),
+            self.once.text("oncesink", plan.orders, &format!("{kills} kills, {inside} inside a transaction")),
+            self.naive.text("naive", plan.orders, &format!("{naive}; offsets in Kafka")),
         ]
     }
 }
@@ -124,8 +120,8 @@ mod tests {
         assert_eq!(
             board.lines(&plan),
             [
-                "oncesink  ████████████████████  60,000/60,000   9 kills with SIGKILL, 7 of them inside a transaction",
-                "naive     ██████████░░░░░░░░░░  30,000/60,000   the same kills; writes rows, then commits to Kafka",
+                "oncesink  ████████████████████  60,000/60,000   9 kills, 7 inside a transaction",
+                "naive     ██████████░░░░░░░░░░  30,000/60,000   the same kills; offsets in Kafka",
             ]
         );
     }

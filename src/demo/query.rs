@@ -11,7 +11,8 @@ use serde_json::{Value, json};
 
 use super::tables;
 use crate::exit::{Exit, Failed};
-use crate::output::{Output, table};
+use crate::output::Output;
+use crate::terminal::Terminal;
 
 pub(super) fn run(path: &Path, sql: &str, output: Output) -> Result<Exit, Failed> {
     if !path.exists() {
@@ -38,7 +39,7 @@ pub(super) fn run(path: &Path, sql: &str, output: Output) -> Result<Exit, Failed
         rows.iter().map(|row| (0..names.len()).map(|index| value(row, index)).collect()).collect();
     let mut lines = vec![names.clone()];
     lines.extend(values.iter().map(|row| row.iter().map(shown).collect()));
-    let text = if rows.is_empty() { "no rows".to_owned() } else { table(&lines) };
+    let text = if rows.is_empty() { "no rows".to_owned() } else { Terminal::default().table(&lines) };
     output.print(&json!({ "columns": names, "rows": values }), &text)?;
     Ok(Exit::Done)
 }

@@ -13,7 +13,8 @@ use serde::Serialize;
 use super::cluster::TopicNow;
 use super::{Context, cluster, obstacles, sample, who};
 use crate::exit::{Exit, Failed};
-use crate::output::table;
+use crate::output::counted;
+use crate::terminal::{Colour, Terminal};
 
 /// Records of each topic that are looked at.
 pub(super) const SAMPLED: usize = 20;
@@ -59,26 +60,26 @@ impl Findings {
         self.checks.iter().all(|finding| finding.ok)
     }
 
-    fn text(&self) -> String {
+    fn text(&self, terminal: Terminal) -> String {
         let rows: Vec<Vec<String>> = self
             .checks
             .iter()
             .map(|finding| {
                 let verdict = match (finding.ok, finding.warning) {
-                    (false, _) => "FIX",
-                    (true, true) => "WARN",
-                    (true, false) => "ok",
+                    (false, _) => terminal.paint(Colour::Red, "FIX"),
+                    (true, true) => terminal.paint(Colour::Yellow, "WARN"),
+                    (true, false) => terminal.paint(Colour::Green, "ok"),
                 };
-                vec![finding.what.to_owned(), finding.place.clone(), verdict.to_owned(), finding.says.clone()]
+                vec![finding.what.to_owned(), finding.place.clone(), verdict, finding.says.clone()]
             })
             .collect();
-        format!("{}{}", table(&rows), self.promises.join("\n"))
+        format!("{}{}", terminal.table(&rows), terminal.wrap(&self.promises.join("\n")))
     }
 }
 
 pub(crate) async fn run(context: &Context) -> Result<Exit, Failed> {
     let findings = look(context).await?;
-    context.output.print(&findings, &findings.text())?;
+    context.output.print(&findings, &findings.text(Terminal::stdout()))?;
     Ok(if findings.ok() { Exit::Done } else { Exit::Preflight })
 }
 
@@ -217,7 +218,8 @@ async fn kafka(
                 let ends = ends.map_err(|reason| format!("{place}: {reason}"))?;
                 records += ends.high_watermark - ends.log_start;
             }
-            said.push(format!("topic {name}: {count} partitions, up to {records} records"));
+            let (partitions, records) = (counted(count, "partition"), counted(records, "record"));
+            said.push(format!("topic {name}: {partitions}, up to {records}"));
         }
         if let Some(refusal) = obstacles::group(&monitor, section, sink).await {
             return Err(refusal);
@@ -457,7 +459,7 @@ mod tests {
         };
         assert!(!findings.ok());
         assert_eq!(
-            findings.text(),
+            findings.text(Terminal::default()),
             "kafka    b:9092                ok   1 broker\noffsets  public.kafka_offsets  FIX  no such table\norders: exactly once"
         );
     }

@@ -1,6 +1,7 @@
-//! `completions`: the script by which a shell completes verbs and options.
+//! `completions`: prints a shell completion script.
 
-use clap::CommandFactory;
+use clap::builder::PossibleValuesParser;
+use clap::{Arg, Command, CommandFactory, ValueHint};
 use clap_complete::Shell;
 use serde_json::json;
 
@@ -11,8 +12,24 @@ use crate::output::Output;
 pub(crate) fn run(shell: Shell, output: Output) -> Result<Exit, Failed> {
     // Into memory first: the generator panics at a closed pipe.
     let mut script = Vec::new();
-    clap_complete::generate(shell, &mut Arguments::command(), "oncesink", &mut script);
+    clap_complete::generate(shell, &mut with_hints(Arguments::command()), "oncesink", &mut script);
     let script = String::from_utf8_lossy(&script);
     output.print(&json!({ "script": script }), &script)?;
     Ok(Exit::Done)
+}
+
+/// Adds completion hints to a command and its subcommands. The result is not used for parsing.
+fn with_hints(command: Command) -> Command {
+    command.mut_args(with_hint).mut_subcommands(with_hints)
+}
+
+/// Without a hint, shells offer file names for every value. clap already has a hint for paths.
+fn with_hint(argument: Arg) -> Arg {
+    if argument.get_long() == Some("to") {
+        argument.value_parser(PossibleValuesParser::new(["earliest", "latest", "stored"]))
+    } else if argument.get_action().takes_values() && argument.get_value_hint() == ValueHint::Unknown {
+        argument.value_hint(ValueHint::Other)
+    } else {
+        argument
+    }
 }

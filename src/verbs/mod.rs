@@ -56,6 +56,16 @@ impl Context {
     }
 }
 
+/// Puts the name of a sink in front of a line that begins with a topic, unless the two names are the same.
+pub(crate) fn with_sink(sink: &str, topic: &str, line: &str) -> String {
+    if sink == topic { line.to_owned() } else { format!("{sink}: {line}") }
+}
+
+/// Returns `sink NAME` or `relay NAME`. A bare name could be mistaken for the topic of the same name.
+fn label(sink: &SinkSection) -> String {
+    format!("{} {}", if sink.relay().is_some() { "relay" } else { "sink" }, sink.name)
+}
+
 /// Puts the sink in front of what its database says.
 pub(crate) fn at(sink: &SinkSection, failure: oncesink::Failure) -> Failed {
     // Our own tables are all that verbs ask for.
@@ -83,7 +93,7 @@ pub(crate) fn partition(place: &Place) -> Result<TopicPartition, Failed> {
 pub(crate) fn answer<T>(sink: &SinkSection, answer: Result<T, VerbError>) -> Result<T, Failed> {
     answer.map_err(|error| match error {
         VerbError::Refused(reason) | VerbError::Unsupported(reason) => {
-            Failed::refused(format!("{}: {reason}", sink.name))
+            Failed::refused(format!("{}: {reason}", label(sink)))
         }
         VerbError::Failed(failure) => at(sink, failure),
     })

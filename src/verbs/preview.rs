@@ -3,6 +3,7 @@
 //! Here values are shown to whoever asks, on standard output; that is its purpose. Must not: write, join a group, or let a value reach the log.
 
 use oncesink::plan::Preview;
+use oncesink::plan::dry::Decoded;
 use oncesink::{BadRecord, Record};
 use serde::{Serialize, Serializer};
 use serde_json::value::RawValue;
@@ -22,6 +23,12 @@ struct Shown {
     timestamp: Option<i64>,
     key: Option<String>,
     value: Option<String>,
+    /// The key as JSON, if it is written with a schema.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    decoded_key: Option<String>,
+    /// The value as JSON, if it is written with a schema.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    decoded_value: Option<String>,
     headers: Vec<(String, Option<String>)>,
     target: String,
     becomes: Becomes,
@@ -98,8 +105,15 @@ pub(crate) async fn run(context: &Context, arguments: &arguments::Preview) -> Re
                 sample::previewed(context, sink, topic, records.clone()).await.map_err(|error| {
                     Failed::preflight(format!("{}: {}: {error}", sink.name, sink.target.shown()))
                 })?;
-            for ((record, becomes), sums) in records.iter().zip(previewed.becomes).zip(previewed.sums) {
-                shown.records.push(show(&sink.name, record, &previewed.target, becomes, sums));
+            let decode = || records.iter().map(Decoded::new).collect::<Vec<_>>();
+            // A sink that copies bytes works without the registry. Its records are then shown as bytes.
+            let decoded = sink.schemas.answer(&records, decode).await.unwrap_or_else(|failure| {
+                tracing::warn!("topic {topic}: showing the records without decoding them: {failure}");
+                decode()
+            });
+            let results = previewed.becomes.into_iter().zip(previewed.sums);
+            for ((record, decoded), (becomes, sums)) in records.iter().zip(decoded).zip(results) {
+                shown.records.push(show(&sink.name, record, decoded, &previewed.target, becomes, sums));
             }
         }
     }
@@ -112,6 +126,7 @@ pub(crate) async fn run(context: &Context, arguments: &arguments::Preview) -> Re
 fn show(
     sink: &str,
     record: &Record<'_>,
+    decoded: Decoded,
     target: &str,
     becomes: Result<Vec<(String, Preview)>, BadRecord>,
     sums: Vec<Vec<String>>,
@@ -144,6 +159,8 @@ fn show(
         timestamp: record.timestamp(),
         key: record.key().map(bytes),
         value: record.value().map(bytes),
+        decoded_key: decoded.key,
+        decoded_value: decoded.value,
         headers: record.headers().iter().map(|(name, value)| (name.into_owned(), value.map(bytes))).collect(),
         target,
         becomes,
@@ -172,11 +189,13 @@ fn text(shown: &Previews) -> String {
     for record in &shown.records {
         let Shown { topic, partition, offset, target, .. } = record;
         let said = |what: Option<&String>| what.map_or("none", String::as_str).to_owned();
-        text.push_str(&format!("{topic}/{partition}@{offset}  key {}", said(record.key.as_ref())));
+        let key = record.decoded_key.as_ref().or(record.key.as_ref());
+        let value = record.decoded_value.as_deref().or(record.value.as_deref());
+        text.push_str(&format!("{topic}/{partition}@{offset}  key {}", said(key)));
         for (name, value) in &record.headers {
             text.push_str(&format!("  header {name} {}", said(value.as_ref())));
         }
-        text.push_str(&format!("\n  {}\n", record.value.as_deref().unwrap_or("no value")));
+        text.push_str(&format!("\n  {}\n", value.unwrap_or("no value")));
         text.push_str(&lines(target, &record.becomes, &record.adds));
     }
     for topic in &shown.empty {
@@ -188,14 +207,14 @@ fn text(shown: &Previews) -> String {
 fn lines(target: &str, becomes: &Becomes, adds: &[String]) -> String {
     let cells = |cells: &Cells| {
         let one = |(name, value): &(String, Box<RawValue>)| {
-            format!("{name} {} {value}", if adds.contains(name) { "+=" } else { "=" })
+            format!("       {name} {} {value}\n", if adds.contains(name) { "+=" } else { "=" })
         };
-        cells.0.iter().map(one).collect::<Vec<_>>().join(", ")
+        cells.0.iter().map(one).collect::<String>()
     };
     match becomes {
-        Becomes::Row(row) => format!("  -> {target}: {}\n", cells(row)),
+        Becomes::Row(row) => format!("  -> {target}\n{}", cells(row)),
         Becomes::Delete(key) if key.0.is_empty() => format!("  -> {target}: deletes all rows\n"),
-        Becomes::Delete(key) => format!("  -> {target}: deletes {}\n", cells(key)),
+        Becomes::Delete(key) => format!("  -> {target}: deletes the rows with\n{}", cells(key)),
         Becomes::Several(changes) => {
             changes.iter().map(|change| lines(&change.target, &change.becomes, &change.adds)).collect()
         }

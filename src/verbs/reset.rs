@@ -9,13 +9,18 @@ use oncesink::{TopicPartition, command_hints};
 use serde_json::json;
 
 use super::again::{self, Move};
-use super::{Context, MovedRow, after, answer, cluster, moved_line, who};
+use super::{Context, MovedRow, after, answer, cluster, moved_line, who, with_sink};
 use crate::arguments::{Reset, Target};
 use crate::exit::{Exit, Failed};
+use crate::output::counted;
 use crate::place::{self, Place};
 
 pub(crate) async fn run(context: &Context, reset: &Reset) -> Result<Exit, Failed> {
-    let (sink, places) = place::several(&reset.places, &context.config)?;
+    let (sink, mut places) = place::several(&reset.places, &context.config)?;
+    // A reset needs a topic, so a name that stands alone means the topic as well as the sink.
+    if places.is_empty() && place::implied_sink(&sink.name, &context.config).is_some() {
+        places.push(Place { sink: None, topic: sink.name.clone(), partition: None });
+    }
     check_line(reset, sink, &places)?;
     let kafka = &context.config.kafka;
     let monitor = cluster::monitor(kafka)?;
@@ -42,7 +47,7 @@ pub(crate) async fn run(context: &Context, reset: &Reset) -> Result<Exit, Failed
             store.reset(&StoreReset { topic, cluster_id: &cluster_id, to, reason: &reset.reason }).await
         };
         let moves = answer(sink, moves).map_err(|failed| after(&lines, failed))?;
-        lines.extend(moves.iter().map(|moved| format!("{}: {}", sink.name, moved_line(moved))));
+        lines.extend(moves.iter().map(|moved| with_sink(&sink.name, &place.topic, &moved_line(moved))));
         rows.extend(moves.iter().map(MovedRow::from));
         if place.partition.is_none() {
             let forgotten = super::tables::forget_dropped(context, sink, &place.topic).await;
@@ -113,7 +118,7 @@ impl Order {
         let mut partitions = cluster::partitions(&place.topic, count);
         partitions.retain(|candidate| place.partition.is_none_or(|number| candidate.partition == number));
         if partitions.is_empty() {
-            return Err(Failed::refused(format!("{}: {place}: the topic has {count} partitions", sink.name)));
+            return Err(Failed::refused(format!("{place}: the topic has {}", counted(count, "partition"))));
         }
         let (ends, to) = if target == Target::Stored {
             (Vec::new(), Vec::new())
@@ -196,11 +201,13 @@ async fn refuse_doubles(
         let stored =
             command_hints::command(format_args!("reset {} {topic} --to stored --reason \"...\"", sink.name));
         return Err(Failed::refused(format!(
-            "sink {}: resetting {} would write up to {again} records a second time, and {table} \
+            "sink {}: resetting {} would write up to {} a second time, and {table} \
              already contains {rows}; nothing was changed. To continue from the stored offsets, for \
              example after a rename, run: {stored}. To write the records again, {first}add \
              --write-again",
-            sink.name, order.place
+            sink.name,
+            order.place,
+            counted(again, "record")
         )));
     }
     Ok(())

@@ -4,7 +4,7 @@ use oncesink::TopicPartition;
 use oncesink::store::operator_rules::{Standing, StatusRow, VerbError, resumed, standing};
 use serde_json::json;
 
-use super::{Context, MovedRow, after, answer};
+use super::{Context, MovedRow, after, answer, with_sink};
 use crate::arguments::Resume;
 use crate::exit::{Exit, Failed};
 use crate::place::{self, Place};
@@ -27,10 +27,8 @@ pub(crate) async fn run(context: &Context, resume: &Resume) -> Result<Exit, Fail
     for partition in &wanted {
         let moved = answer(sink, store.resume(partition, resume.reason.as_deref()).await);
         let moved = moved.map_err(|failed| after(&lines, failed))?;
-        lines.push(match moved.new {
-            Some(offset) => format!("{}: {} resumes at offset {offset}", sink.name, moved.place),
-            None => format!("{}: {} resumes", sink.name, moved.place),
-        });
+        let at = moved.new.map(|offset| format!(" at offset {offset}")).unwrap_or_default();
+        lines.push(with_sink(&sink.name, &moved.place.topic, &format!("{} resumes{at}", moved.place)));
         rows.push(MovedRow::from(&moved));
     }
     context.output.print(&json!({ "sink": sink.name, "resumed": rows }), &lines.join("\n"))?;

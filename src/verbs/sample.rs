@@ -64,7 +64,7 @@ async fn partitions(
 
 /// So many records, in words.
 pub(crate) fn counted(records: usize) -> String {
-    if records == 1 { "1 record".to_owned() } else { format!("{records} records") }
+    crate::output::counted(records, "record")
 }
 
 /// A record of each partition in turn, up to so many, then in the order of partitions and offsets.

@@ -10,9 +10,10 @@ use oncesink::{TopicPartition, command_hints};
 use serde::Serialize;
 
 use super::cluster::TopicNow;
-use super::{Context, answer, cluster, obstacles, relay};
+use super::{Context, answer, cluster, obstacles, relay, with_sink};
 use crate::exit::{Exit, Failed};
-use crate::output::table;
+use crate::output::counted;
+use crate::terminal::Terminal;
 
 #[derive(Debug, Serialize)]
 struct Line {
@@ -125,7 +126,7 @@ pub(crate) async fn run(context: &Context) -> Result<Exit, Failed> {
     };
     let elements = lines.iter().map(Element::Partition).chain(obstacles.iter().map(Element::Sink));
     let elements: Vec<Element<'_>> = elements.chain(outboxes.iter().map(Element::Relay)).collect();
-    let mut texts = vec![text(&lines, &obstacles, now()).trim_end().to_owned()];
+    let mut texts = vec![text(&lines, &obstacles, now(), Terminal::stdout()).trim_end().to_owned()];
     texts.extend(outboxes.iter().map(ToString::to_string));
     context.output.print(&elements, &texts.join("\n"))?;
     Ok(exit)
@@ -195,7 +196,7 @@ async fn logs(kafka: &KafkaSection, rows: &[StatusRow]) -> Logs {
     logs
 }
 
-fn text(lines: &[Line], obstacles: &[Obstacle], now: i64) -> String {
+fn text(lines: &[Line], obstacles: &[Obstacle], now: i64, terminal: Terminal) -> String {
     if lines.is_empty() && obstacles.is_empty() {
         return "no offset is stored yet".to_owned();
     }
@@ -219,24 +220,28 @@ fn text(lines: &[Line], obstacles: &[Obstacle], now: i64) -> String {
         let cells = [&*obstacle.sink, &place, "-", "-", obstacle.state, "-", "-", &*obstacle.state_reason];
         cells.map(ToOwned::to_owned).to_vec()
     }));
-    let mut text = table(&rows);
+    let mut text = String::new();
     for line in lines.iter().filter(|line| line.is_halted) {
         let place = format!("{} {}/{}", line.sink, line.topic, line.partition);
-        let offset = line.stored_offset;
-        let (what_for, other) = if line.state.as_deref() == Some("stopped") {
-            ("to leave the bad record out", format!("skip {place} --expect {offset} --reason \"...\""))
+        let (offset, state) = (line.stored_offset, line.state.as_deref().unwrap_or_default());
+        let (what_for, other) = if state == "stopped" {
+            ("To skip the bad record", format!("skip {place} --expect {offset} --reason \"...\""))
         } else {
-            ("to go on elsewhere", format!("reset {place} --to OFFSET --expect {offset} --reason \"...\""))
+            (
+                "To continue from another offset",
+                format!("reset {place} --to OFFSET --expect {offset} --reason \"...\""),
+            )
         };
         text.push_str(&format!(
-            "{place}: when the cause is fixed: {}; {what_for}: {}\n",
+            "{}\n  After fixing the cause, run: {}\n  {what_for}, run: {}\n",
+            with_sink(&line.sink, &line.topic, &format!("{}/{} is {state}.", line.topic, line.partition)),
             command_hints::command(format_args!("resume {place}")),
             command_hints::command(other),
         ));
     }
     text.push_str(&other_logs(lines));
     text.push_str(&dead_letters(lines));
-    text
+    terminal.table(&rows) + &terminal.wrap(&text)
 }
 
 /// A line for each topic that is not the one that was read, and for each partition whose log ends before what was read.
@@ -246,17 +251,19 @@ fn other_logs(lines: &[Line]) -> String {
         let Line { sink, topic, partition, stored_offset: offset, .. } = line;
         match line.topic_now {
             now @ (TopicNow::Recreated | TopicNow::Absent) => {
-                told.insert(format!("{sink} {}\n", now.advice(sink, topic)));
+                told.insert(with_sink(sink, topic, &now.advice(sink, topic)) + "\n");
             }
             // Behind a stop the commands are there already.
             _ if line.is_beyond() && !line.is_halted => {
                 let reset = format!(
                     "reset {sink} {topic}/{partition} --to OFFSET --expect {offset} --reason \"...\""
                 );
-                told.insert(format!(
-                    "{sink} {topic}/{partition}: its log ends before the stored offset, and nothing of it is read before: {}\n",
+                let advice = format!(
+                    "{topic}/{partition}: its log ends before the stored offset. It will not be read until \
+                     you run: {}\n",
                     command_hints::command(reset)
-                ));
+                );
+                told.insert(with_sink(sink, topic, &advice));
             }
             _ => {}
         }
@@ -271,9 +278,11 @@ fn dead_letters(lines: &[Line]) -> String {
         *topics.entry((&line.sink, &line.group, &line.topic)).or_default() += line.new_dead_letters;
     }
     let told = topics.into_iter().map(|((sink, group, topic), count)| {
-        let plural = if count == 1 { "" } else { "s" };
-        format!(
-            "{sink} {topic}: {count} new dead letter{plural} in oncesink_dead_letters (consumer_group {group:?})\n"
+        let count = counted(count, "new dead letter");
+        with_sink(
+            sink,
+            topic,
+            &format!("{topic}: {count} in oncesink_dead_letters (consumer_group {group:?})\n"),
         )
     });
     told.collect()
@@ -328,21 +337,23 @@ mod tests {
         let unknown = line("s", row(), &Logs::default());
         assert_eq!(unknown.lag_records, None);
         assert_eq!(
-            text(&[unknown], &[], 300_000),
+            text(&[unknown], &[], 300_000, Terminal::default()),
             "SINK  PARTITION  STORED  LAG  STATE    MOVED      OWNER  REASON\n\
              s     t/0        7       ?    stopped  5 min ago  -      field \"a\"\n\
-             s t/0: when the cause is fixed: oncesink resume s t/0; to leave the bad record out: oncesink skip s t/0 --expect 7 --reason \"...\"\n"
+             s: t/0 is stopped.\n  After fixing the cause, run: oncesink resume s t/0\n  \
+             To skip the bad record, run: oncesink skip s t/0 --expect 7 --reason \"...\"\n"
         );
         let stuck = line("s", StatusRow { state: Some("stuck".into()), ..row() }, &Logs::default());
-        let told = "to go on elsewhere: oncesink reset s t/0 --to OFFSET --expect 7 --reason";
-        assert!(text(&[stuck], &[], 0).contains(told));
+        let told =
+            "To continue from another offset, run: oncesink reset s t/0 --to OFFSET --expect 7 --reason";
+        assert!(text(&[stuck], &[], 0, Terminal::default()).contains(told));
         let dead = |partition, new_dead_letters| {
             let place = TopicPartition::new("t", partition);
             line("s", StatusRow { place, new_dead_letters, ..row() }, &Logs::default())
         };
         assert_eq!(
             dead_letters(&[dead(0, 2), dead(1, 0), dead(2, 3)]),
-            "s t: 5 new dead letters in oncesink_dead_letters (consumer_group \"g\")\n"
+            "s: t: 5 new dead letters in oncesink_dead_letters (consumer_group \"g\")\n"
         );
         let ends = Ends { log_start: 0, high_watermark: 5, last_stable: 5, leader_epoch: None };
         let logs = |id: &str| Logs {
@@ -354,12 +365,12 @@ mod tests {
         assert_eq!((known.lag_records, lag(&known)), (Some(0), "beyond the end".to_owned()));
         assert_eq!(other_logs(&[known]), "", "it is stopped, and told as such");
         let idle = line("s", StatusRow { state: Some("ended".into()), ..row() }, &logs("one"));
-        assert!(other_logs(&[idle]).starts_with("s t/0: its log ends before the stored offset"));
+        assert!(other_logs(&[idle]).starts_with("s: t/0: its log ends before the stored offset"));
         let another = || line("s", row(), &logs("two"));
         assert_eq!((another().lag_records, lag(&another())), (None, "?".to_owned()));
         let told = other_logs(&[another(), another()]);
         assert!(
-            told.starts_with("s topic t: it was deleted and created again") && told.lines().count() == 1,
+            told.starts_with("s: topic t: it was deleted and created again") && told.lines().count() == 1,
             "{told}"
         );
         for (seconds, told) in [

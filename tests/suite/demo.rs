@@ -48,8 +48,8 @@ async fn sqlite_the_table_has_its_shape_and_the_file_can_be_looked_into() {
         masked(&out),
         "Source: embedded Kafka broker, topic orders, N partitions, N orders\n\
          Target: SQLite file demo.db, with no unique key that could hide a duplicate\n\
-         oncesink  ████████████████████ N/N N kills with SIGKILL, N of them inside a transaction\n\
-         naive     ████████████████████ N/N N kills; writes rows, then commits to Kafka\n\
+         oncesink  ████████████████████ N/N N kills, N inside a transaction\n\
+         naive     ████████████████████ N/N N kills; offsets in Kafka\n\
          \u{20}             rows   missing  duplicates\n\
          oncesink N N N\n\
          naive N N N  <- an ordinary consumer\n\
@@ -98,4 +98,16 @@ async fn sqlite_the_children_end_with_the_demo() {
         }
         eventually_within(PATIENCE, || async { processes_in(&folder).len() }, |count| *count == 0).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn variables_that_configure_a_real_sink_do_not_reach_the_demo() {
+    let cluster = oncesink::kafka::MockCluster::start().expect("the user's cluster");
+    let launch = demo(&["--orders", "3000", "--kills", "5"])
+        .env("ONCESINK_KAFKA__BROKERS", cluster.brokers())
+        .env("ONCESINK_KAFKA__SECURITY__PROTOCOL", "SASL_PLAINTEXT")
+        .env("ONCESINK_SINKS__ORDERS__TARGET__URL", "sqlite:mine.db");
+    let process = launch.start();
+    assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
+    assert!(!process.folder().join("mine.db").exists());
 }

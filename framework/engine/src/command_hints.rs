@@ -9,6 +9,7 @@ use std::sync::OnceLock;
 
 static CONFIG: OnceLock<String> = OnceLock::new();
 static PROGRAM: OnceLock<String> = OnceLock::new();
+static IMPLIED_SINKS: OnceLock<Vec<String>> = OnceLock::new();
 
 /// The file that is taken when none is named.
 pub const DEFAULT_CONFIG: &str = "oncesink.toml";
@@ -29,10 +30,37 @@ pub fn name_program(path: &Path) {
     }
 }
 
+/// Remembers the sinks that a command line selects by the topic of the same name. Only the first call counts.
+#[doc(hidden)]
+pub fn name_implied_sinks(sinks: Vec<String>) {
+    let _ = IMPLIED_SINKS.set(sinks);
+}
+
+/// Returns the name of the program in suggested commands.
+#[doc(hidden)]
+pub fn program() -> &'static str {
+    PROGRAM.get().map_or("oncesink", String::as_str)
+}
+
 /// `migrate` as `oncesink migrate`, with the file behind it when one was named.
 pub fn command(words: impl Display) -> String {
-    let program = PROGRAM.get().map_or("oncesink", String::as_str);
-    format!("{program} {words}{}", CONFIG.get().map_or("", String::as_str))
+    let words = without_implied_sink(&words.to_string(), IMPLIED_SINKS.get().map_or(&[], Vec::as_slice));
+    format!("{} {words}{}", program(), CONFIG.get().map_or("", String::as_str))
+}
+
+/// Shortens `resume orders orders/1` to `resume orders/1` if both mean the same.
+fn without_implied_sink(line: &str, implied: &[String]) -> String {
+    let mut words: Vec<&str> = line.split(' ').collect();
+    if let [command, sink, argument, rest @ ..] = &words[..]
+        && implied.iter().any(|name| name == sink)
+        && rest.first().is_none_or(|next| next.starts_with("--"))
+        && argument
+            .split_once('/')
+            .map_or(*command == "reset" && argument == sink, |(topic, _)| topic == *sink)
+    {
+        words.remove(1);
+    }
+    words.join(" ")
 }
 
 /// A word as a shell reads it back.
@@ -50,6 +78,21 @@ pub(crate) fn quoted(path: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_sink_is_omitted_only_if_the_meaning_stays_the_same() {
+        let shortened = |line| without_implied_sink(line, &["orders".to_owned()]);
+        assert_eq!(shortened("resume orders orders/1"), "resume orders/1");
+        assert_eq!(shortened("reset orders orders --to stored"), "reset orders --to stored");
+        for line in [
+            "resume orders refunds/1",
+            "resume orders orders",
+            "resume web web/1",
+            "reset orders orders refunds",
+        ] {
+            assert_eq!(shortened(line), line);
+        }
+    }
 
     #[test]
     fn a_file_is_quoted_where_a_shell_would_read_more_into_it() {

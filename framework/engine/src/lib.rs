@@ -6,6 +6,8 @@
 pub mod config;
 pub mod kafka;
 pub mod metrics;
+mod partition_log;
+mod plural;
 pub mod position;
 
 #[doc(hidden)]

@@ -10,7 +10,8 @@ use serde_json::{Value, json};
 
 use super::{Chosen, no_letter};
 use crate::exit::{Exit, Failed};
-use crate::output::table;
+use crate::output::timestamp;
+use crate::terminal::{Terminal, escaped};
 
 impl Chosen<'_> {
     pub(super) async fn list(&self, limit: usize) -> Result<Exit, Failed> {
@@ -37,7 +38,7 @@ impl Chosen<'_> {
         let more = if total > first.len() as i64 { "; use --limit to list more" } else { "" };
         let text = format!(
             "{}{}{sink}: {total} {status}{more}",
-            columns(&first, &["letter", "reason", "table", "column"]),
+            columns(&first, &["letter", "reason", "table", "column", "last_seen"]),
             columns(&counts, &["topic", "reason", "column", "letters"]),
         );
         self.context
@@ -75,12 +76,13 @@ impl Chosen<'_> {
             "table",
             "column",
             "attempts",
+            "last_seen",
             "timestamp",
             "headers",
             "key",
             "value",
         ];
-        let lines = names.map(|name| format!("{name:<10} {}\n", cell(&shown[name])));
+        let lines = names.map(|name| format!("{name:<10} {}\n", cell(&shown, name)));
         self.context.output.print(&shown, &lines.concat())?;
         Ok(Exit::Done)
     }
@@ -109,20 +111,18 @@ fn columns(objects: &[Value], names: &[&str]) -> String {
         return String::new();
     }
     let mut rows = vec![names.iter().map(|name| name.to_uppercase()).collect()];
-    rows.extend(objects.iter().map(|object| names.iter().map(|name| cell(&object[name])).collect()));
-    table(&rows) + "\n"
+    rows.extend(objects.iter().map(|object| names.iter().map(|name| cell(object, name)).collect()));
+    Terminal::stdout().table(&rows) + "\n"
 }
 
-/// For a terminal, which a record must not steer.
-fn cell(value: &Value) -> String {
-    let text = match value {
-        Value::Null => "-".to_owned(),
-        Value::String(text) => text.clone(),
-        other => other.to_string(),
-    };
-    text.chars()
-        .map(|c| if c.is_control() { c.escape_default().to_string() } else { c.to_string() })
-        .collect()
+/// Formats a member of an object for a terminal.
+fn cell(object: &Value, name: &str) -> String {
+    match (&object[name], object[name].as_i64()) {
+        (_, Some(millis)) if matches!(name, "timestamp" | "last_seen") => timestamp(millis),
+        (Value::Null, _) => "-".to_owned(),
+        (Value::String(text), _) => escaped(text),
+        (other, _) => escaped(&other.to_string()),
+    }
 }
 
 /// Text where the bytes are text, else hexadecimal digits.

@@ -3,22 +3,24 @@
 mod look;
 mod replay;
 
+use oncesink::BadRecord;
 use oncesink::config::SinkSection;
 use oncesink::letters::{Letters, NEW, Selection};
 use serde_json::json;
 
 use super::{Context, answer, at};
-use crate::arguments::{DeadLetters, Which};
+use crate::arguments::{DeadLetters, Discard, Which};
 use crate::exit::{Exit, Failed};
 use crate::place;
 
 pub(crate) async fn run(context: &Context, verb: &DeadLetters) -> Result<Exit, Failed> {
     let (sink, selection) = match verb {
-        DeadLetters::List { which, status, .. } => selected(context, which, status)?,
-        DeadLetters::Show { letter } => placed(context, letter)?,
-        DeadLetters::Replay { which, .. } | DeadLetters::Discard { which, .. } => {
-            selected(context, which, NEW)?
+        DeadLetters::List { which, reason, status, .. } => {
+            selected(context, which, reason.as_deref(), status)?
         }
+        DeadLetters::Show { letter } => placed(context, letter)?,
+        DeadLetters::Replay { which, reason, .. } => selected(context, which, reason.as_deref(), NEW)?,
+        DeadLetters::Discard(discard) => selected(context, &discard.which, code_and_text(discard)?.0, NEW)?,
     };
     if sink.relay().is_some() {
         let name = &sink.name;
@@ -35,7 +37,26 @@ pub(crate) async fn run(context: &Context, verb: &DeadLetters) -> Result<Exit, F
         DeadLetters::List { limit, .. } => chosen.list(*limit as usize).await,
         DeadLetters::Show { .. } => chosen.show().await,
         DeadLetters::Replay { force, write_again, .. } => chosen.replay(*force, *write_again).await,
-        DeadLetters::Discard { why, .. } => chosen.discard(why).await,
+        DeadLetters::Discard(discard) => chosen.discard(code_and_text(discard)?.1).await,
+    }
+}
+
+/// Returns the reason code that `--reason` selects, if any, and the explanation to record.
+///
+/// `--reason` is the explanation, as for `skip` and `reset`, unless `--why` supplies that. A reason code is
+/// refused as an explanation: it was probably meant as a filter, and ignoring it would discard too much.
+fn code_and_text(discard: &Discard) -> Result<(Option<&str>, &str), Failed> {
+    let is_code = |text: &str| BadRecord::codes().any(|code| code == text);
+    match (discard.reason.as_deref(), discard.why.as_deref()) {
+        (Some(code), None) if is_code(code) => Err(Failed::configuration(format!(
+            "--reason is an explanation, but {code} is a reason code. To discard the dead letters with \
+             this code, use --code {code} --reason \"...\""
+        ))),
+        (Some(text), None) | (None, Some(text)) => Ok((None, text)),
+        (Some(code), Some(text)) if is_code(code) && discard.which.code.is_none() => Ok((Some(code), text)),
+        _ => Err(Failed::configuration(
+            "give one explanation with --reason, and select dead letters by reason code with --code",
+        )),
     }
 }
 
@@ -87,10 +108,11 @@ impl Chosen<'_> {
 fn selected<'c>(
     context: &'c Context,
     which: &Which,
+    code: Option<&str>,
     status: &str,
 ) -> Result<(&'c SinkSection, Selection), Failed> {
     let (sink, mut selection) = placed(context, &which.places)?;
-    selection.reason.clone_from(&which.reason);
+    selection.reason = which.code.as_deref().or(code).map(str::to_owned);
     selection.column.clone_from(&which.column);
     selection.status = Some(status.to_owned());
     Ok((sink, selection))

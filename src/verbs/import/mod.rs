@@ -28,8 +28,9 @@ use self::draft::Draft;
 use self::settings::Settings;
 use crate::arguments::Import;
 use crate::exit::{Exit, Failed};
-use crate::output::{Output, table};
+use crate::output::Output;
 use crate::registry::Registry;
+use crate::terminal::Terminal;
 
 /// Whose JDBC sink it is.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -52,8 +53,8 @@ pub(crate) fn run(import: &Import, path: &Path, registry: &Registry, output: Out
         .map(|one| vec![one.setting.clone(), one.verdict.to_owned(), one.says.clone()])
         .collect();
     let (file, migrate, check) = (path.display().to_string(), command("migrate"), command("check"));
-    let lines =
-        format!("{}wrote {file}. Next, run {migrate}, stop the connector, and run {check}", table(&rows));
+    let next = format!("wrote {file}\nnext: {migrate}\nthen: stop the connector\nthen: {check}");
+    let lines = Terminal::stdout().table(&rows) + &next;
     output.print(&json!({ "file": file, "settings": verdicts }), &lines)?;
     Ok(Exit::Done)
 }

@@ -40,7 +40,7 @@ pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, maker: Maker
     rows.fields();
     rows.flatten();
     rows.key();
-    rows.deletes();
+    rows.deletes(has_events);
     rows.converters();
     rows.zone();
     rows.evolution();
@@ -190,9 +190,11 @@ impl Rows<'_> {
         Ok("the key columns come from the record's key")
     }
 
-    fn deletes(&mut self) {
+    fn deletes(&mut self, has_events: bool) {
         const KEY: &str = "delete.enabled";
-        let deletes = self.settings.flag(KEY) == Some(true) && !self.chain.drops_deletes;
+        // A delete event that reaches the sink deletes its row even if the tombstone after it is dropped.
+        let are_dropped = self.chain.drops_deletes || (self.chain.drops_tombstones && !has_events);
+        let deletes = self.settings.flag(KEY) == Some(true) && !are_dropped;
         if deletes && !(self.by_key && self.reads_key) {
             self.settings.refuse(KEY, "deletes need insert.mode upsert or update, and the record's own key");
         }

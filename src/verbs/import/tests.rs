@@ -111,6 +111,36 @@ fn settings_become_their_lines_and_secrets_are_not_printed() {
 }
 
 #[test]
+fn a_filter_of_tombstones_turns_off_the_deletes_that_it_would_drop() {
+    let with = |more: &str| {
+        imported(&format!(
+            "insert.mode=upsert\nprimary.key.mode=record_key\ndelete.enabled=true\n\
+             transforms.f.type=@Filter\ntransforms.f.predicate=p\n\
+             predicates=p\npredicates.p.type=@predicates.RecordIsTombstone\n\
+             transforms.u.type=io.debezium.transforms.ExtractNewRecordState\n\
+             transforms.i.type=@InsertField$Value\n{more}"
+        ))
+    };
+    for (more, delete) in [
+        ("transforms=i", "tombstone"),
+        ("transforms=f,i", "none"),
+        ("transforms=u,f", "none"),
+        // Full change events still delete their rows.
+        ("transforms=f", "tombstone"),
+    ] {
+        let (text, _) = with(more).expect(more);
+        assert!(text.contains(&format!("delete = \"{delete}\"")), "{more}: {text}");
+    }
+    for (more, says) in [
+        ("transforms=f\ntransforms.f.negate=true", "keeps only tombstones"),
+        ("transforms=f,u", "after a Filter of tombstones"),
+        ("transforms=f\npredicates.p.type=@predicates.HasHeaderKey", "predicates are not supported"),
+    ] {
+        assert!(with(more).is_err_and(|said| said.contains(says)), "{more}");
+    }
+}
+
+#[test]
 fn converters_with_a_registry_become_its_section() {
     let with = |more: &str| {
         let lines = format!(

@@ -8,6 +8,7 @@ use toml::Table;
 use super::settings::Settings;
 
 const APACHE: &str = "org.apache.kafka.connect.transforms.";
+const IS_TOMBSTONE: &str = "org.apache.kafka.connect.transforms.predicates.RecordIsTombstone";
 const UNWRAP: &str = "io.debezium.transforms.ExtractNewRecordState";
 
 /// What the transforms come to.
@@ -18,6 +19,8 @@ pub(super) struct Chain {
     /// Records are whole change events.
     pub(super) unwraps: bool,
     pub(super) drops_deletes: bool,
+    /// A `Filter` drops the records that have no value.
+    pub(super) drops_tombstones: bool,
     /// Fields of the value were named, so it is a flat one by then.
     pub(super) is_flat: bool,
     /// The place of the row in the value.
@@ -100,7 +103,12 @@ pub(super) fn read(settings: &mut Settings) -> Chain {
 impl Chain {
     fn follow(&mut self, class: &str, options: &mut Options<'_>) -> Like {
         let name = class.strip_prefix(APACHE).unwrap_or(class);
-        if options.get("predicate").is_some() {
+        if let Some(predicate) = options.get("predicate") {
+            let key = format!("predicates.{predicate}.type");
+            if name == "Filter" && options.settings.get(&key).as_deref() == Some(IS_TOMBSTONE) {
+                options.settings.take(&key, format!("see {}type", options.prefix));
+                return self.filter_tombstones(options);
+            }
             return Err("predicates are not supported, except RecordIsTombstone on a Filter. To filter \
                  records, add a table mapping with when and mode = \"skip\""
                 .to_owned());
@@ -152,6 +160,21 @@ impl Chain {
         like
     }
 
+    fn filter_tombstones(&mut self, options: &mut Options<'_>) -> Like {
+        if options.word("negate", &["true", "false"]) == Some("true") {
+            return Err("a filter that keeps only tombstones is not supported".to_owned());
+        }
+        if self.rows.is_some() {
+            return Err("this transform is not supported after ExtractField$Value, where it also drops \
+                        records in which that field is null"
+                .to_owned());
+        }
+        self.drops_tombstones = true;
+        // After unwrapping, delete events are tombstones too.
+        self.drops_deletes |= self.unwraps;
+        Ok("delete = \"none\", unless the sink receives full change events, whose deletes still apply")
+    }
+
     fn route(&mut self, options: &mut Options<'_>) -> Like {
         let regex = Regex::new(&format!("^(?:{})$", options.required("regex")?));
         let regex =
@@ -164,6 +187,14 @@ impl Chain {
     }
 
     fn unwrap(&mut self, options: &mut Options<'_>) -> Like {
+        if self.drops_tombstones {
+            return Err(
+                "this transform is not supported after a Filter of tombstones, because the version of \
+                        Debezium then decides whether rows are deleted. Remove the Filter to apply deletes, \
+                        or move it after this transform to skip them"
+                    .to_owned(),
+            );
+        }
         let mode = options.word(
             "delete.tombstone.handling.mode",
             &["drop", "tombstone", "delete-to-tombstone", "rewrite", "rewrite-with-tombstone"],

@@ -19,26 +19,31 @@ use self::target::{PASSWORD, Target};
 use self::topics::Topic;
 use crate::exit::{Exit, Failed};
 use crate::output::Output;
+use crate::terminal::Terminal;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Init {
-    /// Names, or regexes that begin with ^; without any, all topics whose names do not begin with _
+    /// Topic names, or regular expressions that begin with ^. The default is all topics whose names do not
+    /// begin with an underscore
     #[arg(value_name = "TOPIC")]
     topics: Vec<String>,
 
-    /// Other keys of Kafka come from the environment, such as ONCESINK_KAFKA__SECURITY__PROTOCOL
+    /// The Kafka bootstrap servers. Set other Kafka options in the environment, for example
+    /// ONCESINK_KAFKA__SECURITY__PROTOCOL
     #[arg(long, value_name = "HOST:PORT", default_value = "localhost:9092")]
     brokers: String,
 
-    /// The database: postgres://app@localhost/shop, mysql://app@localhost/shop or sqlite:shop.db
+    /// The database URL, such as postgres://app@localhost/shop, mysql://app@localhost/shop or sqlite:shop.db
     #[arg(long, value_name = "URL", default_value = "sqlite:oncesink.db")]
     target: String,
 
-    /// The schema registry, for topics in Avro, Protobuf or JSON Schema. A login comes from ONCESINK_SCHEMA_REGISTRY__USERNAME and __PASSWORD
+    /// The schema registry URL, for topics in Avro, Protobuf or JSON Schema. Credentials are read from
+    /// ONCESINK_SCHEMA_REGISTRY__USERNAME and ONCESINK_SCHEMA_REGISTRY__PASSWORD
     #[arg(long, value_name = "URL")]
     registry: Option<String>,
 
-    /// Also create the tables, those of the offsets too. Without it the database is not contacted
+    /// Also create the target tables and the offsets table. Without this flag, init does not connect to the
+    /// database
     #[arg(long)]
     create: bool,
 }
@@ -83,7 +88,7 @@ pub(crate) fn run(init: &Init, path: &Path, known: &Known<'_>, output: Output) -
     lines.push(format!("wrote {path} and {sql_path}"));
     lines.extend(created);
     lines.push(format!("next: {}", next.join("\nthen: ")));
-    output.print(&result, &lines.join("\n"))?;
+    output.print(&result, &Terminal::stdout().wrap(&lines.join("\n")))?;
     Ok(Exit::Done)
 }
 

@@ -25,31 +25,33 @@ const UNKNOWN: &str = "defaults, constraints, triggers, grants, and existing row
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Test {
-    /// The sink; may be left out when there is only one
+    /// The sink to test. Required if there are several sinks
     #[arg(value_name = "SINK")]
     sink: Option<String>,
 
-    /// The values of some records, as JSON, a line each
+    /// A file of record values, with one JSON value per line
     #[arg(long, value_name = "FILE")]
     records: PathBuf,
 
-    /// The lines are whole records: objects with value, and key, headers, topic, partition, offset or timestamp
+    /// Read each line as a whole record: an object with the member value and, optionally, key, headers,
+    /// topic, partition, offset and timestamp
     #[arg(long)]
     whole: bool,
 
-    /// What each record must become, a line each
+    /// A file of expected results, with one line per record
     #[arg(long, value_name = "FILE", required_unless_present = "print")]
     rows: Option<PathBuf>,
 
-    /// Print what they become instead, as a file for --rows
+    /// Print the results instead of comparing them, in the format that --rows reads
     #[arg(long, conflicts_with = "rows")]
     print: bool,
 
-    /// SQL with the CREATE TABLE of each table; by default the configuration's name with .sql
+    /// A file with a CREATE TABLE statement for each table. The default is the configuration file's name with
+    /// the extension .sql
     #[arg(long, value_name = "FILE")]
     tables: Option<PathBuf>,
 
-    /// The topic of the records; may be left out when the sink names only one
+    /// The topic of the records. Required unless the sink reads exactly one named topic
     #[arg(long)]
     topic: Option<String>,
 }

@@ -67,7 +67,7 @@ async fn over(one: &mut Pipeline<'_>) {
     one.count(&format!("over, through {KILLS} kills")).await;
     one.produce().await;
     one.stop_amid_rows().await;
-    one.says(&["check"], 0, "Kafka has the stored offsets of all").await;
+    one.says(&["check"], 0, "Kafka has the stored offsets of ").await;
     one.produce().await;
     one.connector += &format!("\nconsumer.override.group.id=oncesink-{}", one.name);
 }

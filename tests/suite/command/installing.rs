@@ -49,3 +49,19 @@ fn bash_completes_an_option_of_a_verb() {
         echo "${COMPREPLY[@]}""#;
     assert_eq!(printed("bash", &["-c", typed, ONCESINK]), "--until-end");
 }
+
+#[test]
+fn bash_offers_file_names_only_for_paths() {
+    let completed = |command: &str, option: &str| {
+        let typed = format!(
+            r#"source <("$0" completions bash)
+            COMP_WORDS=(oncesink {command} {option} "") COMP_CWORD=3
+            _oncesink oncesink "" {option}
+            echo "${{COMPREPLY[@]}}""#
+        );
+        printed("bash", &["-c", &typed, ONCESINK])
+    };
+    assert_eq!(completed("reset", "--to"), "earliest latest stored");
+    assert_eq!(completed("skip", "--expect"), "");
+    assert!(completed("test", "--records").contains("Cargo.toml"));
+}

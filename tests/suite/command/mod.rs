@@ -8,4 +8,5 @@ mod installing;
 mod preview;
 mod sections;
 mod start;
+mod terminal;
 mod verbs;

@@ -13,8 +13,9 @@ async fn rows_are_shown_on_postgres_and_nothing_is_written() {
     let bench = Bench::new("preview").await;
     let (topic, table) = (&bench.topic, format!("{}.{}", bench.schema.name(), bench.topic));
     let shown = bench.run("preview --limit 3").await.done();
-    let record =
-        |place: &str, n: i64| format!("{topic}/{place}  key none\n  {{\"n\":{n}}}\n  -> {table}: n = {n}");
+    let record = |place: &str, n: i64| {
+        format!("{topic}/{place}  key none\n  {{\"n\":{n}}}\n  -> {table}\n       n = {n}")
+    };
     assert_eq!(shown, [record("0@0", 0), record("0@1", 1), record("1@0", 0)].join("\n"));
 
     let all: serde_json::Value =
@@ -53,8 +54,8 @@ async fn each_record_shows_its_row_its_delete_or_why_it_is_bad() {
     let table = format!("{}.{}", bench.schema.name(), bench.topic);
     for expected in [
         format!("{}/0@0  key none\n  {{\"n\":0}}\n  -> bad record (no_key): key column", bench.topic),
-        format!("/1@5  key 7  header h x\n  {{}}\n  -> {table}: n = 7\n"),
-        format!("/1@6  key 8\n  no value\n  -> {table}: deletes n = 8\n"),
+        format!("/1@5  key 7  header h x\n  {{}}\n  -> {table}\n       n = 7\n"),
+        format!("/1@6  key 8\n  no value\n  -> {table}: deletes the rows with\n       n = 8\n"),
         format!(
             "/1@7  key 9\n  {{\"n\":9,\"x\":\"{secret}\"}}\n  -> bad record (unknown_field): field \"x\""
         ),
@@ -81,7 +82,10 @@ async fn a_sum_is_shown_as_one_in_the_section_that_adds() {
     let file = |table: String| bench.file().replace("[sinks.o]\n", &format!("[sinks.o]\ntable = {table}\n"));
     let shown =
         run(&file(format!("[{}, {}]", section(false), section(true))), "preview --limit 1").await.done();
-    assert!(shown.contains("n = 0, total = 2\n") && shown.ends_with("n = 0, total += 2"), "{shown}");
+    assert!(
+        shown.contains("n = 0\n       total = 2\n") && shown.ends_with("n = 0\n       total += 2"),
+        "{shown}"
+    );
     let shown = run(&file(section(true)), "preview --limit 1 --json").await.done();
     assert!(shown.contains(r#""becomes":{"row":{"n":0,"total":2}},"adds":["total"]"#), "{shown}");
 }
@@ -97,7 +101,7 @@ async fn rows_are_shown_on_sqlite() {
     let config = bench.file();
     let (before, _) = config.split_once("kind = ").unwrap();
     let shown = run(&format!("{before}{target} }}\n"), "preview --limit 1").await.done();
-    assert!(shown.ends_with(&format!("  -> {}: n = 0", bench.topic)), "{shown}");
+    assert!(shown.ends_with(&format!("  -> {}\n       n = 0", bench.topic)), "{shown}");
     let _ = std::fs::remove_file(path);
 }
 
@@ -128,4 +132,22 @@ async fn check_tells_how_records_fit_their_table() {
         bad.out.lines().find(|line| line.starts_with("mapping")).expect("a line on the mapping").to_owned();
     assert!(line.contains(" FIX "), "{line}");
     bad.failed(3, &format!("11 records sampled, 11 of them bad (oncesink preview shows them); first {topic}/0@0: field \"n\" has no column"));
+}
+
+#[tokio::test]
+async fn a_change_event_is_shown_without_its_schema() {
+    let bench = Bench::new("envelope").await;
+    let (key, event) = (r#"{"n":7}"#, r#"{"op":"c","before":null,"after":{"n":7}}"#);
+    let envelope = |payload| {
+        format!(r#"{{"schema":{{"type":"struct","name":"Outer","fields":[]}},"payload":{payload}}}"#)
+    };
+    bench.kafka.produce(&bench.topic, [Record::to(1).key(envelope(key)).value(envelope(event))]).await;
+    let shown = bench.run("preview --limit 100").await.done();
+    assert!(shown.contains(&format!("/1@5  key {key}\n  {event}\n")) && !shown.contains("Outer"), "{shown}");
+
+    let json = bench.run("preview --limit 100 --json").await.done();
+    let json: serde_json::Value = serde_json::from_str(&json).unwrap();
+    let (plain, last) = (&json["records"][0], &json["records"][10]);
+    assert_eq!([&last["value"], &last["decoded_value"]], [envelope(event).as_str(), event]);
+    assert!(plain.get("decoded_value").is_none(), "{plain}");
 }

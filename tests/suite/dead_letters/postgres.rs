@@ -208,7 +208,7 @@ async fn under_policy_skip_a_bad_record_is_passed_over_counted_and_told() {
     // What the child wrote is read on a thread of its own.
     let lines = async || process.text().lines().filter(|line| line.contains(" skipped: ")).count();
     assert_eq!(eventually_within(PATIENCE, lines, |lines| *lines >= 4).await, 4, "{}", process.text());
-    assert!(process.text().contains("a bad record is LEFT OUT"), "{}", process.text());
+    assert!(process.text().contains("a bad record is SKIPPED"), "{}", process.text());
 }
 
 /// A second pass over the same records, which a person ordered.

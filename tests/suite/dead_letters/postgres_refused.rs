@@ -179,7 +179,7 @@ async fn a_hundred_among_ten_thousand_cost_no_storm() {
     let proxy = oncesink_test_support::proxy::Proxy::start(rig.schema.url());
     rig.url = proxy.url().to_owned();
     let process = rig.run();
-    process.wait_for_line(|line| line.text.contains("1 partitions claimed"), crate::harness::PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("1 partition claimed"), crate::harness::PATIENCE).await;
     let began = Instant::now();
     each_once_with(&rig, &bad).await;
     let took = began.elapsed();

@@ -79,7 +79,7 @@ async fn a_locked_table_holds_up_its_own_topic_alone() {
     // However many attempts: one line at the begin, one at the end.
     let said = |text: &str| process.lines().iter().filter(|line| line.text.contains(text)).count();
     assert_eq!(said("trying again"), 1, "{}", process.text());
-    assert_eq!((said("recovered after"), said("partitions claimed")), (1, 1), "{}", process.text());
+    assert_eq!((said("recovered after"), said(" claimed from ")), (1, 1), "{}", process.text());
     two.rig.each_once().await;
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);

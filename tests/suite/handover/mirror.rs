@@ -100,7 +100,7 @@ async fn the_database_decides_whatever_was_mirrored() {
     rig.kafka.commit_offsets(&rig.topic, &rig.topic, &[(0, 2)]).await;
     rig.run_until_end().await;
     rig.each_once().await;
-    ends(rig.command(&["check"]), 0, &["has the stored offsets of all 1"]).await;
+    ends(rig.command(&["check"]), 0, &["has the stored offsets of 1 partition"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

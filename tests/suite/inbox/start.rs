@@ -80,7 +80,7 @@ async fn mistakes_in_the_keys_are_told() {
     rig.kafka.produce(&rig.topic, (0..20).map(|id| event(0, id, 1))).await;
     says(&rig, "check", 3, "0 of 20 sampled records have an id").await;
     says(&rig, "preview", 0, "no_id").await;
-    says(&rig, "run --until-end", 3, "would set the whole topic aside").await;
+    says(&rig, "run --until-end", 3, "would reject the whole topic").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

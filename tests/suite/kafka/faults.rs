@@ -31,7 +31,7 @@ async fn replaced_at_each_request(cluster: &KafkaCluster, lines: &str, thaws: bo
         if thaws {
             let before = old.lines().len();
             old.thaw();
-            old.wait_for_line_after(before, |line| line.text.contains("partitions claimed"), PATIENCE).await;
+            old.wait_for_line_after(before, |line| line.text.contains(" claimed from "), PATIENCE).await;
             pipe.produce(10).await;
             pipe.all_once().await;
             end(old).await;

@@ -31,7 +31,11 @@ async fn c149_c137_an_expired_partition_stops_and_the_others_flow_without_a_reba
     for part in ["100", "400 offsets", "500 to 900 exist"] {
         assert!(reason.contains(part), "{part} in {reason}");
     }
-    says(&process, &[&format!("{}/0@100 stopped", rig.topic), "400 offsets", "2 partitions flow on"]).await;
+    says(
+        &process,
+        &[&format!("{}/0@100 stopped", rig.topic), "400 offsets", "2 other partitions are still running"],
+    )
+    .await;
     let rebalances = metric(&process, &["oncesink_rebalances_total"]).await;
 
     let more = [rig.records(1, 10), rig.records(2, 10)].concat();
@@ -60,7 +64,11 @@ async fn c137_a_partition_that_expires_while_the_sink_runs_stops_alone() {
     rig.kafka.delete_records(&rig.topic, 0, 500).await;
     let rebalances = metric(&process, &["oncesink_rebalances_total"]).await;
     verb(&rig, &["resume", &format!("{}/0", rig.topic)]).await;
-    says(&process, &[&format!("{}/0@100 stopped", rig.topic), "400 offsets", "1 partition flows on"]).await;
+    says(
+        &process,
+        &[&format!("{}/0@100 stopped", rig.topic), "400 offsets", "1 other partition is still running"],
+    )
+    .await;
     let more = rig.records(1, 10);
     rig.kafka.produce(&rig.topic, more).await;
     stands_at(&rig, &rig.topic, 1, 110).await;

@@ -24,8 +24,16 @@ async fn a_record_that_the_client_does_not_take_is_named_with_the_limit_and_noth
     let process = rig.run();
     let reason = stops(&rig, &rig.topic, 1).await;
     assert!(reason.contains("receive.message.max.bytes") && reason.contains("200000"), "{reason}");
-    says(&process, &[&format!("{}/1@10 stopped", rig.topic), &reason, "1 partition flows on", "skip ledger"])
-        .await;
+    says(
+        &process,
+        &[
+            &format!("{}/1@10 stopped", rig.topic),
+            &reason,
+            "1 other partition is still running",
+            "skip ledger",
+        ],
+    )
+    .await;
     assert_eq!(seqs(&rig, &rig.topic, 1).await, (0..10).collect::<Vec<i64>>());
     let more = rig.records(0, 10);
     rig.kafka.produce(&rig.topic, more).await;

@@ -234,8 +234,8 @@ async fn topics_that_come_under_load(protocol: &str) {
     rig.kafka.produce(&steady, (0..4).flat_map(|partition| numbered(partition, partition, 0..1))).await;
     let one = run(&rig, &pattern(&rig));
     let two = run(&rig, &pattern(&rig));
-    says(&one, &["partitions claimed"]).await;
-    says(&two, &["partitions claimed"]).await;
+    says(&one, &[" claimed from "]).await;
+    says(&two, &[" claimed from "]).await;
     rig.schema
         .execute(&format!("ALTER TABLE \"{}\" ADD at timestamptz DEFAULT clock_timestamp()", rig.topic))
         .await;

@@ -76,7 +76,7 @@ async fn progress_alone_takes_one_transaction_a_second() {
             .await
             .expect("a transaction was counted")
     };
-    says(&process, &["partitions claimed"]).await;
+    says(&process, &[" claimed from "]).await;
     let (before, began) = (committed().await, Instant::now());
     for seq in 0..15 {
         rig.kafka.produce_aborted(&rig.topic, numbered(0, seq + 100..seq + 101)).await;

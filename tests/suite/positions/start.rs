@@ -89,8 +89,8 @@ async fn of_two_racing_instances_one_resolves_the_start_of_all_partitions() {
     let one = rig.run();
     rig.sink_lines = "start = \"earliest\"".to_owned();
     let two = rig.run();
-    says(&one, &["partitions claimed"]).await;
-    says(&two, &["partitions claimed"]).await;
+    says(&one, &[" claimed from "]).await;
+    says(&two, &[" claimed from "]).await;
     rig.produce(5).await;
     for partition in 0..4 {
         stands_at(&rig, &rig.topic, partition, 15).await;

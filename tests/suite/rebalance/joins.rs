@@ -81,7 +81,7 @@ async fn behind_a_slow_database_every_partition_of_a_writer_flows() {
     }
     let process = rig.run();
     // Half of the whole backlog: fair shares would be 20,000 each.
-    process.wait_for_line(|line| line.text.contains("partitions claimed"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains(" claimed from "), PATIENCE).await;
     rig.rows_reach(80_000).await;
     let stored = rig.stored_all().await;
     println!("stored after half of the rows: {stored:?}");

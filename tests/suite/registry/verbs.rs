@@ -12,7 +12,8 @@ async fn check_and_preview_read_by_the_schema_or_say_why_not() {
     let (mut stage, schema) = (Stage::new(registry, 1).await, new_schema(registry).await);
     stage.send(schema).await;
     stage.says("check", true, &format!("schema {schema} (Avro); 3 records sampled; 2 of 2 fields")).await;
-    stage.says("preview", true, "partition_id = 0, seq = 2").await;
+    stage.says("preview", true, "partition_id = 0\n       seq = 2").await;
+    stage.says("preview", true, r#"{"partition_id":0,"seq":2}"#).await;
     stage.front.play(Mood::Away);
     stage.says("check", false, "cannot be fetched").await;
     stage.says("preview", false, "HTTP 503").await;
@@ -32,7 +33,7 @@ async fn another_registry_than_the_producers_does_not_set_a_topic_aside() {
     let stage = Stage::new(registry, 1).await;
     new_schema(registry).await;
     stage.rig.kafka.produce(&stage.rig.topic, Vec::from_iter(records(1_000_000, 0, 0..20))).await;
-    stage.says("run --until-end", false, "would set the whole topic aside").await;
+    stage.says("run --until-end", false, "would reject the whole topic").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -92,5 +93,6 @@ async fn init_goes_by_the_schemas_of_key_and_value() {
         registry.url()
     );
     folder.says(&format!("{init} && cat oncesink.sql"), 0, "\"note\" TEXT").await;
-    folder.says("oncesink preview", 0, "kafka_key = 10000").await;
+    let shown = folder.says("oncesink preview", 0, "kafka_key = 10000").await;
+    assert!(shown.contains("key 10000\n  {\"note\":\"2026-01-01\"}\n"), "{shown}");
 }

@@ -23,6 +23,7 @@ use super::mirror::{self, Mirror, Teller};
 use super::seat::{Seat, Tenancy};
 use super::settings::ConsumerSettings;
 use super::{ErrorCode, Oversized, starts};
+use crate::partition_log::log_partition;
 use crate::record::TopicPartition;
 
 /// How long the thread sleeps at most; the wake-ups do the work, this is against the unknown.
@@ -327,7 +328,12 @@ impl Turner {
                 use rdkafka::Message as _;
                 let place = TopicPartition::new(message.topic(), message.partition());
                 let offset = message.offset();
-                tracing::error!("{place}@{offset}: a record arrived outside the writers' queues");
+                log_partition!(
+                    error,
+                    place,
+                    offset,
+                    "{place}@{offset}: a record arrived outside the writers' queues"
+                );
                 self.send(Event::Stray { place, offset });
                 true
             }

@@ -15,6 +15,7 @@ use crate::batch::Part;
 use crate::error::{Class, Failure};
 use crate::inbox::Dedupe;
 use crate::kafka::{LogReader, Monitor, TopicState};
+use crate::partition_log::log_partition;
 use crate::position::{Interval, after};
 use crate::record::{Record, TopicPartition};
 use crate::schemas::Schemas;
@@ -125,7 +126,7 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
             if failure.class == Class::Fatal || failures == TRIES {
                 return Err(failure);
             }
-            tracing::info!("{place}: {failure}; trying again");
+            log_partition!(info, place, "{place}: {failure}; trying again");
             tokio::time::sleep(back_off(AGAIN_AFTER, failures)).await;
         }
     }

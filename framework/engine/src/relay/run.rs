@@ -101,7 +101,8 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         let (_, outbox) = self.open().await?;
         let source =
             outbox.source().ok_or_else(|| trouble::passing("the relay's row in oncesink_relays is gone"))?;
-        tracing::info!("{}", promise(&self.section, &outbox.target("")));
+        tracing::info!("{}: exactly once from {} to Kafka", self.settings.name, outbox.target(""));
+        tracing::debug!("{}", promise(&self.section, &outbox.target("")));
         outbox.remarks().iter().for_each(|remark| tracing::warn!("{}: {remark}", self.settings.name));
         Ok(source)
     }

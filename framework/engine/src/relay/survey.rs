@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use super::floor::Floor;
 use super::run::Running;
 use super::{Backlog, Link, Outbox};
+use crate::plural::counted;
 use crate::store::Store;
 use crate::supervisor::standstill::{Cause, Scope};
 use crate::{Ended, Failure};
@@ -104,7 +105,10 @@ impl<S: Store, K: Outbox<S>> Survey<'_, S, K> {
             None => self.is_overdue(),
         };
         is_short.then(|| {
-            tracing::error!("{name}: the end is not reached: {} events are still waiting", backlog.events);
+            tracing::error!(
+                "{name}: the end is not reached: the outbox still has {}",
+                counted(backlog.events, "event")
+            );
             Ended::Short(vec![relay.ledger.clone()])
         })
     }

@@ -5,6 +5,7 @@
 use std::fmt;
 
 use crate::error::Failure;
+use crate::plural::counted;
 use crate::position::{StartPolicy, after};
 use crate::record::TopicPartition;
 use crate::store::TopicIdentity;
@@ -259,7 +260,8 @@ pub fn reset_one(
         Some(count) if (0..count).contains(&place.partition) => {}
         Some(count) => {
             return Err(VerbError::Refused(format!(
-                "{topic} is recorded with {count} partitions, so {place} has no start offset yet"
+                "{topic} is recorded with {}, so {place} has no start offset yet",
+                counted(count, "partition")
             )));
         }
         None => {

@@ -19,6 +19,7 @@ use crate::config::OnExpired;
 use crate::error::{Class, Failure};
 use crate::kafka::{ClaimNumber, Monitor, TopicFacts, TopicState};
 use crate::metrics::emit;
+use crate::partition_log::log_partition;
 use crate::position::StartPolicy;
 use crate::record::TopicPartition;
 use crate::store::{Claim, Claimed, Identity, Refusal, Store, TopicIdentity, Wanted};
@@ -245,7 +246,7 @@ impl<S: Store> Claimer<S> {
                     FROZEN_AFTER.as_secs()
                 );
                 if self.waits([&want.place].into_iter(), "held", &held) {
-                    tracing::warn!("{}: {held}", want.place);
+                    log_partition!(warn, want.place, "{}: {held}", want.place);
                 }
             }
             let waiting = self.store.claim_waiting(&self.identity, &want, end_frozen);
@@ -262,7 +263,7 @@ impl<S: Store> Claimer<S> {
                 Err(failure) => {
                     let kind = format!("{:?} {:?}", failure.class, failure.sql_state);
                     if self.waits([&want.place].into_iter(), &kind, &format!("claim: {failure}")) {
-                        tracing::warn!("{}: claim: {failure}; trying again", want.place);
+                        log_partition!(warn, want.place, "{}: claim: {failure}; trying again", want.place);
                     }
                 }
             }

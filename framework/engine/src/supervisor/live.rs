@@ -131,9 +131,9 @@ impl LiveSink {
 
     /// Something does not move: told once, and again when the cause changes. `outlook` is what people read of it in the log beside the reason.
     pub(crate) fn stands(&self, scope: Scope, cause: Cause, kind: &str, reason: &str, outlook: &str) {
-        let subject = self.subject(&scope);
-        if self.standstills().stands(scope, cause, kind, reason, Instant::now()) {
-            tracing::warn!("{subject}{reason}{outlook}");
+        if self.standstills().stands(scope.clone(), cause, kind, reason, Instant::now()) {
+            let (topic, partition) = scope.log_fields();
+            tracing::warn!(topic, partition, "{}{reason}{outlook}", self.subject(&scope));
         }
     }
 
@@ -141,7 +141,8 @@ impl LiveSink {
     pub(crate) fn speak(&self) {
         let unsaid = self.standstills().unsaid(Instant::now());
         for (scope, reason) in unsaid {
-            tracing::warn!("{}{reason}", self.subject(&scope));
+            let (topic, partition) = scope.log_fields();
+            tracing::warn!(topic, partition, "{}{reason}", self.subject(&scope));
         }
     }
 
@@ -149,7 +150,14 @@ impl LiveSink {
     pub(crate) fn moves(&self, scope: &Scope, cause: Cause) {
         let lasted = self.standstills().moves(scope, cause, Instant::now());
         if let Some(lasted) = lasted {
-            tracing::info!("{}recovered after {:.1} s", self.subject(scope), lasted.as_secs_f64());
+            let (topic, partition) = scope.log_fields();
+            tracing::info!(
+                topic,
+                partition,
+                "{}recovered after {:.1} s",
+                self.subject(scope),
+                lasted.as_secs_f64()
+            );
         }
     }
 

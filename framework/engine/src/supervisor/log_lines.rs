@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use crate::command_hints;
 use crate::kafka::Ends;
+use crate::plural::counted;
 use crate::position::Interval;
 use crate::record::TopicPartition;
 use crate::supervisor::live::LiveSink;
@@ -69,14 +70,15 @@ impl LogLines {
 
     pub(crate) fn assigned(&mut self, partitions: usize) {
         self.joined = true;
-        tracing::debug!(sink = &*self.name, "{partitions} partitions assigned");
+        tracing::debug!(sink = &*self.name, "{} assigned", counted(partitions, "partition"));
     }
 
     pub(crate) fn tick(&mut self) {
         if !self.joined && !self.waited && self.started.elapsed() > GROUP_SLOW {
             self.waited = true;
             tracing::info!(
-                "{}: waiting for the group to share out its partitions; a member that was killed holds them until its session timeout, 10 s by default",
+                "{}: waiting for the consumer group to assign partitions. A member that was killed \
+                 keeps its partitions until its session times out (10 s by default)",
                 self.name
             );
         }
@@ -125,10 +127,11 @@ impl LogLines {
             _ => "from stored offsets".to_owned(),
         };
         tracing::info!(
-            "{}: {still} partitions claimed {from}, into {}, {} writers, group {}",
+            "{}: {} claimed {from}, into {}, {}, group {}",
             self.name,
+            counted(still, "partition"),
             self.targets,
-            self.writers,
+            counted(self.writers, "writer"),
             self.group
         );
     }
@@ -160,9 +163,13 @@ impl LogLines {
         drop(shown);
         for (place, held) in self.open_transactions.look(ends, Instant::now()) {
             tracing::warn!(
-                "{place}@{} waits for a transaction that has been open there for 15 minutes, and reads nothing behind it until it ends. \
-                 If its producer has gone for good: kafka-transactions.sh --bootstrap-server ... abort --topic {} --partition {} --start-offset {}, \
-                 which drops the records that it wrote",
+                topic = &*place.topic,
+                partition = place.partition,
+                offset = held.offset,
+                "{place}@{} is blocked by a Kafka transaction that has been open for 15 minutes. Later \
+                 records cannot be read until it ends. If its producer will not return, abort the \
+                 transaction, which discards its records: kafka-transactions.sh --bootstrap-server ... \
+                 abort --topic {} --partition {} --start-offset {}",
                 held.offset,
                 place.topic,
                 place.partition,
@@ -171,9 +178,9 @@ impl LogLines {
         }
         if let Some(since) = self.busy_since.filter(|_| caught_up && !live.is_of_relay()) {
             tracing::info!(
-                "{}: caught up: {} records in {:.1} s",
+                "{}: caught up: {} in {:.1} s",
                 self.name,
-                self.rows,
+                counted(self.rows, "record"),
                 since.elapsed().as_secs_f64()
             );
             (self.rows, self.transactions, self.busy_since) = (0, 0, None);
@@ -191,38 +198,64 @@ impl LogLines {
         let name = &self.name;
         let at = stored.map(|offset| format!("@{offset}")).unwrap_or_default();
         let flow = match running {
-            0 => "No other partition is running here".to_owned(),
-            1 => "1 partition flows on".to_owned(),
-            more => format!("{more} partitions flow on"),
+            0 => "No other partition is running in this process".to_owned(),
+            1 => "1 other partition is still running".to_owned(),
+            more => format!("{more} other partitions are still running"),
         };
         let to_reset = |place: &dyn std::fmt::Display| {
             command_hints::command(format_args!("reset {name} {place} --to earliest --reason \"...\""))
         };
         let to_resume = command_hints::command(format_args!("resume {name} {place}"));
+        let (topic, partition) = (&*place.topic, place.partition);
         match halt.state {
             HaltState::Refused => tracing::error!(
-                "{place} refused: {}. Nothing was touched. {flow}. {}",
+                topic,
+                partition,
+                offset = stored,
+                "{place} refused: {}. Nothing was changed. {flow}. {}",
                 halt.reason,
                 halt.after_refusal(name, &place.topic)
             ),
             HaltState::Paused => {
-                tracing::warn!("{place}{at} paused: {}. {flow}. To go on: {to_resume}", halt.reason);
+                tracing::warn!(
+                    topic,
+                    partition,
+                    offset = stored,
+                    "{place}{at} paused: {}. {flow}. To continue, run: {to_resume}",
+                    halt.reason
+                );
             }
             HaltState::Stopped if halt.bad_record => {
                 let offset = stored.unwrap_or(0);
                 let to_skip = format_args!("skip {name} {place} --expect {offset} --reason \"...\"");
                 let to_skip = command_hints::command(to_skip);
                 tracing::error!(
-                    "{place}{at} stopped: {}. {flow}. Nothing of {offset} or later is written. \
-                     Fix the table, the file or the producer, then: {to_resume}\n      or leave it out: {to_skip}",
+                    topic,
+                    partition,
+                    offset = stored,
+                    "{place}{at} stopped: {}. {flow}. Offset {offset} and later records have not been \
+                     written.\n  After fixing the table, the configuration or the producer, run: \
+                     {to_resume}\n  To skip the record, run: {to_skip}",
                     halt.reason
                 );
             }
             HaltState::Flooded => {
-                tracing::error!("{place}{at} stopped: {}. {flow}. To go on: {to_resume}", halt.reason);
+                tracing::error!(
+                    topic,
+                    partition,
+                    offset = stored,
+                    "{place}{at} stopped: {}. {flow}. To continue, run: {to_resume}",
+                    halt.reason
+                );
             }
             HaltState::Stopped if halt.in_place => {
-                tracing::error!("{place}{at} stopped: {}. {flow}. To try again: {to_resume}", halt.reason);
+                tracing::error!(
+                    topic,
+                    partition,
+                    offset = stored,
+                    "{place}{at} stopped: {}. {flow}. To try again, run: {to_resume}",
+                    halt.reason
+                );
             }
             HaltState::Stopped => {
                 let (what_for, remedy) = match halt.gone {
@@ -231,24 +264,30 @@ impl LogLines {
                         let to_go_on = format_args!(
                             "reset {name} {place} --to {from} --expect {to} --write-again --reason \"...\""
                         );
-                        ("read what the log has there now", command_hints::command(to_go_on))
+                        ("read the records that are now at those offsets", command_hints::command(to_go_on))
                     }
                     // Its rows are there, and the stored offset does not say how far they go.
                     None if stored.is_none() || halt.read_to.is_some() => {
                         let to = halt.read_to.map_or("OFFSET".to_owned(), |to| to.to_string());
                         let to_go_on = format_args!("reset {name} {place} --to {to} --reason \"...\"");
-                        ("go on behind the last of its rows", command_hints::command(to_go_on))
+                        ("continue after the last record that was written", command_hints::command(to_go_on))
                     }
                     None => ("start over", to_reset(place)),
                 };
-                tracing::error!("{place}{at} stopped: {}. {flow}. To {what_for}: {remedy}", halt.reason);
+                tracing::error!(
+                    topic,
+                    partition,
+                    offset = stored,
+                    "{place}{at} stopped: {}. {flow}. To {what_for}, run: {remedy}",
+                    halt.reason
+                );
             }
         }
     }
 
     /// The last line.
     pub(crate) fn ended(&self) {
-        tracing::info!("{}: stopped; every offset that was reached is stored", self.name);
+        tracing::info!("{}: stopped; the offsets of all written records are stored", self.name);
     }
 
     pub(crate) fn reached(&mut self, ended: &Ended) {
@@ -256,7 +295,7 @@ impl LogLines {
             Ended::Short(places) => {
                 let places: Vec<String> = places.iter().map(ToString::to_string).collect();
                 tracing::error!(
-                    "{}: the end is not reached: stopped short are {}",
+                    "{}: the end is not reached, because these partitions stopped: {}",
                     self.name,
                     places.join(", ")
                 );

@@ -141,7 +141,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
             policy: settings.on_bad_record,
             ids,
         };
-        tracing::info!("{promise}");
+        tracing::info!("{}", promise.summary());
         if let Some(dedupe) = &options.dedupe {
             tracing::info!("{}: {dedupe}", settings.name);
         }

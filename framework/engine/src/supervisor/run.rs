@@ -23,6 +23,7 @@ use crate::back_off::back_off;
 use crate::error::{BadRecord, Failure};
 use crate::kafka::{self, ClaimNumber, Command, ConsumerHandle, FatalKind, TopicState};
 use crate::metrics::emit;
+use crate::plural::counted;
 use crate::record::TopicPartition;
 use crate::sink::Sink;
 use crate::store::{Claimed, EventRow, Fence, Row, Store};
@@ -373,8 +374,8 @@ impl<S: Store> Supervisor<S> {
                 emit::rebalance(&group, "lost");
                 tracing::warn!(
                     group = &*group,
-                    "lost {} partitions in a consumer group rebalance",
-                    places.len()
+                    "lost {} in a consumer group rebalance",
+                    counted(places.len(), "partition")
                 );
                 (self.revoke, self.given_up) = (None, true);
                 self.rebalance_stalls.lost(Instant::now());

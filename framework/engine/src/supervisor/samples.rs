@@ -78,8 +78,8 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
         match tokio::time::timeout(most, looked).await {
             Ok(Ok(Some(refusal))) => return Err(refusal),
             Ok(Ok(None)) => {}
-            Ok(Err(failure)) => tracing::debug!("{topic}: no look at its first records: {failure}"),
-            Err(_) => tracing::debug!("{topic}: its first records did not come in time"),
+            Ok(Err(failure)) => tracing::debug!("{topic}: could not sample its first records: {failure}"),
+            Err(_) => tracing::debug!("{topic}: sampling its first records timed out"),
         }
     }
     Ok(())
@@ -150,7 +150,7 @@ async fn fetch<S: Store, K: Sink<S>>(
     let began = Instant::now();
     let fetched = tokio::time::timeout(*patience, options.schemas.answer(&records, ask)).await;
     *patience = patience.saturating_sub(began.elapsed());
-    fetched.unwrap_or_else(|_| Err(Failure::new(Class::Timeout, "their schemas did not come in time")))
+    fetched.unwrap_or_else(|_| Err(Failure::new(Class::Timeout, "fetching their schemas timed out")))
 }
 
 /// Tells what was seen; where all are bad, how many they are and the first of them.
@@ -168,11 +168,11 @@ fn judge<S: Store, K: Sink<S>>(
     let there: Vec<String> =
         account.places.iter().filter(|met| !met.is_missing()).map(ToString::to_string).collect();
     if !there.is_empty() {
-        tracing::info!("{topic}: of its next records, {}", there.join(", "));
+        tracing::debug!(topic, "{topic}: field paths in its next records: {}", there.join(", "));
     }
-    account.remarks().iter().for_each(|(_, text)| tracing::warn!("{topic}: {text}"));
+    account.remarks().iter().for_each(|(_, text)| tracing::warn!(topic, "{topic}: {text}"));
     let bad = all_bad::<S, K>(sink, options, first)?;
-    tracing::warn!("{topic}: all of its next {} records are bad; first {bad}", records.len());
+    tracing::warn!(topic, "{topic}: all of its next {} records are bad. The first is {bad}", records.len());
     Some((records.len(), bad))
 }
 
@@ -188,8 +188,10 @@ fn refuse(settings: &SinkSettings, topic: &str, count: usize, bad: &BadRecord) -
     let (name, policy, preview) =
         (&settings.name, settings.on_bad_record.word(), command_hints::command("preview"));
     Err(Failure::fatal(format!(
-        "sinks.{name}: the first {count} records of topic {topic} are all bad, and so are the last: on_bad_record = {policy:?} would set the whole topic aside. {preview} shows them. \
-         Mend the file or the table; if it is meant so, write bad_records_max = \"none\". First {bad}"
+        "sinks.{name}: the first {count} records of topic {topic} are all bad, and so are the last, so \
+         on_bad_record = {policy:?} would reject the whole topic. Fix the configuration or the table, \
+         or set bad_records_max = \"none\" if this is intended. To see the records, run: {preview}. \
+         The first is {bad}"
     )))
 }
 

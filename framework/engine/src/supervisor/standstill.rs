@@ -29,6 +29,17 @@ pub(crate) enum Scope {
     Partition(TopicPartition),
 }
 
+impl Scope {
+    /// Returns the topic and the partition for the fields of a log line.
+    pub(crate) fn log_fields(&self) -> (Option<&str>, Option<i32>) {
+        match self {
+            Self::Sink => (None, None),
+            Self::Topic(topic) => (Some(topic), None),
+            Self::Partition(place) => (Some(&place.topic), Some(place.partition)),
+        }
+    }
+}
+
 impl fmt::Display for Scope {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -1,8 +1,10 @@
-//! One line a sink: what is exactly-once, by what, and what is left out.
+//! Describes a sink's guarantee: in full for `check`, and briefly for the start of `run`.
 
 use std::fmt;
 
 use crate::config::OnBadRecord;
+
+const RECREATED: &str = "a topic that is deleted and created again, since these brokers send no topic ids";
 
 /// Whether the brokers tell the ids of topics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,7 +15,7 @@ pub enum TopicIds {
     Untold,
 }
 
-/// The promise as `run` and `check` print it.
+/// The guarantee of a sink, as `check` prints it.
 #[derive(Clone, Copy, Debug)]
 pub struct Promise<'p> {
     /// The sink's name.
@@ -30,40 +32,57 @@ pub struct Promise<'p> {
     pub ids: TopicIds,
 }
 
+impl Promise<'_> {
+    /// Returns the short line that `run` logs. It mentions only what differs from the defaults.
+    pub(crate) fn summary(&self) -> String {
+        let mut line = format!("{}: exactly once into {}", self.sink, tables(self.targets));
+        if self.policy != OnBadRecord::Stop {
+            line += &format!("; {}", self.bad_records());
+        }
+        if self.ids == TopicIds::Untold {
+            line += &format!(". Not covered: {RECREATED}");
+        }
+        line
+    }
+
+    fn is_to_kafka(&self) -> bool {
+        self.offsets == crate::kafka::GROUP_OFFSETS
+    }
+
+    fn bad_records(&self) -> String {
+        match self.policy {
+            OnBadRecord::Stop => "a bad record stops its partition".to_owned(),
+            OnBadRecord::DeadLetter if self.is_to_kafka() => {
+                format!("a bad record is kept in {}", crate::kafka::dead_letter_topic(self.sink))
+            }
+            OnBadRecord::DeadLetter => "a bad record is kept in oncesink_dead_letters".to_owned(),
+            OnBadRecord::Skip => "a bad record is SKIPPED, and only counted and logged".to_owned(),
+        }
+    }
+}
+
 impl fmt::Display for Promise<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { sink, group, offsets, .. } = self;
-        let to_kafka = *offsets == crate::kafka::GROUP_OFFSETS;
-        let in_topic = format!(
-            "a bad record is kept in {}, in the same transaction",
-            crate::kafka::dead_letter_topic(sink)
-        );
-        let bad = match self.policy {
-            OnBadRecord::DeadLetter if to_kafka => &in_topic,
-            OnBadRecord::Stop => "a bad record stops its partition",
-            OnBadRecord::DeadLetter => {
-                "a bad record is kept in oncesink_dead_letters, in the same transaction"
-            }
-            OnBadRecord::Skip => "a bad record is LEFT OUT, and only counted and logged",
-        };
+        let bad = self.bad_records();
         let recreated = match self.ids {
-            TopicIds::Told => "",
-            TopicIds::Untold => {
-                "; a topic that is deleted and created again, since these brokers send no topic ids"
-            }
+            TopicIds::Told => String::new(),
+            TopicIds::Untold => format!("; {RECREATED}"),
         };
-        if to_kafka {
+        if self.is_to_kafka() {
             return write!(
                 f,
-                "{sink}: exactly once into {}: records and offset in one Kafka transaction, fenced by the generation of group {group}; {bad}; not \
-                 covered: readers without isolation.level = read_committed{recreated}",
+                "{sink}: exactly once into {}. Records and offsets commit in one Kafka transaction \
+                 (consumer group {group}); {bad}. Not covered: consumers without isolation.level = \
+                 read_committed{recreated}",
                 tables(self.targets)
             );
         }
         write!(
             f,
-            "{sink}: exactly once into {}: rows and offset in one transaction, the offset in {offsets} under group {group} and fenced by its \
-             owner's epoch; {bad}; not covered: side effects outside the database, such as those of a trigger{recreated}",
+            "{sink}: exactly once into {}. Rows and offsets commit in one transaction ({offsets}, \
+             consumer group {group}); {bad}. Not covered: side effects outside the database, such as \
+             those of a trigger{recreated}",
             tables(self.targets)
         )
     }

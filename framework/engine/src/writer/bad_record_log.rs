@@ -72,7 +72,7 @@ impl BadRecordLog {
         let is_news =
             self.1.lock().unwrap_or_else(PoisonError::into_inner).told.insert(format!("{topic} {name}"));
         if is_news {
-            tracing::warn!("{topic}: {text}");
+            tracing::warn!(topic, "{topic}: {text}");
         }
     }
 
@@ -94,6 +94,9 @@ fn line(policy: OnBadRecord, bad: &BadRecord) {
         OnBadRecord::Stop | OnBadRecord::DeadLetter => "dead-lettered",
     };
     tracing::warn!(
+        topic = &*bad.place.topic,
+        partition = bad.place.partition,
+        offset = bad.offset,
         reason = bad.code(),
         table = bad.table.as_deref(),
         column = bad.column.as_deref(),

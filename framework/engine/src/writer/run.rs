@@ -294,7 +294,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                         (false, true) => Break::OutOfRange,
                         (false, false) => Break::Error,
                     };
-                    tracing::debug!(partition = %place, reason, "an event on the queue that is no record");
+                    tracing::debug!(%place, reason, "an event on the queue that is no record");
                     self.step(Event::Broken { place, why });
                 }
                 Some(Item::Other) => {}

@@ -114,7 +114,7 @@ impl<'k> Pipeline<'k> {
 
     /// Waits until the connector has left its group.
     pub(super) async fn is_ready(&self) {
-        self.check_comes_to("partitions begin where group").await;
+        self.check_comes_to("will begin where group").await;
     }
 
     /// Waits for the last record of each partition, whatever is missing before it.

@@ -52,6 +52,27 @@ async fn letters_are_listed_shown_replayed_and_discarded_by_place_reason_and_col
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn discard_takes_an_explanation_in_reason_and_a_filter_in_code() {
+    let bad = |value: &str| Record::to(0).value(value);
+    let records = [good(0, 1), bad("{"), bad(r#"{"id":2,"v":"x"}"#), early(3, 1)];
+    let rig = mended::<Sqlite>("discard_flags", "", records).await;
+    for ambiguous in
+        ["--reason invalid_json", "--reason a --why b", "--code no_key --reason invalid_json --why b"]
+    {
+        ask(&rig, &format!("dead-letters discard {ambiguous}"), 2).await;
+    }
+    assert_eq!(ask(&rig, "dead-letters list --code invalid_json", 0).await["total"], 1);
+    for flags in
+        ["--code invalid_json --reason first", "--reason unknown_field --why second", "--reason third"]
+    {
+        assert_eq!(ask(&rig, &format!("dead-letters discard {flags}"), 0).await["discarded"], 1, "{flags}");
+    }
+    for text in ["first", "second", "third"] {
+        assert_eq!(rig.schema.count(&format!("oncesink_events WHERE reason LIKE '%{text}'")).await, 1);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_session_of_the_manual_is_what_is_printed() {
     let rig = rig::<Sqlite>("manual", 1, "id bigint, amount bigint", "").await;
     let values =
@@ -60,7 +81,15 @@ async fn the_session_of_the_manual_is_what_is_printed() {
     rig.kafka.produce(&rig.topic, records).await;
     rig.run_until_end().await;
     let page = Page::read("docs/operations/bad-records.md");
-    let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
+    // The time at which a dead letter was saved differs from run to run. The record's own timestamp does not.
+    let words = |text: &str| {
+        let varies =
+            |word: &str| word.len() == 24 && word.ends_with('Z') && word != "2026-11-30T12:00:00.000Z";
+        text.split_whitespace()
+            .map(|word| if varies(word) { "TIME" } else { word })
+            .collect::<Vec<_>>()
+            .join(" ")
+    };
     let steps: Vec<&str> = page.blocks("console")[0].split("$ ").skip(1).collect();
     assert_eq!(steps.len(), 5);
     for step in steps {

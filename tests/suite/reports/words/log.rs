@@ -45,7 +45,11 @@ async fn the_last_lines_are_written() {
     let ended = room.verb("run --until-end").await;
     assert!(ended.err.contains("the end is reached"), "{}", ended.err);
     assert!(
-        ended.err.lines().last().is_some_and(|line| line.contains("s: stopped; every offset")),
+        ended
+            .err
+            .lines()
+            .last()
+            .is_some_and(|line| line.contains("s: stopped; the offsets of all written records")),
         "{}",
         ended.err
     );

@@ -4,6 +4,7 @@
 
 mod ddl;
 mod declared;
+mod decoded;
 mod effects;
 mod propose;
 
@@ -13,6 +14,7 @@ use oncesink_engine::{Account, Record, SinkError, names};
 
 pub use self::ddl::tables;
 pub use self::declared::{Declared, DeclaredColumn, DeclaredType};
+pub use self::decoded::Decoded;
 pub use self::effects::Effect;
 pub use self::propose::{Proposal, Wish, toml_string};
 use super::capability::Target;

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::kafka::Ends;
+use crate::partition_log::log_partition;
 
 /// A partition that waits for its brokers this long is spoken of.
 const SILENT_AFTER: Duration = Duration::from_secs(10);
@@ -95,7 +96,7 @@ impl<S: Store> Claimer<S> {
                                     );
                                     if self.waits([&row.0.place].into_iter(), "ends", &why) && !said {
                                         said = true;
-                                        tracing::warn!("{}: {why}", row.0.place);
+                                        log_partition!(warn, row.0.place, "{}: {why}", row.0.place);
                                     }
                                 }
                                 claimed.push(row);
@@ -165,7 +166,7 @@ impl<S: Store> Claimer<S> {
         let offset = match starts::resolve(&self.monitor, std::slice::from_ref(&place), policy).await {
             Ok(offsets) => offsets.first().copied().unwrap_or(ends.log_start).max(ends.log_start),
             Err(failure) => {
-                tracing::warn!("{place}: resolving {policy}: {failure}; trying again");
+                log_partition!(warn, place, "{place}: resolving {policy}: {failure}; trying again");
                 return self.again(place, claim);
             }
         };
@@ -176,13 +177,17 @@ impl<S: Store> Claimer<S> {
         let forward = self.store.forward(&place, row.fence, row.offset, offset, &reason);
         match self.answer("advancing the stored offset", forward).await {
             Ok(true) => {
-                tracing::warn!("{place}: {reason}");
+                log_partition!(warn, place, "{place}: {reason}");
                 self.bring(ClaimResult::of(want, claim, Claimed { offset, leader_epoch: None, ..row }));
             }
             // Somebody else, or an attempt of ours whose answer was lost: the row tells.
             Ok(false) => self.again(place, claim),
             Err(failure) => {
-                tracing::warn!("{place}: advancing past an expired offset: {failure}; trying again");
+                log_partition!(
+                    warn,
+                    place,
+                    "{place}: advancing past an expired offset: {failure}; trying again"
+                );
                 self.again(place, claim);
             }
         }

@@ -11,6 +11,7 @@ use crate::command_hints::quoted;
 use crate::error::{Class, Failure};
 use crate::kafka::producer::GroupOffset;
 use crate::kafka::{Ends, MIRRORED, MonitorError, TopicState};
+use crate::plural::counted;
 use crate::record::TopicPartition;
 use crate::store::{Identity, Starts, Store, TopicIdentity};
 use crate::supervisor::settings::SinkSettings;
@@ -110,7 +111,9 @@ impl OldGroup {
         match partitions().count() {
             0 => format!("no offsets are left to take over from group {group}"),
             count => format!(
-                "{count} partitions begin where group {group} stopped, with a total lag of {behind} offsets"
+                "{} will begin where group {group} stopped, with a total lag of {}",
+                counted(count, "partition"),
+                counted(behind, "offset")
             ),
         }
     }

@@ -4,6 +4,7 @@ use super::{ANSWER_MAX, Group, Stored, at_odds, listed};
 use crate::command_hints::command;
 use crate::error::Failure;
 use crate::kafka::MIRRORED;
+use crate::plural::counted;
 use crate::record::TopicPartition;
 use crate::store::Store;
 
@@ -33,7 +34,7 @@ impl OwnGroup {
         let mirrored: Stored = committed.into_iter().map(|one| (one.place, one.offset)).collect();
         let differing = stored.iter().filter(|(place, ours)| mirrored.get(place) != Some(ours));
         Ok(match listed(differing.map(|(place, _)| place.to_string())) {
-            None => Ok(format!("Kafka has the stored offsets of all {} partitions", stored.len())),
+            None => Ok(format!("Kafka has the stored offsets of {}", counted(stored.len(), "partition"))),
             Some(places) => Err(format!(
                 "Kafka lacks the stored offsets of {places}, which is normal while the sink is writing or \
                  after a crash. Before another consumer continues from this group, run: {}",

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::kafka::{Ends, TopicFacts};
+use crate::partition_log::log_partition;
 use crate::supervisor::standstill::REFUSED;
 use crate::supervisor::strangers::Estranged;
 
@@ -117,7 +118,9 @@ impl<S: Store> Supervisor<S> {
         });
         let hungry: Vec<TopicPartition> = hungry.map(|(place, ..)| place.clone()).collect();
         if let Some((place, lasts)) = self.fetch_stalls.look(hungry, Instant::now()) {
-            tracing::error!(
+            log_partition!(
+                error,
+                place,
                 "{}: {place} has lag, but the Kafka client has fetched nothing from it for {} s: creating a \
                  new client",
                 self.settings.name,
@@ -145,7 +148,12 @@ impl<S: Store> Supervisor<S> {
     pub(super) fn row(&mut self, row: &Row, known: Known) {
         let Some(partition) = self.partitions.get(&row.place) else { return };
         if self.outside_changes.spoke(partition, known, row) {
-            tracing::info!("{}: its offset row was changed from outside; claiming again", row.place);
+            log_partition!(
+                info,
+                row.place,
+                "{}: its offset row was changed from outside; claiming again",
+                row.place
+            );
             self.step(Event::OutsideWord(row.place.clone()));
         }
     }
@@ -154,7 +162,7 @@ impl<S: Store> Supervisor<S> {
     pub(super) fn no_row(&mut self, place: &TopicPartition, known: Known) {
         let Some(partition) = self.partitions.get(place) else { return };
         if known.fence.is_some() && partition.seen == known.fence && partition.is_settled() {
-            tracing::info!("{place}: its offset row is gone; claiming again");
+            log_partition!(info, place, "{place}: its offset row is gone; claiming again");
             self.step(Event::OutsideWord(place.clone()));
         }
     }

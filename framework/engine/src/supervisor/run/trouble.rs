@@ -3,6 +3,7 @@
 use super::*;
 use crate::config::show_duration;
 use crate::kafka::{ErrorCode, GroupProtocol, refusal};
+use crate::partition_log::log_partition;
 use crate::supervisor::state::HaltState;
 use crate::writer::Break;
 
@@ -25,13 +26,17 @@ impl<S: Store> Supervisor<S> {
         match why {
             Gone::NotMine => {
                 emit::fenced(group, &place.topic);
-                tracing::info!(
+                log_partition!(
+                    info,
+                    place,
                     "{place}: another process claimed it or changed its offset; claiming again if it is \
                      still assigned to this process"
                 );
             }
             Gone::Contended => {
-                tracing::warn!(
+                log_partition!(
+                    warn,
+                    place,
                     "{place}: its offset row is locked by another transaction; other partitions continue"
                 )
             }
@@ -40,7 +45,9 @@ impl<S: Store> Supervisor<S> {
                 self.rewound(place, expected, *found);
             }
             Gone::Broken(Break::Truncated { .. }) => {
-                tracing::warn!(
+                log_partition!(
+                    warn,
+                    place,
                     "{place}: the log was truncated; checking which of the lost records were already written"
                 )
             }
@@ -61,7 +68,9 @@ impl<S: Store> Supervisor<S> {
 
     /// The row went back, or elsewhere, without a word of ours: a failover or a restore.
     pub(super) fn rewound(&self, place: &TopicPartition, expected: Option<i64>, found: i64) {
-        tracing::warn!(
+        log_partition!(
+            warn,
+            place,
             "{place}: the stored offset was {} and is now {found}; reading again from there",
             shown(expected)
         );
