@@ -33,7 +33,7 @@ async fn the_bundled_sinks_own_keys_are_read_too() {
 async fn machines_get_one_object() {
     let ended = run(BAD, "status --json").await;
     assert_eq!(ended.code, 2);
-    assert!(ended.out.starts_with("{\"error\":\"oncesink.toml:3: key"), "{}", ended.out);
+    assert!(ended.out.starts_with("{\"error\":\"oncesink.toml:3: option"), "{}", ended.out);
     assert!(ended.out.ends_with(",\"exit\":2}"), "{}", ended.out);
 }
 
@@ -81,7 +81,7 @@ async fn the_resolved_configuration_can_be_read_again() {
     let rows = keys.as_array().unwrap().iter().find(|key| key["path"][3] == "rows").unwrap();
     assert_eq!((&rows["value"], &rows["from"]), (&5000.into(), &"ONCESINK_SINKS__O__BATCH__ROWS".into()));
     assert!(!format!("{printed}{machines}").contains("hunter2"));
-    run(GOOD, "config").await.failed(2, "--resolved");
+    assert_eq!(run(GOOD, "config").await.done(), run(GOOD, "config --resolved").await.done());
     run(BAD, "config --resolved").await.failed(2, "unknown option \"topcis\"");
 }
 

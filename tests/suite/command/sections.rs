@@ -47,7 +47,7 @@ async fn every_row_of_a_record_is_shown_and_rows_that_no_record_has_are_a_fix() 
     )
     .await;
     let (_, text) = said(&rig, "preview").await;
-    assert!(text.contains(".a: id = 1") && text.contains(".a: id = 2"), "{text}");
+    assert!(text.contains(".a\n       id = 1") && text.contains(".a\n       id = 2"), "{text}");
     rig.sink_lines = rig.sink_lines.replace("lines", "line");
     let (code, text) = said(&rig, "check").await;
     assert!(

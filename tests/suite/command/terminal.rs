@@ -8,8 +8,9 @@ use crate::first::Folder;
 
 /// Runs a shell command on a pseudo-terminal of 80 columns, and returns its output.
 async fn on_terminal(folder: &Folder, command: &str, code: i32) -> String {
-    let line =
-        format!("env -u NO_COLOR TERM=xterm script -qec 'stty cols 80; {command}' /dev/null </dev/null");
+    let line = format!(
+        "env -u NO_COLOR TERM=xterm script -qec 'stty rows 24 cols 80; {command}' /dev/null </dev/null"
+    );
     folder.says(&line, code, "").await.replace('\r', "")
 }
 
@@ -94,13 +95,4 @@ async fn a_hint_does_not_repeat_a_sink_that_is_named_after_its_topic() {
     folder.says("oncesink status", 0, &format!("run: {resume}\n")).await;
     assert_eq!(folder.says(&resume, 0, "").await, format!("{topic}/1 resumes at offset 3\n"));
     folder.says(&format!("oncesink reset {topic} --to latest --reason x"), 0, "from offset 3 to 5").await;
-}
-
-#[tokio::test]
-async fn config_without_an_option_prints_the_effective_configuration() {
-    let folder = Folder::new();
-    let file =
-        "kafka.brokers = 'k:1'\n[sinks.o]\ntopics = ['t']\ntarget = { kind = 'sqlite', url = 'sqlite:t.db' }";
-    let shown = folder.write("oncesink.toml", file).says("oncesink config", 0, "on_bad_record").await;
-    assert_eq!(shown, folder.says("oncesink config --resolved", 0, "").await);
 }

@@ -13,7 +13,7 @@ async fn committed_records_arrive_as_they_are_and_once() {
     pipe.kafka.produce_aborted(&pipe.input, [record().value("aborted")]).await;
     let first = record().value("first").header("h", Some(b"\xff")).header("h", None);
     pipe.kafka.produce(&pipe.input, [first, record(), record().value("")]).await;
-    pipe.expect("preview", 0, ".clean: key = \"k\", value = \"first\"").await;
+    pipe.expect("preview", 0, ".clean\nkey = \"k\"\nvalue = \"first\"").await;
     for _ in 0..2 {
         pipe.expect("run --until-end", 0, "one Kafka transaction").await;
     }

@@ -22,7 +22,7 @@ async fn looks_make_nothing_and_a_replay_does<H: Home>() {
     says(&rig, "check", 0, "made with its first row").await;
     rig.kafka.produce(&rig.topic, [typed(1, &[]), typed(2, &["more"])]).await;
     says(&rig, "check", 0, "2 of 2 fields have a column").await;
-    says(&rig, "preview", 0, "made: id = 2, more = \"x\"").await;
+    says(&rig, "preview", 0, "made\n       id = 2\n       more = \"x\"").await;
     says(&rig, "migrate --print", 0, "ADD COLUMN").await;
     rig.sink_lines = section("create = true");
     says(&rig, "preview", 0, "bad record (unknown_field)").await;

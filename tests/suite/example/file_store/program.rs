@@ -186,7 +186,10 @@ async fn a_third_partys_program_has_every_verb() {
     let well = stage.verb("check").await.done();
     assert!(well.contains("archive: exactly once into ") && well.contains("a directory of lines"), "{well}");
     let shown = stage.verb("preview").await.done();
-    assert!(shown.contains("-> lines: line = ") && shown.contains("longer than largest_line"), "{shown}");
+    assert!(
+        shown.contains("-> lines\n       line = ") && shown.contains("longer than largest_line"),
+        "{shown}"
+    );
     assert_eq!(stage.count(), 0, "nothing was written by looking");
 
     let process = stage.run();
