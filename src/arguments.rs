@@ -141,8 +141,18 @@ pub(crate) enum Verb {
     /// List, inspect, replay or discard dead letters
     ///
     /// A dead letter is a bad record that was saved in the table oncesink_dead_letters.
+    ///
+    /// For a relay, list, show and replay work on the table oncesink_dead_events. Select its events by
+    /// position or by topic, after the name of the relay.
     #[command(subcommand, after_help = examples(&["dead-letters list", "dead-letters replay orders"]))]
     DeadLetters(DeadLetters),
+
+    /// Confirm a change of the dedupe option, and keep or delete the stored event IDs
+    ///
+    /// A sink does not start if its stored event IDs were read from another header or field than the one
+    /// that dedupe names. Stop all processes of the sink before you run this command.
+    #[command(subcommand, after_help = examples(&["dedupe keep-ids payments --reason \"moved to a header\""]))]
+    Dedupe(Dedupe),
 
     /// Print a shell completion script
     #[command(after_help = examples(&["completions bash > oncesink.bash"]))]
@@ -196,7 +206,8 @@ pub(crate) enum DeadLetters {
         reason: Option<String>,
 
         /// Replay a dead letter even if a newer record with the same key was or may have been written. The
-        /// dead letter then overwrites the newer data
+        /// dead letter then overwrites the newer data. For a relay, replay an event even if an earlier event
+        /// of its aggregate stays dead
         #[arg(long)]
         force: bool,
 
@@ -211,6 +222,30 @@ pub(crate) enum DeadLetters {
     /// Discarded dead letters stay in their table, but are not counted or replayed.
     #[command(after_help = examples(&["dead-letters discard --code invalid_json --reason \"test data\""]))]
     Discard(Discard),
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum Dedupe {
+    /// Keep the stored event IDs, because the same IDs have only moved to another header or field
+    #[command(after_help = examples(&["dedupe keep-ids payments --reason \"moved to a header\""]))]
+    KeepIds(DedupeChange),
+
+    /// Delete the stored event IDs of a sink
+    ///
+    /// Afterwards, the next duplicate of each earlier event is written.
+    #[command(after_help = examples(&["dedupe forget-ids payments --reason \"new producer\""]))]
+    ForgetIds(DedupeChange),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct DedupeChange {
+    /// The name of the sink. You can omit it if there is only one
+    #[arg(value_name = "SINK")]
+    pub(crate) sink: Option<String>,
+
+    /// An explanation, which is recorded in the table oncesink_events
+    #[arg(long, value_name = "TEXT", value_parser = filled)]
+    pub(crate) reason: String,
 }
 
 #[derive(Debug, Args)]

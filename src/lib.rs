@@ -162,6 +162,7 @@ async fn verb_of(context: Context, verb: Verb, any_port: bool) -> Result<Exit, F
         Verb::Import(_) | Verb::Init(_) | Verb::Test(_) => Ok(Exit::Done),
         Verb::Status => verbs::status::run(&context).await,
         Verb::DeadLetters(verb) => verbs::dead_letters::run(&context, &verb).await,
+        Verb::Dedupe(command) => verbs::dedupe::run(&context, &command).await,
         Verb::Skip(skip) => verbs::skip::run(&context, &skip).await,
         Verb::Resume(resume) => verbs::resume::run(&context, &resume).await,
         Verb::Reset(reset) => verbs::reset::run(&context, &reset).await,

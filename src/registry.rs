@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use oncesink::config::{Config, ConfigError, Environment, KafkaSection, Kind, SinkSection};
-use oncesink::inbox::{self, SeenIds};
+use oncesink::inbox::{self, Dedupe, SeenIds, StoredIds};
+use oncesink::kafka::Monitor;
 use oncesink::letters::{self, Letters, Permissions, Reading, Report, Selection};
 use oncesink::plan::{Account, Outlook, Preview};
 use oncesink::relay::{OutboxStore, Published};
@@ -342,6 +343,14 @@ pub(crate) trait AnyStore: Send + Sync {
     async fn recorded(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure>;
     fn letters(&self) -> Result<Box<dyn Letters + '_>, VerbError>;
     fn tables(&self) -> Result<Box<dyn Tables + '_>, Failure>;
+    async fn change_dedupe(
+        &self,
+        monitor: &Monitor,
+        group: &str,
+        dedupe: &Dedupe,
+        stored: StoredIds,
+        reason: &str,
+    ) -> Result<u64, VerbError>;
     async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError>;
     async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, VerbError>;
     async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, VerbError>;
@@ -397,6 +406,17 @@ impl<S: Operated> AnyStore for Erased<S> {
 
     fn tables(&self) -> Result<Box<dyn Tables + '_>, Failure> {
         tables::of(&self.0)
+    }
+
+    async fn change_dedupe(
+        &self,
+        monitor: &Monitor,
+        group: &str,
+        dedupe: &Dedupe,
+        stored: StoredIds,
+        reason: &str,
+    ) -> Result<u64, VerbError> {
+        inbox::change_paths(&self.0, monitor, group, dedupe, stored, reason).await
     }
 
     fn letters(&self) -> Result<Box<dyn Letters + '_>, VerbError> {

@@ -2,6 +2,7 @@
 
 use async_trait::async_trait;
 use oncesink::config::{KafkaSection, SinkSection};
+use oncesink::relay::dead_events::{self, DeadEvent};
 use oncesink::relay::{self, Inspection, OutboxKeys, OutboxStore, Published, Relay};
 use oncesink::store::operator_rules::VerbError;
 use oncesink::{Failure, Part, SinkTask};
@@ -29,6 +30,9 @@ pub(crate) trait AnyRelay: Send + Sync {
     async fn skip(&self, position: i64, reason: &str) -> Result<(), VerbError>;
     async fn migrate(&self, keys: &OutboxKeys) -> Result<Vec<String>, Failure>;
     async fn migration_text(&self, keys: &OutboxKeys) -> Result<String, Failure>;
+    async fn dead_events(&self, keys: &OutboxKeys) -> Result<Vec<DeadEvent>, Failure>;
+    async fn dead_payload(&self, keys: &OutboxKeys, row: i64) -> Result<Option<Vec<u8>>, Failure>;
+    async fn replay(&self, keys: &OutboxKeys, rows: &[i64]) -> Result<usize, Failure>;
 }
 
 #[async_trait]
@@ -59,5 +63,17 @@ impl<S: OutboxStore> AnyRelay for Relay<S, Published<S>> {
 
     async fn migration_text(&self, keys: &OutboxKeys) -> Result<String, Failure> {
         relay::migration_text(self.store(), keys).await
+    }
+
+    async fn dead_events(&self, keys: &OutboxKeys) -> Result<Vec<DeadEvent>, Failure> {
+        dead_events::all(self.store(), keys).await
+    }
+
+    async fn dead_payload(&self, keys: &OutboxKeys, row: i64) -> Result<Option<Vec<u8>>, Failure> {
+        dead_events::payload(self.store(), keys, row).await
+    }
+
+    async fn replay(&self, keys: &OutboxKeys, rows: &[i64]) -> Result<usize, Failure> {
+        dead_events::replay(self.store(), keys, rows).await
     }
 }

@@ -115,7 +115,7 @@ pub mod relay {
     #[doc(inline)]
     pub use oncesink_engine::relay::*;
     #[doc(hidden)]
-    pub use oncesink_sql::outbox::OutboxStore;
+    pub use oncesink_sql::outbox::{OutboxStore, dead_events};
     #[doc(inline)]
     pub use oncesink_sql::outbox::{Published, migrate, migration_text};
 }

@@ -311,6 +311,7 @@ async fn database(
             findings.checks.extend(mapping(context, sink, topic).await);
             findings.checks.extend(event_ids(context, sink, topic).await);
         }
+        findings.checks.extend(ids_shared_by_topics(context, sink, topics).await);
     }
     let offsets = preflight.offsets.clone();
     let verdict = match preflight.problems.as_slice() {
@@ -369,6 +370,24 @@ async fn event_ids(context: &Context, sink: &SinkSection, topic: &str) -> Option
     }
     let finding = Finding::new("dedupe", topic, if good == 0 && all > 0 { Err(said) } else { Ok(said) });
     Some(finding.warning_if(good < all || unlike > 0))
+}
+
+/// Warns if different events in different topics have the same id, as when each producer counts from 1.
+async fn ids_shared_by_topics(context: &Context, sink: &SinkSection, topics: &[Arc<str>]) -> Option<Finding> {
+    let (dedupe, kafka) = (sink.dedupe.as_ref().filter(|_| topics.len() > 1)?, &context.config.kafka);
+    let (monitor, mut parts) = (cluster::monitor(kafka).ok()?, Vec::new());
+    for topic in topics {
+        // The mapping check reports why a topic cannot be read.
+        parts.extend(sample::first_records(&monitor, kafka, sink, topic, SAMPLED).await.ok().flatten());
+    }
+    let samples: Vec<Vec<Record<'_>>> = parts.iter().map(|parts| sample::in_turn(parts, SAMPLED)).collect();
+    let within_topics: usize = samples.iter().map(|records| dedupe.unlike_copies(records)).sum();
+    let shared = dedupe.unlike_copies(&samples.concat()).saturating_sub(within_topics);
+    let warning = format!(
+        "{shared} sampled records have the id of a different record in another topic, and would be dropped. If \
+         each topic has its own ids, add \"topic\" to dedupe, as in dedupe = [\"topic\", \"header:id\"]"
+    );
+    (shared > 0).then(|| Finding::warning("dedupe", &sink.name, warning))
 }
 
 /// What the first records of a topic would become; none without records, or where the sink cannot say.

@@ -8,6 +8,7 @@ pub(crate) mod cluster;
 pub(crate) mod completions;
 pub(crate) mod config;
 pub(crate) mod dead_letters;
+pub(crate) mod dedupe;
 pub(crate) mod import;
 pub(crate) mod init;
 pub(crate) mod migrate;

@@ -106,7 +106,7 @@ fn described(place: &TopicPartition, letter: &Letter) -> Value {
 }
 
 /// Some members of objects under their names, and an empty line; nothing without objects.
-fn columns(objects: &[Value], names: &[&str]) -> String {
+pub(super) fn columns(objects: &[Value], names: &[&str]) -> String {
     if objects.is_empty() {
         return String::new();
     }
@@ -116,7 +116,7 @@ fn columns(objects: &[Value], names: &[&str]) -> String {
 }
 
 /// Formats a member of an object for a terminal.
-fn cell(object: &Value, name: &str) -> String {
+pub(super) fn cell(object: &Value, name: &str) -> String {
     match (&object[name], object[name].as_i64()) {
         (_, Some(millis)) if matches!(name, "timestamp" | "last_seen") => timestamp(millis),
         (Value::Null, _) => "-".to_owned(),
@@ -126,7 +126,7 @@ fn cell(object: &Value, name: &str) -> String {
 }
 
 /// Text where the bytes are text, else hexadecimal digits.
-fn bytes(bytes: &[u8]) -> String {
+pub(super) fn bytes(bytes: &[u8]) -> String {
     match std::str::from_utf8(bytes) {
         Ok(text) => text.to_owned(),
         Err(_) => bytes.iter().fold("\\x".to_owned(), |digits, byte| digits + &format!("{byte:02x}")),

@@ -1,5 +1,6 @@
 //! `dead-letters`: which of them a command line means, and `discard`.
 
+mod events;
 mod look;
 mod replay;
 
@@ -14,6 +15,9 @@ use crate::exit::{Exit, Failed};
 use crate::place;
 
 pub(crate) async fn run(context: &Context, verb: &DeadLetters) -> Result<Exit, Failed> {
+    if let Some(events) = events::DeadEvents::named_by(context, verb) {
+        return events.run(verb).await;
+    }
     let (sink, selection) = match verb {
         DeadLetters::List { which, reason, status, .. } => {
             selected(context, which, reason.as_deref(), status)?
@@ -22,13 +26,6 @@ pub(crate) async fn run(context: &Context, verb: &DeadLetters) -> Result<Exit, F
         DeadLetters::Replay { which, reason, .. } => selected(context, which, reason.as_deref(), NEW)?,
         DeadLetters::Discard(discard) => selected(context, &discard.which, code_and_text(discard)?.0, NEW)?,
     };
-    if sink.relay().is_some() {
-        let name = &sink.name;
-        return Err(Failed::refused(format!(
-            "{name} is a relay and has no dead letters. Events that it could not publish are in the \
-             table oncesink_dead_events"
-        )));
-    }
     let store = context.store(sink)?;
     let letters = answer(sink, store.letters())?;
     let chosen = Chosen { context, sink, letters: &*letters, selection };

@@ -7,7 +7,9 @@ use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer};
 use rdkafka::{Offset, TopicPartitionList};
 
 use super::{RUN, ends, member, with_file, written_by};
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{Home, PATIENCE, Rig, on_all};
+
+on_all!(the_guard_stays_when_the_option_is_removed);
 
 async fn mirroring(partitions: i32) -> Rig {
     let mut rig = Rig::new("mirror", partitions).await;
@@ -55,6 +57,32 @@ async fn after_the_way_back_the_stored_offsets_are_refused() {
     ends(rig.command(RUN), 3, &["/0 at 15 (stored: 10)", "set group to a new name"]).await;
     ends(with_file(&successor(&rig), RUN), 0, &[]).await;
     rig.each_once().await;
+}
+
+async fn the_guard_stays_when_the_option_is_removed<P: Home>() {
+    let mut rig = Rig::<P>::of("unmirrored", 1).await;
+    rig.produce(10).await;
+    rig.sink_lines = "mirror_offsets = true".to_owned();
+    rig.run_until_end().await;
+    rig.sink_lines.clear();
+    rig.produce(5).await;
+    rig.run_until_end().await;
+    let (code, lines) = rig.command(&["check"]).run(PATIENCE).await;
+    assert!(code == 0 && !lines.iter().any(|line| line.text.contains("Kafka lacks")), "{lines:?}");
+
+    rig.produce(5).await;
+    written_by(&rig, &rig.topic, 0, 15..20).await;
+    let refusal = ["was advanced by another program", "/0 at 20 (stored: 15)"];
+    ends(rig.command(&["check"]), 3, &refusal).await;
+    ends(rig.command(RUN), 3, &refusal).await;
+
+    // Earlier releases wrote no note. Even a start that is refused writes it.
+    rig.schema.execute("DELETE FROM oncesink_topics WHERE partition_count = 0").await;
+    for lines in ["mirror_offsets = true", ""] {
+        rig.sink_lines = lines.to_owned();
+        ends(rig.command(RUN), 3, &refusal).await;
+    }
+    assert_eq!(rig.schema.count(&format!("\"{}\"", rig.topic)).await, 20);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,9 +1,11 @@
 //! `dedupe`: of all records with one event id, one has its rows.
 
 mod bad;
+mod debezium;
 mod embedded;
 mod expiry;
 mod kills;
+mod paths;
 mod start;
 
 use oncesink_test_support::eventually_within;

@@ -8,7 +8,9 @@ mod delayed_end;
 mod example;
 mod faults;
 mod flow;
+mod loops;
 mod rebalance;
+mod same_partition;
 
 use oncesink_test_support::kafka::{Kafka, KafkaCluster, Read, Record};
 use oncesink_test_support::process::{Launch, Process};

@@ -55,7 +55,7 @@ async fn dead_events_are_kept_whole_and_the_others_flow<P: Home>() {
         if P::KIND == "mysql" { "MODIFY aggregate_id text" } else { "ALTER aggregate_id DROP NOT NULL" };
     let rows = format!(
         r#"ALTER TABLE oncesink_outbox {nullable};
-           {INSERT} VALUES ('order', '1', 'a', '1'), ('order', NULL, 'a', '2'), ('none', '1', 'a', '3'), ('a b', '1', 'a', '4'), ('order', '1', 'a', '5'),
+           {INSERT} VALUES ('order', '1', 'a', '1'), ('order', NULL, 'a', '2'), ('order', '1', 'a', '3'), ('a b', '1', 'a', '4'), ('order', '1', 'a', '5'),
                ('order', '1', 'a', '6'), ('order', '1', 'a', '7');
            UPDATE oncesink_outbox SET headers = '[1]' WHERE position = 5; UPDATE oncesink_outbox SET headers = '{{"id": "x"}}' WHERE position = 6"#
     );
@@ -63,31 +63,29 @@ async fn dead_events_are_kept_whole_and_the_others_flow<P: Home>() {
     let said = shop.says(&["check"], PREFLIGHT, "position 2 cannot be published").await;
     assert!(said.lines().any(|line| line.contains("FIX") && line.contains("position 2 cannot")), "{said}");
     shop.lines = "on_bad_event = 'dead-letter'";
-    let said = shop.says(&["check"], PREFLIGHT, ".none").await;
+    let said = shop.says(&["check"], 0, "it will be moved").await;
     assert!(said.lines().any(|line| line.contains("WARN") && line.contains("position 2 cannot")), "{said}");
     shop.run_until_end().await;
     // Reading the ledger again keeps nothing twice.
     shop.says(&["reset", &shop.name, &shop.ledger(), "--to", "earliest", "--reason", "x"], 0, "to 0").await;
     shop.write(8..=8).await;
     shop.run_until_end().await;
-    shop.once([1, 7, 8]).await;
+    shop.once([1, 3, 7, 8]).await;
     let dead = shop
         .db
         .texts("SELECT reason FROM oncesink_dead_events WHERE payload BETWEEN '2' AND '6' ORDER BY payload")
         .await;
-    let reasons = [
-        "aggregate_id is NULL",
-        ".none does not exist",
-        "topic name is invalid",
-        "not a JSON object",
-        "named \"id\"",
-    ];
-    assert!(dead.len() == 5 && dead.iter().zip(reasons).all(|(dead, why)| dead.contains(why)), "{dead:?}");
+    let reasons = ["aggregate_id is NULL", "topic name is invalid", "not a JSON object", "named \"id\""];
+    assert!(dead.len() == 4 && dead.iter().zip(reasons).all(|(dead, why)| dead.contains(why)), "{dead:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_topic_that_is_missing_or_forbidden_is_waited_for() {
-    let shop = <Shop>::new("absent").await;
+    tokio::join!(waits_for_the_topic(""), waits_for_the_topic("on_bad_event = 'dead-letter'"));
+}
+
+async fn waits_for_the_topic(lines: &'static str) {
+    let shop = Shop { lines, ..<Shop>::new("absent").await };
     let other = format!("{}.other", shop.name);
     shop.db.execute(&format!("{INSERT} VALUES ('other', '1', 'paid', '0')")).await;
     shop.write(1..=3).await;

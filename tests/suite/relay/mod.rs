@@ -1,8 +1,11 @@
 //! An outbox, a topic, and the relay between them. Payloads are numbers that rise, so that missing, doubled and reordered events all show.
 
+mod altered;
 mod bad_events;
+mod dead_events;
 mod delayed_end;
 mod failover;
+mod foreign_deletes;
 mod frozen;
 mod late_commit;
 mod ledger;

@@ -1,12 +1,13 @@
 //! Outboxes that the application has made.
 
 use super::*;
-use crate::harness::{Mysql, on_both};
+use crate::harness::{Mysql, Place, on_both};
 
 on_both!(
     a_table_with_a_counter_alone_gets_event_ids,
     the_usual_table_gets_its_position_by_what_check_prints,
-    other_columns_are_named_in_the_file
+    other_columns_are_named_in_the_file,
+    a_partitioned_table_is_an_outbox
 );
 
 /// The statement in a text that begins so.
@@ -39,6 +40,43 @@ async fn the_usual_table_gets_its_position_by_what_check_prints<P: Home>() {
     shop.run_until_end().await;
     shop.once(1..=6).await;
     assert_eq!(shop.db.count("outbox").await, 0);
+}
+
+async fn a_partitioned_table_is_an_outbox<P: Place>() {
+    let shop = Shop::<P>::new("partitioned").await;
+    let (id, partitions) = match P::KIND {
+        "mysql" => (
+            "char(36) NOT NULL DEFAULT (UUID())",
+            "(PARTITION early VALUES LESS THAN (5), PARTITION late VALUES LESS THAN MAXVALUE)",
+        ),
+        _ => (
+            "uuid NOT NULL DEFAULT gen_random_uuid()",
+            "; CREATE TABLE early PARTITION OF oncesink_outbox FOR VALUES FROM (0) TO (5);
+               CREATE TABLE late PARTITION OF oncesink_outbox DEFAULT",
+        ),
+    };
+    let table = format!(
+        "DROP TABLE oncesink_outbox;
+         CREATE TABLE oncesink_outbox (event_id {id}, aggregate_type text, aggregate_id text, event_type text,
+             payload integer NOT NULL) PARTITION BY RANGE (payload) {partitions}"
+    );
+    shop.db.execute(&table).await;
+    let said = shop.says(&["check"], PREFLIGHT, "has no column \"position\"").await;
+    let fix = said.split_once("in order. Run: ").unwrap().1;
+    shop.db.execute(fix.split_once(" If the application").unwrap().0).await;
+    shop.write(1..=6).await;
+    shop.run_until_end().await;
+
+    // With the usual key of such a table, deleting a row must not wait for the uncommitted one next to it.
+    let index = if P::KIND == "mysql" { "DROP INDEX position, " } else { "" };
+    shop.db.execute(&format!("ALTER TABLE oncesink_outbox {index}ADD PRIMARY KEY (position, payload)")).await;
+    shop.write(7..=8).await;
+    let mut slow = shop.db.foreign().await;
+    P::run(&mut slow, &format!("BEGIN; {}", events(9..=9))).await;
+    shop.run_until_end().await;
+    P::run(&mut slow, "COMMIT").await;
+    shop.run_until_end().await;
+    shop.once(1..=9).await;
 }
 
 async fn a_table_with_a_counter_alone_gets_event_ids<P: Home>() {
@@ -123,7 +161,7 @@ async fn tables_that_would_lose_or_reorder_events_are_refused() {
         ("ALTER position SET CACHE 20", "INCREMENT 1 CACHE 1"),
         ("ALTER event_id DROP NOT NULL", "allows events without an id"),
         ("ALTER payload TYPE oid USING 0", "large object"),
-        ("DROP CONSTRAINT oncesink_outbox_pkey", "ADD UNIQUE"),
+        ("DROP CONSTRAINT oncesink_outbox_pkey", "CREATE INDEX ON"),
         ("ALTER position DROP IDENTITY", "tells no order"),
         ("SET UNLOGGED", "SET LOGGED"),
     ] {
@@ -135,7 +173,7 @@ async fn tables_that_would_lose_or_reorder_events_are_refused() {
 #[tokio::test(flavor = "multi_thread")]
 async fn what_migrate_prints_is_all_that_a_dba_must_do_on_postgres() {
     let mut shop = Shop { db: Schema::make("dba").await, ..<Shop>::new("dba").await };
-    shop.url = crate::harness::Place::account(&shop.db, "ordinary").await;
+    shop.url = Place::account(&shop.db, "ordinary").await;
     shop.db.execute(&shop.says(&["migrate", "--print"], 0, "kafka-topics.sh").await).await;
     shop.write(1..=3).await;
     shop.run_until_end().await;

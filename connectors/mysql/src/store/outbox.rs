@@ -7,7 +7,7 @@ use futures_util::TryStreamExt;
 use oncesink_engine::Failure;
 use oncesink_engine::relay::{Entry, Event, Page};
 use oncesink_sql::offsets::{Names, Row};
-use oncesink_sql::outbox::{Column, Described, OutboxStore, Table, Words};
+use oncesink_sql::outbox::{Column, Described, OutboxStore, Table, TriggerCopy, Words};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row as _};
 use uuid::Uuid;
@@ -19,16 +19,24 @@ use super::{Mysql, Tx, check, classify, storage_of};
 /// Rows of one DELETE. MariaDB makes a join of a list of a thousand.
 const CHUNK: usize = 900;
 
+/// Each column comes with an index that begins with it, preferably a unique index of this column alone. The
+/// unique indexes of a partitioned table also contain the partition key.
 const COLUMNS: &str = "
-    SELECT c.COLUMN_NAME, LOWER(c.COLUMN_TYPE), c.IS_NULLABLE, LOWER(CONCAT_WS(' ', c.EXTRA, c.COLUMN_DEFAULT)), MIN(i.name)
+    SELECT c.COLUMN_NAME, LOWER(c.COLUMN_TYPE), c.IS_NULLABLE, LOWER(CONCAT_WS(' ', c.EXTRA, c.COLUMN_DEFAULT)),
+           SUBSTRING(MIN(i.ranked), 3)
     FROM information_schema.COLUMNS AS c
-    LEFT JOIN (SELECT INDEX_NAME AS name, MIN(COLUMN_NAME) AS first FROM information_schema.STATISTICS
-               WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ? AND NON_UNIQUE = 0 GROUP BY INDEX_NAME HAVING COUNT(*) = 1) AS i ON i.first = c.COLUMN_NAME
+    LEFT JOIN (SELECT CONCAT(MIN(NON_UNIQUE), COUNT(*) > 1, INDEX_NAME) AS ranked,
+                      MIN(CASE WHEN SEQ_IN_INDEX = 1 THEN COLUMN_NAME END) AS first
+               FROM information_schema.STATISTICS
+               WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ? GROUP BY INDEX_NAME) AS i ON i.first = c.COLUMN_NAME
     WHERE c.TABLE_SCHEMA = ? AND c.TABLE_NAME = ?
     GROUP BY 1, 2, 3, 4, c.ORDINAL_POSITION ORDER BY c.ORDINAL_POSITION";
 
 const REFERRER: &str = "
     SELECT MIN(TABLE_NAME) FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE UNIQUE_CONSTRAINT_SCHEMA = ? AND REFERENCED_TABLE_NAME = ?";
+
+const PARTITIONS: &str = "
+    SELECT COUNT(PARTITION_NAME) FROM information_schema.PARTITIONS WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?";
 
 #[async_trait]
 impl OutboxStore for Mysql {
@@ -39,7 +47,8 @@ impl OutboxStore for Mysql {
             include_str!("../../migrations/dead_events.sql"),
             include_str!("../../migrations/outbox.sql"),
         ],
-        position: "bigint NOT NULL AUTO_INCREMENT UNIQUE",
+        position: "ALTER TABLE @table@ ADD COLUMN @position@ bigint NOT NULL AUTO_INCREMENT UNIQUE",
+        partitioned_position: "ALTER TABLE @table@ ADD COLUMN @position@ bigint NOT NULL AUTO_INCREMENT, ADD INDEX (@position@)",
         // MySQL refuses to add a column with a random default to a table.
         event_id: "ALTER TABLE @table@ ADD COLUMN event_id char(36); ALTER TABLE @table@ ALTER event_id SET DEFAULT (UUID()); \
                    UPDATE @table@ SET event_id = UUID() WHERE event_id IS NULL; ALTER TABLE @table@ MODIFY event_id char(36) NOT NULL DEFAULT (UUID())",
@@ -77,12 +86,37 @@ impl OutboxStore for Mysql {
             .fetch_one(tx.connection())
             .await?
             .try_get_unchecked(0)?;
+        let partitions = sqlx::query(PARTITIONS).bind(schema).bind(table).fetch_one(tx.connection()).await?;
         Ok(Described {
+            is_partitioned: partitions.try_get_unchecked::<i64, _>(0)? > 0,
             referrer,
             columns,
             flaw: storage_of(tx, schema, table).await?.problem(schema, table),
             blind,
         })
+    }
+
+    fn definition(schema: &str, table: &str) -> String {
+        format!(
+            "SELECT COLUMN_NAME, COLUMN_TYPE, IS_NULLABLE, EXTRA, COLUMN_DEFAULT FROM information_schema.COLUMNS
+             WHERE TABLE_SCHEMA = _utf8mb4 {} AND TABLE_NAME = _utf8mb4 {} ORDER BY ORDINAL_POSITION",
+            literal(schema),
+            literal(table)
+        )
+    }
+
+    /// MySQL counts deleted rows only in the performance schema, which a relay's account cannot usually read.
+    async fn deleted_rows(_: &mut Tx, _: &Table) -> Result<Option<i64>, Failure> {
+        Ok(None)
+    }
+
+    fn copy_statements(copy: &TriggerCopy) -> String {
+        let TriggerCopy { original, table, position, columns, insert, .. } = copy;
+        format!(
+            "CREATE TABLE {table} ({position} bigint NOT NULL AUTO_INCREMENT PRIMARY KEY) ENGINE = InnoDB \
+             SELECT {columns} FROM {original} WHERE 1 = 0; \
+             CREATE TRIGGER {table} AFTER INSERT ON {original} FOR EACH ROW {insert}"
+        )
     }
 
     async fn read(tx: &mut Tx, table: &Table, floor: i64, page: &mut Page) -> Result<(), Failure> {
@@ -147,6 +181,8 @@ fn column(row: &MySqlRow) -> Result<Column, sqlx::Error> {
     let is_utc = base == "timestamp" || (base == "datetime" && made.contains("utc_timestamp"));
     Ok(Column {
         bytes: if is_bytes { quoted.clone() } else { text.clone() },
+        from_text: if is_bytes { "UNHEX(REPLACE(@value@, '-', ''))" } else { "@value@" }.to_owned(),
+        from_bytes: if is_bytes { "@value@" } else { "CONVERT(@value@ USING utf8mb4)" }.to_owned(),
         age: is_utc.then(|| format!("TIMESTAMPDIFF(MICROSECOND, {quoted}, UTC_TIMESTAMP(6)) DIV 1000")),
         is_counter: made.starts_with("auto_increment") && base.ends_with("int"),
         index: row.try_get_unchecked(4)?,

@@ -96,9 +96,27 @@ impl<'b> Envelopes<'b> {
         Self { opens, known: Vec::new(), decoders: Decoders::new(arena) }
     }
 
-    /// A record's value, whatever it is written in; none for a tombstone.
+    /// Returns a record's value, or `None` for a tombstone. A string that contains a JSON object is read as that
+    /// object, because this is how Debezium's outbox router sends a payload.
     #[inline]
     pub(crate) fn value_of(&mut self, record: &Record<'b>) -> Option<Result<Document<'b>, Refusal>> {
+        match self.decoded_value_of(record)? {
+            Ok(value) if value.node.raw.starts_with('"') => {
+                Some(Ok(self.object_in(value.node.raw).unwrap_or(value)))
+            }
+            other => Some(other),
+        }
+    }
+
+    fn object_in(&self, string: &str) -> Option<Document<'b>> {
+        let text: String = serde_json::from_str(string).ok()?;
+        let object = Some(text.trim_ascii()).filter(|text| text.starts_with('{'))?;
+        Some(Document::new(Node { raw: self.decoders.arena.keep(object), schema: None }))
+    }
+
+    /// Like [`Envelopes::value_of`], but a string stays a string.
+    #[inline]
+    pub(crate) fn decoded_value_of(&mut self, record: &Record<'b>) -> Option<Result<Document<'b>, Refusal>> {
         Some(match record.framed_value() {
             Ok(None) => self.value(record.value()?),
             _ if !self.decoders.has_registry(record) => self.value(record.value()?),

@@ -34,7 +34,7 @@ impl Texts<'_> {
         let raw = match record.framed_value() {
             _ if self.are_bytes => Ok("\"\""),
             Ok(None) => self.json(bytes, values),
-            _ => return values.value_of(record),
+            _ => return values.decoded_value_of(record),
         };
         Some(raw.map(|raw| Document::new(Node { raw, schema: None })))
     }

@@ -6,13 +6,15 @@ use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncesink_engine::inbox::{Known, SeenIds, Sighting};
+use oncesink_engine::inbox::{IdPaths, Known, SeenIds, Sighting};
+use oncesink_engine::store::EventRow;
 use oncesink_engine::{Class, Failure, Reason, TopicPartition};
 use uuid::Uuid;
 
+use super::events::write_event;
 use super::extra::Extra;
 use super::rows::list;
-use super::{BesideRows, SqlTransaction, Value};
+use super::{BesideRows, Row, SqlTransaction, Value};
 use crate::bookkeeping;
 
 /// The bare name of the table.
@@ -24,6 +26,13 @@ pub const PRIVILEGES: &[&str] = &["SELECT", "INSERT", "DELETE"];
 
 /// Ids in one question: of 1,000 and more MariaDB makes a temporary table.
 const ASKED_MAX: usize = 999;
+
+/// The kind of the rows in `oncesink_events` whose reason is the list of `dedupe` paths, as JSON.
+const PATHS: &str = "dedupe_paths";
+/// The number of ids that `forget-ids` deletes in one transaction.
+const DELETED_MAX: i64 = 10_000;
+/// The start of the year 3000 in milliseconds. Every stored id is older.
+const FAR_FUTURE: i64 = 32_503_680_000_000;
 
 /// What a database does in its own way.
 #[async_trait]
@@ -69,6 +78,14 @@ impl<S: SeenTable> SqlSeen<'_, S> {
         );
         let rows = S::fetch(tx, &question, &values).await?;
         rows.iter().map(|row| Ok((row.partition(0)?, row.text(2)?))).collect::<Result<_, _>>().map(TopicIds)
+    }
+
+    /// Runs a query in which `$1` is the group.
+    async fn first_row(&self, query: &str) -> Result<Option<Row>, Failure> {
+        let mut transaction = self.0.reading().await?;
+        let rows = transaction.fetch(query, &[self.0.group().into()]).await?;
+        self.0.finish(transaction).await?;
+        Ok(rows.into_iter().next())
     }
 
     /// Until when all these topics are complete; no later than now, whatever the clock of a sink said.
@@ -170,6 +187,64 @@ impl<S: SeenTable> SeenIds<S::Tx> for SqlSeen<'_, S> {
         }
         self.0.finish(transaction).await?;
         Ok(gone)
+    }
+
+    fn paths(&self) -> Option<&dyn IdPaths> {
+        Some(self)
+    }
+}
+
+#[async_trait]
+impl<S: SeenTable> IdPaths for SqlSeen<'_, S> {
+    async fn recorded(&self) -> Result<Option<Vec<String>>, Failure> {
+        let query = format!(
+            "SELECT reason FROM @events@ WHERE consumer_group = $1 AND kind = '{PATHS}' ORDER BY id DESC LIMIT 1"
+        );
+        let Some(row) = self.first_row(&query).await? else { return Ok(None) };
+        serde_json::from_str(&row.text(0)?).map_err(|_| {
+            let table = bookkeeping::EVENTS;
+            Failure::fatal(format!(
+                "the last {PATHS} row in {table} is not a JSON list of paths; delete that row"
+            ))
+        })
+    }
+
+    async fn record(&self, paths: &[String], reason: Option<&str>) -> Result<(), Failure> {
+        let changed = reason.map(|reason| ("dedupe_changed", reason.to_owned()));
+        let mut transaction = self.0.writing().await?;
+        for (kind, reason) in changed.into_iter().chain([(PATHS, serde_json::json!(paths).to_string())]) {
+            // These events concern the whole group, so they name no topic.
+            let event = EventRow {
+                place: TopicPartition::new("", 0),
+                kind,
+                old_offset: None,
+                new_offset: None,
+                reason,
+            };
+            write_event(self.0, &mut transaction, &event).await?;
+        }
+        self.0.finish(transaction).await
+    }
+
+    async fn has_ids(&self) -> Result<bool, Failure> {
+        Ok(self
+            .first_row("SELECT partition_id FROM @seen@ WHERE consumer_group = $1 LIMIT 1")
+            .await?
+            .is_some())
+    }
+
+    async fn delete_ids(&self) -> Result<u64, Failure> {
+        let (values, mut deleted) = ([self.0.group().into(), FAR_FUTURE.into(), DELETED_MAX.into()], 0);
+        loop {
+            let mut transaction = self.0.writing().await?;
+            let rows =
+                transaction.execute(S::FORGET, &values).await.map_err(|failure| failure.context(TABLE))?;
+            self.0.finish(transaction).await?;
+            deleted += rows;
+            if rows == 0 {
+                return Ok(deleted);
+            }
+        }
     }
 }
 

@@ -257,7 +257,7 @@ impl Row {
         self.maybe_text(column)?.ok_or_else(|| unexpected(column, "text", None))
     }
 
-    pub(super) fn maybe_bytes(&self, column: usize) -> Result<Option<Vec<u8>>, Failure> {
+    pub(crate) fn maybe_bytes(&self, column: usize) -> Result<Option<Vec<u8>>, Failure> {
         match self.0.get(column) {
             Some(Cell::Bytes(bytes)) => Ok(Some(bytes.clone())),
             _ => Ok(self.maybe_text(column)?.map(String::into_bytes)),

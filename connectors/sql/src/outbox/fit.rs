@@ -5,7 +5,7 @@
 use oncesink_engine::relay::OutboxKeys;
 
 use super::tables::Tables;
-use super::{Column, OutboxStore, dialect};
+use super::{Column, Described, OutboxStore, TriggerCopy, dialect};
 
 /// An outbox that fits.
 #[derive(Clone, Debug)]
@@ -20,6 +20,8 @@ pub struct Table {
     pub id: String,
     /// Expressions for the fields of an event, in their order.
     pub(super) fields: String,
+    /// The quoted columns that an event fills, each with an expression for its value in a row of dead events.
+    pub(super) from_dead: Vec<(String, String)>,
     pub(super) age: Option<String>,
     /// Columns that go nowhere.
     pub(super) others: Vec<Column>,
@@ -40,9 +42,9 @@ impl Table {
     pub(super) fn of<S: OutboxStore>(
         keys: &OutboxKeys,
         tables: &Tables,
-        all: &[Column],
+        described: &Described,
     ) -> Result<Self, String> {
-        let (named, quote) = (&keys.columns, dialect::<S>().quote);
+        let (named, quote, all) = (&keys.columns, dialect::<S>().quote, described.columns.as_slice());
         let mut fit = Fit { all, relay: &keys.relay, used: Vec::new(), problems: Vec::new() };
         let aggregate_type = fit.column("aggregate_type", &named.aggregate_type, &["aggregatetype"]);
         let aggregate_id = fit.column("aggregate_id", &named.aggregate_id, &["aggregateid", "key"]);
@@ -51,7 +53,7 @@ impl Table {
         let headers = fit.optional("headers", &named.headers);
         let created_at = fit.optional("created_at", &named.created_at);
         let id = fit.event_id::<S>(&named.event_id, tables);
-        let position = fit.position::<S>(&named.position, tables, created_at);
+        let position = fit.position::<S>(&named.position, tables, created_at, described.is_partitioned, id);
         let (Some(id), Some((position, index)), []) = (id, position, fit.problems.as_slice()) else {
             return Err(format!("{} {}", tables.shown(), fit.problems.join(". It also ")));
         };
@@ -67,7 +69,20 @@ impl Table {
             bytes(payload),
             bytes(headers),
         ];
+        let texts = [(Some(id), "event_id"), (aggregate_type, "aggregate_type"), (event_type, "event_type")]
+            .map(|(column, dead)| column.map(|column| (column, column.from_text.replace("@value@", dead))));
+        let binaries = [(aggregate_id, "aggregate_id"), (payload, "payload"), (headers, "headers")]
+            .map(|(column, dead)| column.map(|column| (column, column.from_bytes.replace("@value@", dead))));
+        let mut from_dead: Vec<(String, String)> = Vec::new();
+        for (column, value) in texts.into_iter().chain(binaries).flatten() {
+            // One column may serve two purposes, and an INSERT can name it only once.
+            let name = quote(&column.name);
+            if from_dead.iter().all(|(other, _)| *other != name) {
+                from_dead.push((name, value));
+            }
+        }
         Ok(Self {
+            from_dead,
             name: tables.outbox.clone(),
             index: quote(index),
             id: id.text.clone(),
@@ -146,6 +161,8 @@ impl<'c> Fit<'c> {
         name: &str,
         tables: &Tables,
         time: Option<&Column>,
+        is_partitioned: bool,
+        id: Option<&Column>,
     ) -> Option<(&'c Column, &'c str)> {
         let (table, quoted) = (&tables.outbox, (dialect::<S>().quote)(name));
         let problem = match (self.find(name), self.all.iter().find(|column| column.is_counter)) {
@@ -155,19 +172,52 @@ impl<'c> Fit<'c> {
             ),
             (Some(column @ Column { index: Some(index), .. }), _) => return Some((column, index)),
             (Some(_), _) => {
-                format!("has no index of its positions. Run: ALTER TABLE {table} ADD UNIQUE ({quoted})")
+                format!("has no index that begins with {name:?}. Run: CREATE INDEX ON {table} ({quoted})")
             }
             (None, Some(counter)) => {
                 format!("has no column {name:?}: {}", self.key("position", &counter.name))
             }
-            (None, None) => format!(
-                "has no column {name:?}, by which events go out in order. Run: ALTER TABLE {table} ADD COLUMN {quoted} {};{}",
-                S::WORDS.position,
-                time.map(|time| renumber::<S>(tables, &quoted, time)).unwrap_or_default()
-            ),
+            (None, None) => {
+                let add = if is_partitioned { S::WORDS.partitioned_position } else { S::WORDS.position };
+                // The trigger needs the right names of all other columns.
+                let id = id.filter(|_| self.problems.is_empty());
+                format!(
+                    "has no column {name:?}, by which events go out in order. Run: {};{}{}",
+                    add.replace("@table@", table).replace("@position@", &quoted),
+                    time.map(|time| renumber::<S>(tables, &quoted, time)).unwrap_or_default(),
+                    id.map(|id| self.trigger_advice::<S>(tables, &quoted, id)).unwrap_or_default()
+                )
+            }
         };
         self.problems.push(problem);
         None
+    }
+
+    /// The copy has the column types of the original, so that the trigger can neither fail nor change a value.
+    fn trigger_advice<S: OutboxStore>(&self, tables: &Tables, position: &str, id: &Column) -> String {
+        let ([schema, original], dialect) = (&tables.place, dialect::<S>());
+        let name = format!("{original}_for_relay");
+        let table = dialect.qualified(schema, &name);
+        let used = self.all.iter().filter(|column| self.used.contains(&column.name.as_str()));
+        let columns: Vec<String> = used.map(|column| (dialect.quote)(&column.name)).collect();
+        let values: Vec<String> = columns.iter().map(|column| format!("NEW.{column}")).collect();
+        let (columns, values) = (columns.join(", "), values.join(", "));
+        let statements = S::copy_statements(&TriggerCopy {
+            original: tables.outbox.clone(),
+            name: (dialect.quote)(&name),
+            position: position.to_owned(),
+            event_id: (dialect.quote)(&id.name),
+            insert: format!("INSERT INTO {table} ({columns}) VALUES ({values})"),
+            table,
+            columns,
+        });
+        format!(
+            " If the application deletes its own events, as those written for Debezium do, leave this table \
+             unchanged and let a trigger copy the new events instead. Set outbox = {:?} in [relays.{}], and run: \
+             {statements};",
+            format!("{schema}.{name}"),
+            self.relay
+        )
     }
 }
 

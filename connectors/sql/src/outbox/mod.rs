@@ -1,5 +1,6 @@
 //! An outbox in a SQL table. A database brings its catalog and the statements whose plans and locks matter ([`OutboxStore`]); the rest is written once.
 
+pub mod dead_events;
 mod fit;
 mod published;
 mod tables;
@@ -25,6 +26,10 @@ pub struct Column {
     pub text: String,
     /// An expression for its bytes, or those of its text.
     pub bytes: String,
+    /// The reverse of `text`: an expression for its value, in which `@value@` stands for the text.
+    pub from_text: String,
+    /// The reverse of `bytes`, in the same form.
+    pub from_bytes: String,
     /// An expression for the milliseconds since its time, where that has a known zone.
     pub age: Option<String>,
     /// Whether it may hold NULL.
@@ -48,6 +53,27 @@ pub struct Described {
     pub referrer: Option<String>,
     /// Why the transactions that write to it cannot be seen, and what helps.
     pub blind: Option<String>,
+    /// Whether it is partitioned. Every unique index must then contain the partition key.
+    pub is_partitioned: bool,
+}
+
+/// A table that a trigger fills with the events of the application's table. All names are quoted.
+#[derive(Clone, Debug)]
+pub struct TriggerCopy {
+    /// The application's table, qualified.
+    pub original: String,
+    /// The new table, qualified.
+    pub table: String,
+    /// The name of the new table without its schema, which the trigger also gets.
+    pub name: String,
+    /// The position column of the new table.
+    pub position: String,
+    /// The column of event ids.
+    pub event_id: String,
+    /// The columns that are copied, separated by commas.
+    pub columns: String,
+    /// The statement that the trigger runs.
+    pub insert: String,
 }
 
 /// What a database says in its own way.
@@ -57,8 +83,10 @@ pub struct Words {
     pub kind: &'static str,
     /// Templates of the table of relays, of that of dead events, and of the outbox.
     pub templates: [&'static str; 3],
-    /// The definition of a column of positions that is added to a table.
+    /// Adds the column `@position@` to `@table@`.
     pub position: &'static str,
+    /// The same for a partitioned table.
+    pub partitioned_position: &'static str,
     /// Adds a column of event ids to `@table@`.
     pub event_id: &'static str,
     /// Sets `@position@` of `@table@` AS o to `n.new`, where it is `n.old` of `@numbers@`.
@@ -82,6 +110,15 @@ pub trait OutboxStore: Store + SqlStore {
 
     /// Reads the catalog.
     async fn describe(tx: &mut Self::Tx, schema: &str, table: &str) -> Result<Described, Failure>;
+
+    /// Returns a cheap query whose result changes whenever a column of the table is added, dropped or altered.
+    fn definition(schema: &str, table: &str) -> String;
+
+    /// Returns how many rows any session has deleted from the table, if the database counts them.
+    async fn deleted_rows(tx: &mut Self::Tx, table: &Table) -> Result<Option<i64>, Failure>;
+
+    /// Returns the statements that create the copy and the trigger that fills it.
+    fn copy_statements(copy: &TriggerCopy) -> String;
 
     /// Fills a page with the answer to [`Table::look`], and leaves off when it overflows.
     async fn read(tx: &mut Self::Tx, table: &Table, floor: i64, page: &mut Page) -> Result<(), Failure>;

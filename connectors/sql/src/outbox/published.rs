@@ -4,12 +4,13 @@ use std::collections::HashSet;
 use std::marker::PhantomData;
 
 use async_trait::async_trait;
-use oncesink_engine::relay::{Backlog, Entry, Ledger, Outbox, OutboxKeys, Page};
+use oncesink_engine::relay::{Backlog, Entry, Ledger, Outbox, OutboxKeys, OwnDeletes, Page};
 use oncesink_engine::{Batch, Class, Failure, Sink, SinkError, Statements, TopicPartition, Written};
 use uuid::Uuid;
 
 use super::tables::{RELAYS, Tables};
 use super::{OutboxStore, Table, dialect, unfit};
+use crate::offsets::Cell;
 
 /// How columns begin by which other relays mark what they have published.
 const MARKS: [&str; 7] = ["published", "processed", "sent", "dispatched", "delivered", "status", "state"];
@@ -19,9 +20,14 @@ const UNMARKED: &str = "'', '0', '00', 'false', 'n', 'no', 'new', 'pending'";
 /// An outbox in the database `S`.
 pub struct Published<S> {
     /// The relay's name, as a literal.
-    relay: String,
-    tables: Tables,
-    table: Table,
+    pub(super) relay: String,
+    pub(super) tables: Tables,
+    pub(super) table: Table,
+    /// The definition of the table from which the expressions in `table` were made.
+    definition: Vec<Vec<Cell>>,
+    own_deletes: OwnDeletes,
+    /// Rows that other programs deleted before the relay's first start.
+    deleted_before: i64,
     source: Option<Uuid>,
     blind: Option<String>,
     store: PhantomData<fn() -> S>,
@@ -37,8 +43,9 @@ impl<S: OutboxStore> Sink<S> for Published<S> {
         let tables = Tables::new::<S>(&S::names(tx), &keys);
         tables.probe::<S>(tx).await?;
         let [schema, name] = &tables.place;
+        let definition = Self::definition(tx, &tables).await?;
         let found = S::describe(tx, schema, name).await?;
-        if let Some(child) = found.referrer {
+        if let Some(child) = &found.referrer {
             let why = format!(
                 "a foreign key of {child} refers to {}, whose rows the relay deletes: drop that foreign key",
                 tables.shown()
@@ -46,13 +53,24 @@ impl<S: OutboxStore> Sink<S> for Published<S> {
             return Err(unfit(why).into());
         }
         let table =
-            found.flaw.map_or_else(|| Table::of::<S>(&keys, &tables, &found.columns), Err).map_err(unfit)?;
+            found.flaw.clone().map_or_else(|| Table::of::<S>(&keys, &tables, &found), Err).map_err(unfit)?;
         let relay = Self::literal(&keys.relay);
-        let mut opened = Self { relay, tables, table, source: None, blind: found.blind, store: PhantomData };
+        let mut opened = Self {
+            relay,
+            tables,
+            table,
+            definition,
+            own_deletes: keys.own_deletes.clone(),
+            deleted_before: 0,
+            source: None,
+            blind: found.blind,
+            store: PhantomData,
+        };
         opened.source = opened.enlisted(tx, &keys.relay).await?;
         if opened.source.is_none() {
             opened.refuse_taken(tx).await?;
             opened.refuse_marked(tx).await?;
+            opened.deleted_before = S::deleted_rows(tx, &opened.table).await?.unwrap_or(0);
         }
         Ok(opened)
     }
@@ -80,6 +98,23 @@ impl<S: OutboxStore> Sink<S> for Published<S> {
 impl<S: OutboxStore> Published<S> {
     fn literal(text: &str) -> String {
         (dialect::<S>().text)(text)
+    }
+
+    /// The first statement locks the table, so the definition holds until the transaction ends.
+    async fn definition(tx: &mut S::Tx, tables: &Tables) -> Result<Vec<Vec<Cell>>, Failure> {
+        let [schema, name] = &tables.place;
+        let query = format!("SELECT 1 FROM {} WHERE 1 = 0; {}", tables.outbox, S::definition(schema, name));
+        Ok(S::ask(tx, &query).await?.into_iter().map(|row| row.0).collect())
+    }
+
+    /// Fails if the table was altered since it was opened: the old expressions would misread its rows. The
+    /// caller then opens the outbox again.
+    async fn require_unaltered(&self, tx: &mut S::Tx) -> Result<(), Failure> {
+        if Self::definition(tx, &self.tables).await? == self.definition {
+            return Ok(());
+        }
+        let message = format!("{} was altered; reading its definition again", self.tables.shown());
+        Err(Failure::new(Class::StaleCatalog, message))
     }
 
     fn enlisting(&self) -> String {
@@ -155,6 +190,7 @@ impl<S: OutboxStore> Published<S> {
     }
 
     async fn apply(&self, tx: &mut S::Tx, entries: &[Entry<'_>]) -> Result<(), Failure> {
+        self.own_deletes.add(entries.len());
         self.keep_dead(tx, entries).await?;
         // Fewer are no fault: the ledger may be read again, or a failover may have taken rows.
         if S::delete(tx, &self.table, entries).await? < entries.len() as u64
@@ -170,6 +206,8 @@ impl<S: OutboxStore> Published<S> {
 
     /// The positions of those that are there.
     async fn present(&self, tx: &mut S::Tx, entries: &[Entry<'_>]) -> Result<Vec<i64>, Failure> {
+        // The callers conclude from the result that a row is gone, or copy its values.
+        self.require_unaltered(tx).await?;
         let Table { name, position, id, .. } = &self.table;
         let named: HashSet<(i64, &str)> = entries.iter().map(|entry| (entry.position, &*entry.id)).collect();
         let positions = list(entries.iter().map(|entry| entry.position));
@@ -214,7 +252,7 @@ impl<S: OutboxStore> Published<S> {
 }
 
 /// For `IN`, which takes no empty list.
-fn list(positions: impl IntoIterator<Item = i64>) -> String {
+pub(super) fn list(positions: impl IntoIterator<Item = i64>) -> String {
     let positions: Vec<String> = positions.into_iter().map(|position| position.to_string()).collect();
     if positions.is_empty() { "NULL".to_owned() } else { positions.join(", ") }
 }
@@ -231,7 +269,14 @@ impl<S: OutboxStore> Outbox<S> for Published<S> {
             "every row is published and deleted, whatever these columns say, and they go nowhere: {}",
             others.join(", ")
         );
-        (!others.is_empty()).then_some(lost).into_iter().chain(self.blind.clone()).collect()
+        let deleted = format!(
+            "another program has deleted {} rows from this table. If the application deletes its own events, the \
+             relay will miss them: let a trigger copy them to a table for the relay, as docs/guides/outbox.md \
+             describes",
+            self.deleted_before
+        );
+        let remarks = [(!others.is_empty()).then_some(lost), (self.deleted_before > 0).then_some(deleted)];
+        remarks.into_iter().flatten().chain(self.blind.clone()).collect()
     }
 
     async fn enlist(&self, tx: &mut S::Tx) -> Result<(), Failure> {
@@ -260,6 +305,7 @@ impl<S: OutboxStore> Outbox<S> for Published<S> {
     }
 
     async fn look(&self, tx: &mut S::Tx, floor: i64, page: &mut Page) -> Result<(), Failure> {
+        self.require_unaltered(tx).await?;
         S::read(tx, &self.table, floor, page).await.map_err(|failure| failure.context("reading the outbox"))
     }
 
@@ -267,7 +313,12 @@ impl<S: OutboxStore> Outbox<S> for Published<S> {
         if self.blind.is_some() { Ok(None) } else { S::writers(tx, &self.table).await }
     }
 
+    async fn deleted_rows(&self, tx: &mut S::Tx) -> Result<Option<i64>, Failure> {
+        S::deleted_rows(tx, &self.table).await
+    }
+
     async fn backlog(&self, tx: &mut S::Tx) -> Result<Backlog, Failure> {
+        self.require_unaltered(tx).await?;
         let Self { relay, tables: Tables { dead, .. }, table: Table { name, position, age, .. }, .. } = self;
         let question = format!(
             "SELECT b.n, b.low, b.high, (SELECT {} FROM {name} WHERE {position} = b.low LIMIT 1), (SELECT count(*) FROM {dead} WHERE relay = {relay})

@@ -36,11 +36,12 @@ impl Tables {
         self.place.join(".")
     }
 
-    fn grants(&self, account: &str) -> [String; 3] {
+    /// `dead-letters replay` is the only command that inserts into the outbox and deletes dead events.
+    pub(super) fn grants(&self, account: &str) -> [String; 3] {
         [
             ("SELECT, INSERT, UPDATE", &self.relays),
-            ("SELECT, INSERT", &self.dead),
-            ("SELECT, DELETE", &self.outbox),
+            ("SELECT, INSERT, DELETE", &self.dead),
+            ("SELECT, DELETE, INSERT", &self.outbox),
         ]
         .map(|(privileges, table)| format!("GRANT {privileges} ON {table} TO {account};"))
     }

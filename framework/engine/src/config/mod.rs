@@ -17,6 +17,7 @@ mod later;
 mod layers;
 mod librdkafka;
 mod located;
+mod loops;
 mod redact;
 mod registry;
 mod relay;
@@ -168,6 +169,7 @@ impl Config {
             read.iter_mut().for_each(|sink| sink.schemas = schemas.clone());
         }
         rules::check(&read, &mut problems);
+        loops::check(&read, &mut problems);
         let config = match (kafka, http) {
             (Some(kafka), Some(http)) => Some(Self { kafka, http, sinks: read }),
             _ => None,

@@ -10,7 +10,7 @@ use super::section::{self, Section};
 use super::sink::{self, BatchSection, OnBadRecord, SinkSection};
 use super::target::{self, Kind};
 use super::tree::{Node, Table, Value};
-use crate::relay::{Columns, LEDGER_PREFIX, OUTBOX, OutboxKeys, TopicRule};
+use crate::relay::{Columns, LEDGER_PREFIX, OUTBOX, OutboxKeys, OwnDeletes, TopicRule};
 
 /// Every key of a relay with its default.
 pub const RELAY_REFERENCE: &str = include_str!("relay.toml");
@@ -77,8 +77,8 @@ pub(super) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
         problems
             .add(&node.at, format!("unknown option {key:?} in [{path}.source]{}", hint(key, &target::KEYS)));
     }
-    let outbox =
-        OutboxKeys { relay: name.to_owned(), table: table.unwrap_or_else(|| OUTBOX.to_owned()), columns };
+    let table = table.unwrap_or_else(|| OUTBOX.to_owned());
+    let outbox = OutboxKeys { relay: name.to_owned(), table, columns, own_deletes: OwnDeletes::default() };
     sink.relay = Some(Box::new(RelaySection { outbox, topic: topic?, batch, on_bad_event }));
     // The publisher waits for each ledger record, and no second one comes meanwhile.
     sink.batch.linger = Duration::ZERO;

@@ -362,7 +362,13 @@ fn dedupe(section: &mut Section<'_>) -> Option<Dedupe> {
     let mut is_given = false;
     let dedupe = section.optional("dedupe", |node| {
         is_given = true;
-        Dedupe::by(section::text(node)?)
+        match &node.value {
+            Value::Text(text) if !node.at.is_variable() => Dedupe::by(text.expose()),
+            Value::Text(_) | Value::List(_) => {
+                Dedupe::by_all(section::strings(node)?.iter().map(|(_, path)| path))
+            }
+            other => Err(format!("expected a string or a list of strings, found {}", other.kind())),
+        }
     });
     let window = section.optional("dedupe_for", |node| match is_given {
         true => section::duration(node, SECOND, HOUR * 24 * 3650),

@@ -23,7 +23,8 @@ const MISSING: &str = "is missing or empty";
 /// `dedupe` and `dedupe_for` of a sink.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Dedupe {
-    path: Path,
+    /// The parts of the id; at least one.
+    paths: Vec<Path>,
     pub(crate) window: Duration,
 }
 
@@ -33,22 +34,31 @@ impl Dedupe {
     /// # Errors
     /// No such place, for people.
     pub fn by(place: &str) -> Result<Self, String> {
-        let path = match place.strip_prefix("header:") {
-            Some(name) => Some(Path::Header(name.trim().to_owned())),
-            None => Path::parse(place).ok(),
-        };
-        let path = path.filter(|path| match path {
-            Path::Header(name) => !name.is_empty(),
-            Path::Value(names) => !names.is_empty(),
-            other => matches!(other, Path::Key(_)),
-        });
-        let path = path.ok_or_else(|| {
-            format!(
-                "{place:?} is not a valid location for an event id; write \"header:id\", \"key\", or a \
-                 field path outside of arrays such as \"value.event_id\""
-            )
-        })?;
-        Ok(Self { path, window: Duration::from_secs(7 * 24 * 3600) })
+        Self::by_all([place])
+    }
+
+    /// By an id that consists of several parts. Each part is a path as for [`Dedupe::by`], or `topic`.
+    ///
+    /// # Errors
+    /// A path is invalid or repeated, or the list has no part other than `topic`.
+    pub fn by_all<T: AsRef<str>>(places: impl IntoIterator<Item = T>) -> Result<Self, String> {
+        let mut paths = Vec::new();
+        for place in places {
+            let path = parse(place.as_ref())?;
+            if paths.contains(&path) {
+                return Err(format!("{:?} is listed twice", place.as_ref()));
+            }
+            paths.push(path);
+        }
+        if paths.iter().all(|path| *path == Path::Topic) {
+            return Err("must name a header, the key or a field, as in [\"topic\", \"header:id\"]".to_owned());
+        }
+        Ok(Self { paths, window: Duration::from_secs(7 * 24 * 3600) })
+    }
+
+    /// Returns the paths in the spelling in which they are stored, which must not change.
+    pub(super) fn paths(&self) -> Vec<String> {
+        self.paths.iter().map(Path::to_string).collect()
     }
 
     /// The same for copies that reach Kafka at most so long after the first.
@@ -71,47 +81,73 @@ impl Dedupe {
 
     /// SHA-256, since whoever could make two ids collide could suppress another's event.
     pub(super) fn id(&self, group: &str, record: &Record<'_>) -> Result<Uuid, Box<BadRecord>> {
-        let id = self.read(record).map_err(|flaw| {
-            let message =
-                format!("{}: {}, the event id configured in dedupe, {flaw}", BadRecord::NO_ID, self.path);
-            Box::new(record.bad_record(Reason::NoKey, message))
-        })?;
+        let is_composite = self.paths.len() > 1;
         let mut hash = Sha256::new();
         hash.update(&(group.len() as u64).to_be_bytes());
         hash.update(group.as_bytes());
         // A tombstone has the key, and often the headers, of what it deletes; it is no copy of that.
-        hash.update(&[u8::from(record.value().is_none())]);
-        hash.update(&id);
+        hash.update(&[u8::from(record.value().is_none()) | (u8::from(is_composite) << 1)]);
+        for path in &self.paths {
+            let part = read(path, record).map_err(|flaw| {
+                let message =
+                    format!("{}: {path}, the event id configured in dedupe, {flaw}", BadRecord::NO_ID);
+                Box::new(record.bad_record(Reason::NoKey, message))
+            })?;
+            // The length distinguishes ("a", "bc") from ("ab", "c").
+            if is_composite {
+                hash.update(&(part.len() as u64).to_be_bytes());
+            }
+            hash.update(&part);
+        }
         let hash = hash.finish();
         Ok(Uuid::from_bytes(std::array::from_fn(|nth| hash[nth])))
     }
+}
 
-    fn read<'r>(&self, record: &Record<'r>) -> Result<Cow<'r, [u8]>, &'static str> {
-        let id = match &self.path {
-            Path::Header(name) => record.headers().last(name).ok_or(MISSING)?.into(),
-            Path::Value(names) => field(
-                json(record.value().ok_or("is missing: a tombstone has no value")?, record.framed_value())?,
-                names,
-            )?,
-            Path::Key(names) if !names.is_empty() => {
-                field(json(record.key().ok_or(MISSING)?, record.framed_key())?, names)?
-            }
-            _ => record.key().ok_or(MISSING)?.into(),
-        };
-        if id.is_empty() { Err(MISSING) } else { Ok(id) }
-    }
+fn parse(place: &str) -> Result<Path, String> {
+    let path = match place.strip_prefix("header:") {
+        Some(name) => Some(Path::Header(name.trim().to_owned())),
+        None => Path::parse(place).ok(),
+    };
+    let path = path.filter(|path| match path {
+        Path::Header(name) => !name.is_empty(),
+        Path::Value(names) => !names.is_empty(),
+        other => matches!(other, Path::Key(_) | Path::Topic),
+    });
+    path.ok_or_else(|| {
+        format!(
+            "{place:?} is not a valid location for an event id; write \"header:id\", \"key\", or a \
+             field path outside of arrays such as \"value.event_id\""
+        )
+    })
+}
+
+fn read<'r>(path: &Path, record: &Record<'r>) -> Result<Cow<'r, [u8]>, &'static str> {
+    let id = match path {
+        Path::Topic => record.topic().as_bytes().into(),
+        Path::Header(name) => record.headers().last(name).ok_or(MISSING)?.into(),
+        Path::Value(names) => {
+            let value = record.value().ok_or("is missing: a tombstone has no value")?;
+            field_of_document(json(value, record.framed_value())?, names)?
+        }
+        Path::Key(names) if !names.is_empty() => {
+            field_of_document(json(record.key().ok_or(MISSING)?, record.framed_key())?, names)?
+        }
+        _ => record.key().ok_or(MISSING)?.into(),
+    };
+    if id.is_empty() { Err(MISSING) } else { Ok(id) }
 }
 
 impl fmt::Display for Dedupe {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "one record for each {} within {}", self.path, show_duration(self.window))
+        write!(f, "one record for each {} within {}", self.paths().join(" + "), show_duration(self.window))
     }
 }
 
 /// Without the id of a JSON Schema. Only sinks read the other languages.
 fn json<'r>(bytes: &'r [u8], framed: Result<Option<Framed<'r>>, String>) -> Result<&'r [u8], &'static str> {
     match framed {
-        Ok(Some((_, rest))) if rest.trim_ascii_start().starts_with(b"{") => Ok(rest),
+        Ok(Some((_, rest))) if matches!(rest.trim_ascii_start(), [b'{', ..] | [b'"', b'{', ..]) => Ok(rest),
         Ok(Some(_)) => {
             Err("cannot be read from Avro or Protobuf; use a header or the whole record key instead")
         }
@@ -123,13 +159,35 @@ fn json<'r>(bytes: &'r [u8], framed: Result<Option<Framed<'r>>, String>) -> Resu
 #[derive(Deserialize, PartialEq, Eq, PartialOrd, Ord)]
 struct Text<'j>(#[serde(borrow)] Cow<'j, str>);
 
+type Object<'j> = BTreeMap<Text<'j>, &'j RawValue>;
+
+fn member<'j>(object: &Object<'j>, name: &str) -> Option<&'j [u8]> {
+    object.iter().find(|(key, _)| key.0 == name).map(|(_, value)| value.get().as_bytes())
+}
+
+/// Like [`field`], but a path may also start at the payload of a Kafka Connect envelope, as a mapping's does.
+fn field_of_document<'j>(json: &'j [u8], names: &[String]) -> Result<Cow<'j, [u8]>, &'static str> {
+    field(json, names).or_else(|flaw| {
+        let object: Object<'j> = serde_json::from_slice(json).map_err(|_| flaw)?;
+        let is_envelope = object.len() == 2 && member(&object, "schema").is_some();
+        field(member(&object, "payload").filter(|_| is_envelope).ok_or(flaw)?, names).map_err(|_| flaw)
+    })
+}
+
 /// A string's characters, or a number as it is written: by way of a float, long ones would fall together.
 fn field<'j>(mut json: &'j [u8], names: &[String]) -> Result<Cow<'j, [u8]>, &'static str> {
-    for name in names {
-        let object: BTreeMap<Text<'j>, &'j RawValue> =
-            serde_json::from_slice(json).map_err(|_| "is not inside a valid JSON object")?;
-        let (_, inner) = object.into_iter().find(|(key, _)| key.0 == *name).ok_or(MISSING)?;
-        json = inner.get().as_bytes();
+    const NO_OBJECT: &str = "is not inside a valid JSON object";
+    for (nth, name) in names.iter().enumerate() {
+        // Debezium's outbox router sends the payload as a string that contains the JSON object.
+        if json.trim_ascii_start().starts_with(b"\"") {
+            let inner: String = serde_json::from_slice(json).map_err(|_| NO_OBJECT)?;
+            if !inner.trim_ascii_start().starts_with('{') {
+                return Err(NO_OBJECT);
+            }
+            return field(inner.as_bytes(), &names[nth..]).map(|id| id.into_owned().into());
+        }
+        let object: Object<'j> = serde_json::from_slice(json).map_err(|_| NO_OBJECT)?;
+        json = member(&object, name).ok_or(MISSING)?;
     }
     if matches!(json.first(), Some(b'-' | b'0'..=b'9')) {
         return Ok(json.into());
@@ -150,7 +208,7 @@ mod tests {
         let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
         let headers = [(&b"id"[..], Some(&b"7"[..])), (b"null", None)];
         slice.push(0, None, None, Some(key.as_bytes()), value.map(str::as_bytes), headers);
-        Dedupe::by(place).unwrap().id("g", &slice.build().record(0).unwrap())
+        Dedupe::by_all(place.split('+')).unwrap().id("g", &slice.build().record(0).unwrap())
     }
 
     #[test]
@@ -161,11 +219,29 @@ mod tests {
             ("key", "7", ""),
             ("value.id", "", "\0\0\0\0\x01{\"id\":7}"),
             ("key.id", r#"{"id": 7 }"#, ""),
+            ("value.id", "", r#""{\"id\": 7}""#),
+            ("value.id", "", r#"{"schema":{"type":"string"},"payload":"{\"id\": 7}"}"#),
+            ("value.payload.id", "", r#"{"schema":{"type":"string"},"payload":"{\"id\": 7}"}"#),
+            ("value.id", "", r#"{"schema":null,"payload":{"id":7}}"#),
             ("value.id", "", r#"{"other":{"id":8},"id":"7"}"#),
             ("value.\"a.b\".id", "", r#"{"a.b":{"\u0069d":"\u0037"}}"#),
         ] {
             let id = id(place, key, Some(value)).unwrap();
             assert_eq!(id.simple().to_string(), "70acf760c0f6d437dc90b814bf129425", "{place}");
+        }
+    }
+
+    #[test]
+    fn a_composite_id_keeps_its_parts_apart_and_is_the_same_in_every_release() {
+        assert_eq!(
+            id("topic+header:id", "", Some("")).unwrap().simple().to_string(),
+            "801ca1094290f812a9545a233b279f20"
+        );
+        let of = |key, value| id("key+value.id", key, Some(value)).unwrap();
+        assert_ne!(of("a", r#"{"id":"bc"}"#), of("ab", r#"{"id":"c"}"#));
+        assert!(id("header:id+header:source", "", Some("")).unwrap_err().message.contains("header.source"));
+        for invalid in [&[][..], &["topic"], &["key", "offset"], &["header:id", "header.id"]] {
+            assert!(Dedupe::by_all(invalid).is_err(), "{invalid:?}");
         }
     }
 

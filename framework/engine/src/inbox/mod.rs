@@ -4,6 +4,7 @@
 //! same transaction. Which records those are is decided anew for every transaction: the first of an id may turn out bad, or leave with its partition.
 
 mod id;
+mod paths;
 mod sieve;
 
 use std::collections::HashMap;
@@ -13,6 +14,10 @@ use async_trait::async_trait;
 use uuid::Uuid;
 
 pub use self::id::Dedupe;
+pub use self::paths::IdPaths;
+pub(crate) use self::paths::require_same_paths;
+#[doc(hidden)]
+pub use self::paths::{StoredIds, change_paths};
 pub(crate) use self::sieve::{Ids, Sifted};
 use crate::error::{Class, Failure};
 use crate::record::TopicPartition;
@@ -58,6 +63,12 @@ pub trait SeenIds<Tx>: Send + Sync {
     /// In a transaction of its own, deletes at most `most` ids that were stored longer than `window` before the time until which all these topics are
     /// [complete](Store::note_complete). Answers how many.
     async fn forget(&self, topics: &[&str], window: Duration, most: u64) -> Result<u64, Failure>;
+
+    /// Returns the record of the paths from which the ids were read. Without one, a change of `dedupe` is not
+    /// detected.
+    fn paths(&self) -> Option<&dyn IdPaths> {
+        None
+    }
 }
 
 /// The ids of a store.

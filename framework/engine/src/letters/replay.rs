@@ -13,7 +13,7 @@ use crate::answers::Touches;
 use crate::back_off::back_off;
 use crate::batch::Part;
 use crate::error::{Class, Failure};
-use crate::inbox::Dedupe;
+use crate::inbox::{self, Dedupe};
 use crate::kafka::{LogReader, Monitor, TopicState};
 use crate::partition_log::log_partition;
 use crate::position::{Interval, after};
@@ -108,6 +108,9 @@ pub(super) struct Pass<K> {
 
 impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
     async fn all(&mut self) -> Result<(), Failure> {
+        if let Some(dedupe) = self.dedupe {
+            self.timed(inbox::require_same_paths(&**self.store, &self.settings.name, dedupe, true)).await?;
+        }
         let counts = self.timed(self.letters.count(&self.selection)).await?;
         let places: BTreeSet<TopicPartition> = counts.into_iter().map(|count| count.place).collect();
         for place in places {

@@ -118,7 +118,9 @@ impl TopicRule {
         self.of(&Event::default()).ok()
     }
 
-    fn of(&self, event: &Event) -> Result<String, String> {
+    /// Returns the topic of an event, or why it has none.
+    #[doc(hidden)]
+    pub fn of(&self, event: &Event) -> Result<String, String> {
         let mut topic = String::with_capacity(64);
         for piece in &self.0 {
             topic.push_str(match piece {

@@ -7,6 +7,7 @@
 //! - a row is deleted only by a ledger record that is committed;
 //! - a ledger record is committed only right behind those that the database had applied when its rows were read.
 
+mod deletions;
 mod event;
 mod floor;
 mod ledger;
@@ -20,6 +21,8 @@ mod trouble;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+#[doc(hidden)]
+pub use self::deletions::OwnDeletes;
 pub use self::event::{Address, Event, TopicRule};
 pub use self::ledger::{Entry, LEDGER_PREFIX, LEDGER_SETTINGS, Ledger};
 pub use self::outbox::{Backlog, Columns, OUTBOX, Outbox, OutboxKeys};

@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::Page;
+use super::{OwnDeletes, Page};
 use crate::store::Store;
 use crate::{Failure, Sink, TopicPartition};
 
@@ -21,6 +21,10 @@ pub struct OutboxKeys {
     pub table: String,
     /// Its columns.
     pub columns: Columns,
+    /// Counts the rows that the relay deletes.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub own_deletes: OwnDeletes,
 }
 
 /// The name of each column; empty where there is none.
@@ -89,6 +93,12 @@ pub trait Outbox<S: Store>: Sink<S, Config = OutboxKeys> {
 
     /// Counts all rows.
     async fn backlog(&self, tx: &mut S::Tx) -> Result<Backlog, Failure>;
+
+    /// Returns how many rows any session has deleted from the outbox, if the database counts them.
+    #[doc(hidden)]
+    async fn deleted_rows(&self, _tx: &mut S::Tx) -> Result<Option<i64>, Failure> {
+        Ok(None)
+    }
 
     /// Writes down before which event the relay stands; answers why a person wants it left out, if one does.
     async fn stop_at(&self, tx: &mut S::Tx, position: i64) -> Result<Option<String>, Failure>;

@@ -80,8 +80,9 @@ struct Publisher<'r, S: Store, K> {
     link: Link<S, K>,
     /// Rows of the next look.
     limit: usize,
-    /// The position of an event that the brokers have just refused by itself, and why.
-    refused: Option<(i64, String)>,
+    /// The position of an event that the brokers have just refused by itself, why, and whether its topic is
+    /// at fault.
+    refused: Option<(i64, String, bool)>,
     floor_due: Instant,
 }
 
@@ -225,18 +226,21 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         let (mut refused, mut missing) = (self.refused.take(), HashMap::new());
         let (mut judged, mut names) = (Vec::with_capacity(events.len()), 0);
         for event in events {
-            let mut address = match refused.take_if(|(position, _)| *position == event.position) {
-                Some((_, why)) => Err(why),
-                None => event.address(&section.topic),
+            let (mut address, mut waits) = match refused.take_if(|(position, ..)| *position == event.position)
+            {
+                Some((_, why, is_of_topic)) => (Err(why), is_of_topic),
+                None => (event.address(&section.topic), false),
             };
             if let Ok(Address { topic, .. }) = &address {
                 if !missing.contains_key(topic) {
                     missing.insert(topic.clone(), self.missing(producer, topic).await?);
                 }
                 address = missing.get(topic).cloned().flatten().map_or(address, Err);
+                waits = address.is_err();
             }
             let why = address.as_ref().err();
-            let stops = why.filter(|_| section.on_bad_event == OnBadRecord::Stop);
+            // A missing or forbidden topic is not the event's fault, so no policy makes the event dead.
+            let stops = why.filter(|_| waits || section.on_bad_event == OnBadRecord::Stop);
             names += Entry::of(event, why.map(String::as_str)).size();
             if !judged.is_empty() && (stops.is_some() || names > NAMES_MAX) {
                 break;
@@ -338,7 +342,8 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
     /// Brokers refuse records in bundles, so only an event that was refused by itself is bad.
     fn narrow(&mut self, refusal: &Trouble, judged: &[Judged<'_>]) {
         if let [(event, Ok(address))] = judged {
-            self.refused = Some((event.position, trouble::refused(refusal, &address.topic, event.size())));
+            let why = trouble::refused(refusal, &address.topic, event.size());
+            self.refused = Some((event.position, why, trouble::is_of_topic(refusal)));
         } else if let Some(first) = refusal.record {
             self.limit = first.max(1);
         }

@@ -5,6 +5,7 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
+use super::deletions::{ForeignDeletes, Sample};
 use super::floor::Floor;
 use super::run::Running;
 use super::{Backlog, Link, Outbox};
@@ -20,7 +21,15 @@ const OVERDUE: Duration = Duration::from_secs(60);
 
 /// Ends only with `until_end`.
 pub(super) async fn run<S: Store, K: Outbox<S>>(running: &Running<S, K>, until_end: bool) -> Ended {
-    let mut survey = Survey { running, link: None, sightings: VecDeque::new(), first: None, end: None };
+    let mut survey = Survey {
+        running,
+        link: None,
+        sightings: VecDeque::new(),
+        first: None,
+        end: None,
+        remarks: None,
+        deletes: ForeignDeletes::new(Instant::now()),
+    };
     let scope = Scope::Topic(running.relay.ledger.topic.clone());
     loop {
         let began = Instant::now();
@@ -58,6 +67,9 @@ struct Survey<'r, S: Store, K> {
     first: Option<(i64, Instant)>,
     /// The last position at the start.
     end: Option<i64>,
+    /// The remarks about the table that are already in the log.
+    remarks: Option<Vec<String>>,
+    deletes: ForeignDeletes,
 }
 
 impl<S: Store, K: Outbox<S>> Survey<'_, S, K> {
@@ -65,12 +77,39 @@ impl<S: Store, K: Outbox<S>> Survey<'_, S, K> {
         let (relay, floor) = (&self.running.relay, self.running.notes().floor.at);
         let (mut tx, outbox) = relay.begin(&mut self.link).await?;
         let backlog = outbox.backlog(&mut tx).await?;
+        let claim = self.running.held.borrow().map(|held| held.fence);
+        let deleted = if claim.is_some() { outbox.deleted_rows(&mut tx).await? } else { None };
+        let own = relay.section.outbox.own_deletes.get();
+        self.warn_of_deletes(claim.zip(deleted).map(|(claim, all)| Sample { claim, all, own }), &outbox);
+        self.warn_of_new_remarks(outbox.remarks());
         relay.end(&mut self.link, tx, outbox).await?;
         // A position given by hand, a counter that was set back, or an insert that had not shown among the writers yet.
         if backlog.positions.is_some_and(|(first, _)| first <= floor) {
             self.running.notes().floor = Floor::default();
         }
         Ok(backlog)
+    }
+
+    fn warn_of_deletes(&mut self, sample: Option<Sample>, outbox: &K) {
+        if let Some(rows) = self.deletes.observe(sample, Instant::now()) {
+            tracing::warn!(
+                "{}: another program has deleted {rows} rows from {}, so their events may never have been \
+                 published. If the application deletes its own events, let a trigger copy them to a table for \
+                 the relay, as docs/guides/outbox.md describes",
+                self.running.relay.settings.name,
+                outbox.target("")
+            );
+        }
+    }
+
+    /// The start has logged the first remarks. Others appear when the table is altered.
+    fn warn_of_new_remarks(&mut self, remarks: Vec<String>) {
+        if let Some(logged) = &self.remarks {
+            for remark in remarks.iter().filter(|remark| !logged.contains(remark)) {
+                tracing::warn!("{}: {remark}", self.running.relay.settings.name);
+            }
+        }
+        self.remarks = Some(remarks);
     }
 
     fn measure(&mut self, backlog: &Backlog) {

@@ -27,6 +27,15 @@ pub(super) fn stopped(relay: &str, position: i64, why: &str) -> String {
     )
 }
 
+/// Whether the brokers refused a record because its topic is missing or forbidden.
+pub(super) fn is_of_topic(trouble: &Trouble) -> bool {
+    use ErrorCode::{TopicAuthorizationFailed, UnknownPartition, UnknownTopic, UnknownTopicOrPartition};
+    matches!(
+        trouble.code,
+        UnknownTopic | UnknownTopicOrPartition | UnknownPartition | TopicAuthorizationFailed
+    )
+}
+
 /// Why a topic does not take a record of this size.
 pub(super) fn refused(trouble: &Trouble, topic: &str, bytes: usize) -> String {
     match trouble.code {

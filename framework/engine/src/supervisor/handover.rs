@@ -15,6 +15,7 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use self::old_group::{Heritage, OldGroup};
 pub(crate) use self::own_group::OwnGroup;
+pub(super) use self::own_group::{note_mirrored, was_mirrored};
 use crate::error::{Class, Failure};
 use crate::kafka::producer::{GroupOffset, Trouble};
 use crate::kafka::{self, ErrorCode, GroupClient, Monitor, PropertySource};
@@ -38,9 +39,11 @@ pub(crate) struct Handover {
 }
 
 impl Handover {
+    /// A group that `was_mirrored` stays guarded after `mirror_offsets` is removed.
     pub(super) fn new<S: Store>(
         settings: &SinkSettings,
         options: &Options,
+        was_mirrored: bool,
         store: &S,
         monitor: &Monitor,
         partitions: &BTreeMap<Arc<str>, i32>,
@@ -50,9 +53,10 @@ impl Handover {
             return Err(Failure::fatal(format!("sinks.{}.{key}: {why}", settings.name)));
         }
         let group = |name: &str, key| Group::new(settings, key, name.into(), monitor, partitions);
+        let own_key = if mirrors { "mirror_offsets" } else { "group" };
         Ok(Self {
             old: old.map(|name| OldGroup(group(name, "start"))),
-            own: mirrors.then(|| Arc::new(OwnGroup(group(&settings.group, "mirror_offsets")))),
+            own: (mirrors || was_mirrored).then(|| Arc::new(OwnGroup(group(&settings.group, own_key)))),
         })
     }
 

@@ -17,7 +17,7 @@ use crate::sink::Sink;
 use crate::store::{Identity, Starts, Store, TopicIdentity};
 use crate::supervisor::claimer::TopicSet;
 use crate::supervisor::completeness::Completeness;
-use crate::supervisor::handover::Handover;
+use crate::supervisor::handover::{Handover, note_mirrored, was_mirrored};
 use crate::supervisor::live::LiveSink;
 use crate::supervisor::patience::{Patience, Peer};
 use crate::supervisor::samples;
@@ -85,7 +85,7 @@ pub async fn rehearse<S: Store, K: Sink<S>>(
     config: &ConfigSource<K::Config>,
 ) -> Result<Checked, Failure> {
     let (start_group, mirror_offsets) = (sink.start_group.clone(), sink.mirror_offsets);
-    let options = Options { start_group, mirror_offsets, ..Options::default() };
+    let options = Options { start_group, mirror_offsets, dedupe: sink.dedupe.clone(), ..Options::default() };
     check_for::<S, K>(&SinkSettings::new(kafka, sink), &options, store, config, None).await
 }
 
@@ -125,6 +125,11 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     if wait {
         patience.wait(Peer::Database, || store.take_possession()).await?;
     }
+    if let Some(dedupe) = &options.dedupe {
+        patience
+            .wait(Peer::Database, || inbox::require_same_paths(&**store, &settings.name, dedupe, wait))
+            .await?;
+    }
     let identity = Identity {
         group: Arc::clone(&settings.group),
         sink: Arc::clone(&settings.name),
@@ -146,7 +151,12 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
             tracing::info!("{}: {dedupe}", settings.name);
         }
     }
-    let handover = Handover::new(settings, options, &**store, &monitor, &partitions)?;
+    let mirrored = patience.wait(Peer::Database, || was_mirrored(&**store)).await?;
+    let handover = Handover::new(settings, options, mirrored, &**store, &monitor, &partitions)?;
+    // The note comes before the guard can refuse, so that removing the option cannot lift a refusal.
+    if wait && options.mirror_offsets && !mirrored {
+        patience.wait(Peer::Database, || note_mirrored(&**store, &identity)).await?;
+    }
     let (heritage, mirror) = patience.wait(Peer::Kafka, || handover.look(settings, &**store)).await?;
     patience
         .wait(Peer::Database, || async {
@@ -189,7 +199,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         partitions,
         ends,
         start: handover.old.as_ref().map(|old| old.words(&heritage)),
-        mirror,
+        mirror: mirror.filter(|_| options.mirror_offsets),
         handover,
         begun,
         unidentified: TopicSet::default(),

@@ -12,12 +12,31 @@ use crate::{Batch, Preview, Record, Sink, SinkError, Written};
 #[serde(deny_unknown_fields)]
 pub struct TopicConfig {
     topic: String,
+    #[serde(default)]
+    partition: Partitioning,
+}
+
+/// How the output partition of a record is chosen.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Partitioning {
+    /// By the hash of its key, as in the Java producer.
+    #[default]
+    Key,
+    /// It has the number of the input partition.
+    Same,
 }
 
 impl TopicConfig {
     /// Records go to this topic; `${topic}` in it stands for the one that they come from.
     pub fn new(topic: impl Into<String>) -> Self {
-        Self { topic: topic.into() }
+        Self { topic: topic.into(), partition: Partitioning::Key }
+    }
+
+    /// Writes each record to the output partition that has the number of its input partition.
+    #[must_use]
+    pub fn same_partition(self) -> Self {
+        Self { partition: Partitioning::Same, ..self }
     }
 }
 
@@ -33,7 +52,11 @@ impl Sink<Kafka> for TopicSink {
     async fn open(config: TopicConfig, topics: &[String], tx: &mut Tx) -> Result<Self, SinkError> {
         let sink = Self(config);
         for topic in topics {
-            tx.output(&sink.target(topic)).await?;
+            let output = sink.target(topic);
+            let partitions = tx.output(&output).await?;
+            if sink.0.partition == Partitioning::Same {
+                tx.store.refuse_fewer_partitions(topic, &output, partitions).await?;
+            }
         }
         Ok(sink)
     }
@@ -57,19 +80,14 @@ impl Sink<Kafka> for TopicSink {
         let mut headers = Vec::new();
         for part in batch.parts() {
             let topic = self.target(&part.topic_partition().topic);
+            let partition =
+                (self.0.partition == Partitioning::Same).then_some(part.topic_partition().partition);
             for record in part.records() {
                 headers.clear();
                 headers.extend(record.headers().bytes());
                 let (key, value, timestamp) = (record.key(), record.value(), record.timestamp());
-                tx.send(Outgoing {
-                    topic: &topic,
-                    partition: None,
-                    key,
-                    value,
-                    headers: &headers,
-                    timestamp,
-                })
-                .await?;
+                tx.send(Outgoing { topic: &topic, partition, key, value, headers: &headers, timestamp })
+                    .await?;
             }
         }
         Ok(Written::records(batch.len()))

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::Kafka;
 use crate::command_hints::{command, quoted};
-use crate::kafka::{MonitorError, Output, Right};
+use crate::kafka::{MonitorError, Output, Right, TopicState};
 use crate::store::LetterRoom;
 use crate::{Class, Failure, TopicPartition};
 
@@ -60,6 +60,33 @@ impl Kafka {
             ),
         };
         Err(Failure::new(Class::SickObject, why))
+    }
+
+    /// With `partition = "same"`, the output needs a partition for each partition of the input.
+    pub(super) async fn refuse_fewer_partitions(
+        &self,
+        input: &str,
+        output: &str,
+        has: i32,
+    ) -> Result<(), Failure> {
+        let facts = self.0.monitor.topics(&[input.into()]).await.map_err(from_kafka)?.pop();
+        match facts.map(|facts| facts.state) {
+            Some(TopicState::Exists { partitions: needs, .. }) if needs > has => {
+                Err(Failure::configuration(format!(
+                    "[sinks.{}.target]: partition = \"same\" needs {needs} partitions in topic {output}, as many as \
+                 {input} has, but it has {has}. Add them: kafka-topics.sh --bootstrap-server {} --alter --topic \
+                 {output} --partitions {needs}",
+                    self.0.sink,
+                    quoted(
+                        (self.0.properties)()
+                            .unwrap_or_default()
+                            .get("bootstrap.servers")
+                            .map_or("", String::as_str)
+                    )
+                )))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Whether a topic ever had a record: what retention has taken, its readers have had.

@@ -20,7 +20,7 @@ const REST: Duration = Duration::from_millis(50);
 
 /// What a sink sends its records into. They become readable together with the offsets of the batch, or never.
 pub struct Tx {
-    store: Kafka,
+    pub(super) store: Kafka,
     pub(super) session: Session,
     open: Option<Open>,
     /// The topic of the last record, which need not be looked up again.

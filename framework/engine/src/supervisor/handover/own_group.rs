@@ -5,11 +5,32 @@ use crate::command_hints::command;
 use crate::error::Failure;
 use crate::kafka::MIRRORED;
 use crate::plural::counted;
+use crate::position::StartPolicy;
 use crate::record::TopicPartition;
-use crate::store::Store;
+use crate::store::{Identity, Starts, Store, TopicIdentity};
 
 /// How Kafka Connect names the clients of its sinks.
 const CONNECT: &str = "connector-consumer-";
+
+/// The name under which the store records that the group was mirrored. It is stored like a topic pattern, as a
+/// topic without partitions, which every store can hold and older releases ignore. No topic has such a name.
+const MIRROR_NOTE: &str = "(mirror_offsets)";
+
+/// Whether the offsets of the store's group have ever been mirrored to Kafka.
+pub(in crate::supervisor) async fn was_mirrored<S: Store>(store: &S) -> Result<bool, Failure> {
+    // A sink that writes to Kafka cannot mirror its offsets.
+    Ok(store.seat().is_none() && store.recorded(&[MIRROR_NOTE.into()]).await?.iter().any(Option::is_some))
+}
+
+/// Records that the offsets of the store's group are mirrored.
+pub(in crate::supervisor) async fn note_mirrored<S: Store>(
+    store: &S,
+    identity: &Identity,
+) -> Result<(), Failure> {
+    let topic = TopicIdentity { name: MIRROR_NOTE.into(), id: "".into(), target: MIRROR_NOTE.into() };
+    let note = Starts { topic, policy: StartPolicy::Earliest, first: Vec::new(), beginning: Vec::new() };
+    store.register(identity, &note).await
+}
 
 pub(crate) struct OwnGroup(pub(super) Group);
 
@@ -23,8 +44,8 @@ impl OwnGroup {
         {
             return Err(self.0.refusal(&format!(
                 "was advanced by another program: {ahead}. The records that it wrote would be written \
-                 again, even without this option. To continue where it stopped, set group to a new name and \
-                 set start = \"group:{}\". If it wrote nothing to this target, delete the group in Kafka",
+                 again, with or without mirror_offsets. To continue where it stopped, set group to a new name \
+                 and set start = \"group:{}\". If it wrote nothing to this target, delete the group in Kafka",
                 self.0.name
             )));
         }

@@ -101,7 +101,7 @@ impl<S: Store> Supervisor<S> {
             let expiry = Expiry::new(dedupe, store, checked).watch(looked.clone());
             watchers.push(tokio::spawn(expiry).abort_handle());
         }
-        if options.start_group.is_some() || options.mirror_offsets {
+        if checked.handover.old.is_some() || checked.handover.own.is_some() {
             let rivals = handover::watch(Arc::clone(checked), Arc::clone(store), seen_tx.clone());
             watchers.push(tokio::spawn(rivals).abort_handle());
         }

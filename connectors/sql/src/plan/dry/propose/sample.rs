@@ -6,7 +6,7 @@ use oncesink_engine::Record;
 
 use crate::format::arena::Arena;
 use crate::format::debezium::{Event, is_unavailable};
-use crate::format::document::{Document, Envelopes, Node};
+use crate::format::document::{Document, Envelopes, Node, may_be_envelope};
 use crate::format::json::{self, Refusal};
 use crate::format::key::Key;
 
@@ -65,7 +65,9 @@ impl<'b> Sample<'b> {
             .value_of(record)
             .transpose()?
             .map_or(Node { raw: "null", schema: None }, |value| value.node);
-        self.has_envelopes |= record.framed_value() == Ok(None) && node.raw.len() < bytes.trim_ascii().len();
+        self.has_envelopes |= record.framed_value() == Ok(None)
+            && may_be_envelope(bytes)
+            && node.raw.len() < bytes.trim_ascii().len();
         self.is_registered |= matches!(record.framed_value(), Ok(Some(_)));
         self.has_tombstones |= node.raw == "null";
         let nodes = match json::several(node.raw) {
