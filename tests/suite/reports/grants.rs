@@ -1,5 +1,6 @@
 //! A DBA is asked once: what `migrate --print` gives is all that the account needs for our tables.
 
+use oncesink_test_support::documents::Page;
 use oncesink_test_support::kafka::Record;
 
 use crate::command::ended;
@@ -32,6 +33,19 @@ async fn the_printed_grants_are_enough_on_postgres() {
     rig.url = rig.url.replacen("postgres@", &format!("{role}@"), 1);
     rig.target_keys = format!(", offsets = \"{}.kafka_offsets\"", rig.schema.name());
     rig.schema.execute(&grants(&rig).await).await;
+    nothing_more_is_asked_for(rig).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_grants_in_the_manual_are_enough_on_postgres() {
+    let mut rig = Rig::new("manual_grants", 1).await;
+    let role = format!("g_{}", rig.schema.name());
+    let grants = Page::read("docs/operations/permissions.md").blocks("sql")[0]
+        .replace("SCHEMA public", &format!("SCHEMA {}", rig.schema.name()))
+        .replace("ON orders", &format!("ON \"{}\"", rig.topic))
+        .replace("TO app", &format!("TO {role}"));
+    rig.schema.execute(&format!("CREATE ROLE {role} LOGIN; {grants}")).await;
+    rig.url = rig.url.replacen("postgres@", &format!("{role}@"), 1);
     nothing_more_is_asked_for(rig).await;
 }
 
