@@ -7,6 +7,7 @@ mod metrics;
 mod pipeline;
 mod reference;
 mod session;
+mod troubleshooting;
 
 use oncesink_test_support::documents::Page;
 
