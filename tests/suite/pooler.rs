@@ -35,7 +35,7 @@ async fn without_its_key_the_refusal_names_it() {
     let mut rig = Rig::<Pooled>::of("pooler_key", 1).await;
     rig.target_keys.clear();
     ended(rig.command(&["run", "--until-end"]).run(PATIENCE).await)
-        .failed(3, "write pooler = true into the target");
+        .failed(3, "set pooler = true in the target");
     rig.target_keys = Pooled::TARGET_KEYS.into();
     let checked = ended(rig.command(&["check"]).run(PATIENCE).await);
     checked.done();

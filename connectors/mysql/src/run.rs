@@ -52,7 +52,7 @@ pub(crate) async fn run(
     chosen: Chosen<'_>,
 ) -> Result<(), SinkError> {
     let failed =
-        |error| SinkError::from(oncesink_engine::Failure::from(error).context("the statement of sql"));
+        |error| SinkError::from(oncesink_engine::Failure::from(error).context("the statement in sql"));
     let text = text(statement);
     let mut set = "SET @oncesink = CAST(? AS CHAR)".to_owned();
     let mut values = vec![Bound { wire: Wire::Text, cell: Some(text.as_bytes()) }];

@@ -262,7 +262,7 @@ impl Writer<'_> {
         match ROWS.into_iter().find(|rows| *rows <= fit) {
             Some(rows) => Ok(rows),
             None if places == 0 => Err(Failure::fatal(format!(
-                "table {}: a row has {} values, and a statement takes {PARAMETERS_MAX}",
+                "table {}: a row has {} values, but a statement allows at most {PARAMETERS_MAX}",
                 self.work.table.display(),
                 columns.len()
             ))

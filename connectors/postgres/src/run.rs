@@ -86,7 +86,7 @@ pub(crate) async fn run(
     load: &Bound,
     sources: &[Vec<RecordAt>],
 ) -> Result<(), SinkError> {
-    let failed = |error| failed("the statement of", table, error);
+    let failed = |error| failed("the statement in", table, error);
     let Some(Loop(text)) = &table.statement else { return Ok(()) };
     query(load, tx.is_pooled()).execute(tx.sql()).await.map_err(failed)?;
     let missing = tx.sql().fetch_all(text.as_str()).await.map_err(failed)?;

@@ -85,12 +85,13 @@ impl Present {
         match self {
             Self::Ours => None,
             Self::Absent if !applied.is_empty() => Some(format!(
-                "{table}: no such table any more, and its stored offsets are gone with it. Restore it together with the rows of the same time, or run: {}",
+                "{table}: no such table any more, so its stored offsets are lost. Restore it from the same \
+                 backup as the target tables, or run: {}",
                 oncesink_engine::command_hints::command("migrate")
             )),
             Self::Absent => Some(no_table(table)),
             Self::Recipe => Some(question(table)),
-            Self::Other => Some(format!("{table} is not a table of offsets: choose another name")),
+            Self::Other => Some(format!("{table} is not an offsets table; choose another name")),
         }
     }
 
@@ -102,12 +103,12 @@ impl Present {
         match (self, adopt) {
             (Self::Absent | Self::Ours, None) => Ok(false),
             (Self::Recipe, Some(_)) => Ok(true),
-            (Self::Absent | Self::Ours, Some(_)) => Err(Failure::fatal(format!(
-                "nothing to adopt: {table} is no table of the three-column recipe"
-            ))),
+            (Self::Absent | Self::Ours, Some(_)) => {
+                Err(Failure::fatal(format!("nothing to adopt: {table} is not a three-column offsets table")))
+            }
             (Self::Recipe, None) => Err(Failure::fatal(question(table))),
             (Self::Other, _) => Err(Failure::fatal(format!(
-                "{table} exists and is not a table of offsets: choose another name, offsets = \"{form}\""
+                "{table} exists and is not an offsets table; choose another name with offsets = \"{form}\""
             ))),
         }
     }
@@ -116,8 +117,9 @@ impl Present {
 /// What a person is asked.
 fn question(table: &str) -> String {
     format!(
-        "{table} is a table of the three-column recipe (topic, partition_id, last_offset). Say what its offset means, and whose it is: \
-         {}. It is then renamed and its rows are copied",
+        "{table} is a three-column offsets table (topic, partition_id, last_offset) from another consumer. \
+         To adopt it, specify what its offsets mean and which group they belong to: {}. The table is then \
+         renamed and its rows are copied",
         oncesink_engine::command_hints::command("migrate --adopt next|processed --group G")
     )
 }
@@ -139,13 +141,14 @@ pub fn version_problem(table: &str, applied: &[i32], migrations: &Migrations) ->
     let newest = newest(migrations);
     if stands < OLDEST {
         return Some(format!(
-            "{table} is at version {stands}, this release needs {OLDEST} or later. Run: {}",
+            "{table} is at version {stands}, but this release needs {OLDEST} or later. Run: {}",
             oncesink_engine::command_hints::command("migrate")
         ));
     }
     (stands > newest).then(|| {
         format!(
-            "{table} is at version {stands}, written by a newer release; this one knows {newest}. Run the newer release"
+            "{table} is at version {stands}, written by a newer release; this release supports up to \
+             version {newest}. Run the newer release"
         )
     })
 }
@@ -160,7 +163,7 @@ pub fn made<'n>(offsets: &'n str, applied: &[i32]) -> impl Iterator<Item = &'n s
 /// A line for the migrations up to `version`, behind those applied `before`; `stood` says that the offsets table was there, and only the record of its version was not.
 pub fn applied_line(table: &str, version: i32, before: &[i32], stood: bool) -> String {
     match before {
-        [] if stood => format!("found {table}, noted its version ({version})"),
+        [] if stood => format!("found {table} and recorded its version ({version})"),
         [] => format!("created {table} (version {version})"),
         _ => format!("upgraded {table} (version {version})"),
     }
@@ -174,14 +177,16 @@ pub fn applied_line(table: &str, version: i32, before: &[i32], stood: bool) -> S
 pub fn again_lines(offsets: &str, lost: &[&str], shown: impl Fn(&str) -> String) -> Vec<String> {
     let no_topics = lost.contains(&TOPICS);
     let line = |table: &&str| {
-        let again = format!("made {} again", shown(table));
+        let again = format!("recreated {}", shown(table));
         match *table {
             table if table == offsets && no_topics => format!(
-                "{again}, empty: the stored offsets are lost, and the record of what was begun with them. The next start is a first one, by `start` of each sink: \
-                 see what its table holds before it"
+                "{again}, empty: the stored offsets are lost, and so is the list of topics that were \
+                 already read. Each sink will begin at its `start` position, as on a first run; check what \
+                 its table contains before you start it"
             ),
             table if table == offsets => format!(
-                "{again}, empty: the stored offsets are lost. What was begun stops until you say where it goes on; see how far the rows go, then: {}",
+                "{again}, empty: the stored offsets are lost. Topics that were already read stay stopped \
+                 until you set their offsets. Check which records are in the target table, then run: {}",
                 oncesink_engine::command_hints::command(
                     "reset SINK TOPIC/PARTITION --to OFFSET --reason \"...\""
                 )
@@ -189,8 +194,8 @@ pub fn again_lines(offsets: &str, lost: &[&str], shown: impl Fn(&str) -> String)
             COMPLETE_UNTIL => again,
             COMPLETENESS => format!("{again}, empty until a sink runs"),
             TOPICS if lost.contains(&offsets) => format!("{again}, empty"),
-            TOPICS => format!("{again}, counted from the stored offsets"),
-            _ => format!("{again}, empty: what it held is lost"),
+            TOPICS => format!("{again}, rebuilt from the stored offsets"),
+            _ => format!("{again}, empty: its previous contents are lost"),
         }
     };
     lost.iter().map(line).collect()
@@ -198,7 +203,7 @@ pub fn again_lines(offsets: &str, lost: &[&str], shown: impl Fn(&str) -> String)
 
 /// An earlier adoption left its table.
 pub fn in_the_way(place: &str) -> Failure {
-    Failure::fatal(format!("{place} exists already: an earlier adoption left it, move it away"))
+    Failure::fatal(format!("{place} exists already, left by an earlier adoption; rename or drop it"))
 }
 
 /// A group that the tables can hold.
@@ -206,7 +211,7 @@ pub fn check_group(group: &str) -> Result<(), Failure> {
     let length = group.chars().count();
     if length == 0 || length > GROUP_MAX || group.contains('\0') {
         return Err(Failure::fatal(format!(
-            "the group's name has {length} characters; 1 to {GROUP_MAX} can be stored"
+            "the group name has {length} characters, but must have 1 to {GROUP_MAX}"
         )));
     }
     Ok(())

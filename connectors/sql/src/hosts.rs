@@ -45,7 +45,7 @@ impl Writable {
                 Ok(session) => {
                     if self.0.swap(server, Ordering::Relaxed) != server {
                         tracing::warn!(
-                            "going on with server {} of the {count} in the target's url: it takes writes",
+                            "switching to server {} of the {count} in the target's url, which accepts writes",
                             server + 1
                         );
                     }
@@ -67,7 +67,7 @@ fn none(mut failures: Vec<Failure>) -> Failure {
     }
     let mut failure = failures.swap_remove(hopeful);
     if told.len() > 1 {
-        failure.message = format!("none of the {} servers takes writes: {}", told.len(), told.join("; "));
+        failure.message = format!("none of the {} servers accepts writes: {}", told.len(), told.join("; "));
     }
     failure
 }

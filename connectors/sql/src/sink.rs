@@ -187,7 +187,7 @@ impl<D: Database, C> TableSink<D, C> {
                 {
                     return Err(Failure::new(
                         Class::StaleCatalog,
-                        format!("table {} is there now", name.display()),
+                        format!("table {} exists now", name.display()),
                     )
                     .into());
                 }
@@ -236,12 +236,13 @@ impl<D: Database, C> TableSink<D, C> {
         };
         let other = match D::feeds(tx).await?.into_iter().find(is_other) {
             Some((topic, partition, ..)) => format!("{topic}/{partition}"),
-            None if sections > 1 => "another section".to_owned(),
+            None if sections > 1 => "another table mapping".to_owned(),
             None => return Ok(()),
         };
         let message = format!(
-            "truncate = \"apply\" holds for a topic of one partition that feeds its table alone, and {other} feeds {table} too: nothing says which of its rows were \
-             there before. Write truncate = \"skip\", and delete the rows that the source no longer has"
+            "truncate = \"apply\" requires a single-partition topic that is the table's only source, but \
+             {other} also writes to {table}, so the rows from before the truncate cannot be identified. Set \
+             truncate = \"skip\", and delete the rows that the source no longer has"
         );
         let mut bad = record.bad_record(Reason::Rejected, message);
         bad.table = Some(table.to_owned());
@@ -287,7 +288,7 @@ impl<D: Database, C: TableKeys> TableSink<D, C> {
                                 Class::Transient | Class::Timeout | Class::WrongServer
                             ) =>
                         {
-                            wrong(format!("the database does not take the statement: {failure}")).into()
+                            wrong(format!("the database rejects the statement: {failure}")).into()
                         }
                         passing => passing,
                     })?)

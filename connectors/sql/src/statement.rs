@@ -77,7 +77,8 @@ impl Statement {
             *class = match section.columns.get(name).map(|keys| (keys.value.reading, keys.value.conversion)) {
                 None if !by_name => {
                     return Err(format!(
-                        "parameter :{name} has no place; write columns.{name} = \"value.{name}\", or by_name = true to give the others the fields of their names"
+                        "parameter :{name} is not mapped; set columns.{name} = \"value.{name}\", or set \
+                         by_name = true to bind unmapped parameters to the fields of the same name"
                     ));
                 }
                 Some((Some(Reading::Epoch(Unit::Days)), _)) => Class::Date,
@@ -102,13 +103,14 @@ impl Statement {
                 Token::End => has_ended = true,
                 _ if has_ended => {
                     return Err(
-                        "there is more than one statement; write a section for each, or call a procedure"
+                        "there is more than one statement; write a table mapping for each, or call a \
+                         procedure"
                             .to_owned(),
                     );
                 }
                 Token::Unnamed => {
                     return Err(format!(
-                        "parameter {token} has no place: parameters have names here, such as :amount"
+                        "parameter {token} is positional; use named parameters, such as :amount"
                     ));
                 }
                 // Right behind a name or a number a colon is that of a slice, a[1:n].
@@ -126,7 +128,7 @@ impl Statement {
         }
         statement.pieces.push((piece, None));
         if !VERBS.contains(&statement.verb.as_str()) {
-            return Err(format!("a statement begins with one of {}", VERBS.join(", ")));
+            return Err(format!("the statement must begin with one of {}", VERBS.join(", ")));
         }
         Ok(statement)
     }
@@ -249,10 +251,10 @@ mod tests {
     fn what_is_not_one_statement_with_named_parameters_is_refused() {
         for (target, text, expected) in [
             (Target::Postgres, "UPDATE t SET a = :a; COMMIT", "more than one"),
-            (Target::Mysql, "TRUNCATE t", "begins with"),
-            (Target::Sqlite, " ", "begins with"),
-            (Target::Postgres, "SELECT $1", "$1 has no place"),
-            (Target::Sqlite, "SELECT @a", "@a has no place"),
+            (Target::Mysql, "TRUNCATE t", "must begin with"),
+            (Target::Sqlite, " ", "must begin with"),
+            (Target::Postgres, "SELECT $1", "$1 is positional"),
+            (Target::Sqlite, "SELECT @a", "@a is positional"),
             (Target::Mysql, "SELECT 'a", "not closed"),
         ] {
             assert!(numbered(text, target).is_err_and(|error| error.contains(expected)), "{text}");

@@ -48,7 +48,7 @@ pub(crate) async fn run(
             let done = query
                 .execute(tx.sql())
                 .await
-                .map_err(|error| Failure::from(error).context("the statement of sql"))?;
+                .map_err(|error| Failure::from(error).context("the statement in sql"))?;
             if statement.needs_row && done.rows_affected() == 0 {
                 unmatched.extend(sources);
             }

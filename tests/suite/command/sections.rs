@@ -23,10 +23,10 @@ async fn said<P: Home>(rig: &Rig<P>, line: &str) -> (i32, String) {
 async fn what_only_the_database_shows_is_refused_at_the_start_with_its_line<P: Home>() {
     let mut rig = rig::<P>("refused", "", &[]).await;
     for (before, wrong, words) in [
-        ("table = 'a'", "columns.s = { add = true }", "add needs a column of numbers"),
-        ("table = 'a'", "newer = 'header.v'", "write columns.<column> = "),
+        ("table = 'a'", "columns.s = { add = true }", "add needs a numeric column"),
+        ("table = 'a'", "newer = 'header.v'", "set columns.<column> = "),
         ("by_name = true", "sql = 'UPDATE a SET nowhere = :n'", "nowhere"),
-        ("columns.id = 'key'", "sql = 'UPDATE a SET n = :n WHERE id = :id'", "parameter :n has no place"),
+        ("columns.id = 'key'", "sql = 'UPDATE a SET n = :n WHERE id = :id'", "parameter :n is not mapped"),
     ] {
         rig.sink_lines = format!("table.{before}\ntable.{wrong}");
         let line = rig.config().lines().position(|line| line.ends_with(wrong)).unwrap() + 1;

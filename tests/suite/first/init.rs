@@ -142,7 +142,7 @@ async fn events_of_several_tables_are_not_merged_by_key() {
     let [one, other] =
         ["a", "b"].map(|table| format!(r#"{{"op":"c","after":{ONE},"source":{{"table":"{table}"}}}}"#));
     let ((_cluster, init), folder) = (cluster(&[("all", &[&one, &other])]), Folder::new());
-    folder.says(&init, 0, "since they are of several tables").await;
+    folder.says(&init, 0, "since they come from several tables").await;
     assert!(!folder.read("oncesink.sql").contains("PRIMARY KEY"));
 }
 

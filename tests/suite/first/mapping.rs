@@ -61,13 +61,13 @@ async fn every_difference_fails_and_no_spelling_does() {
 #[tokio::test]
 async fn bad_input_is_named() {
     for (file, from, to, says) in [
-        ("oncesink.sql", "accounts", "acounts", "no CREATE TABLE declares \"accounts\" (there is acounts)"),
+        ("oncesink.sql", "accounts", "acounts", "no CREATE TABLE declares \"accounts\" (declared: acounts)"),
         ("oncesink.sql", ");", ";", "oncesink.sql:1: a quote, a comment or a parenthesis is not closed"),
         (
             "oncesink.sql",
             ";",
             ";\nALTER TABLE accounts DROP paid_at;",
-            "oncesink.sql:2: what this statement makes of table",
+            "oncesink.sql:2: the effect of this statement on table",
         ),
         ("oncesink.sql", "PRIMARY KEY", "", "has no primary key"),
         ("oncesink.toml", "table =", "tabel =", "oncesink.toml:9"),

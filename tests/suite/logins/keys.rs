@@ -17,7 +17,7 @@ async fn a_login_that_cannot_work_is_refused_with_its_line() {
         (sasl("oauthbearer"), "write exactly OAUTHBEARER"),
         (token("method = 'odic'"), ":5: kafka: \"sasl.oauthbearer.method\": unknown value"),
         (token("method = 'file', token.fiel = 't'"), "sasl.oauthbearer.token.file"),
-        (token("method = 'aws-msk-iam'"), "write sasl.oauthbearer.aws.region"),
+        (token("method = 'aws-msk-iam'"), "set sasl.oauthbearer.aws.region"),
         (token("method = 'aws-msk-iam', aws.region = 'Frankfurt'"), "such as eu-central-1"),
         (oidc("https://localhost", ""), "needs sasl.oauthbearer.client.secret"),
         (oidc("localhost/token", ""), "write https://host/path"),

@@ -69,7 +69,7 @@ async fn what_an_issuer_or_the_broker_refuses_is_named() {
         (secret, "assertion.file = 'bad'", 3, "client.assertion.file and"),
         ("/token'", "/other?key=s3cret'", 3, "404. Check sasl.oauthbearer.token.endpoint.url"),
         ("https.ca.location", "#", 3, "is not trusted; set https.ca.location"),
-        ("https://127.0.0.1", "https://localhost", 3, "is not believed"),
+        ("https://127.0.0.1", "https://localhost", 3, "is not trusted"),
         ("https.ca.location", "https.ca.location = 'bad' #", 3, "no certificate in PEM form"),
         (AUDIENCE, "another", 3, "the broker refuses the token"),
         (url, &answering("<html>s3cret".to_owned()), 3, "lacks access_token"),

@@ -26,7 +26,7 @@ async fn c121_frozen_while_its_statement_runs() {
     frozen.freeze();
     Mysql::run(&mut slow, &format!("DO RELEASE_LOCK('{topic}')")).await;
     let successor = take_over(&rig).await;
-    assert!(said(&successor, "ended a frozen session") > 0, "{}", successor.text());
+    assert!(said(&successor, "terminated a frozen session") > 0, "{}", successor.text());
     thaw_and_work(rig, frozen, successor).await;
 }
 

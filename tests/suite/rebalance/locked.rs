@@ -55,7 +55,7 @@ async fn nine_flow_when_the_tenth_is_locked_before_the_claim() {
     rig.produce(100).await;
     nine_have(&rig, 1_200).await;
     assert!(is_there(&rig, pid).await, "a foreign session was ended");
-    assert_eq!(said(&process, "ended a frozen session"), 0, "{}", process.text());
+    assert_eq!(said(&process, "terminated a frozen session"), 0, "{}", process.text());
     holder.execute("COMMIT").await.expect("letting go");
     rig.all_once().await;
 }
@@ -91,7 +91,7 @@ async fn a_frozen_session_of_our_own_group_is_ended() {
     let (successor, begin) = (rig.run(), std::time::Instant::now());
     rig.owns(&successor, |owned| owned == i64::from(TEN)).await;
     let took = begin.elapsed();
-    assert!(said(&successor, "ended a frozen session") > 0, "{}", successor.text());
+    assert!(said(&successor, "terminated a frozen session") > 0, "{}", successor.text());
     assert!(took < Duration::from_secs(20), "the takeover took {took:?}");
     rig.all_once().await;
     drop(frozen);

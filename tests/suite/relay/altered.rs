@@ -34,5 +34,5 @@ async fn a_new_column_and_a_new_type_apply_to_the_next_event<P: Home>() {
     assert_eq!(binary.value, Some(vec![0x08, 0xff, 0x10]));
     assert_eq!(shop.db.count(&format!("oncesink_dead_events WHERE payload = {bytes}")).await, 1);
     logs(&relay, "oncesink_outbox was altered").await;
-    logs(&relay, "they go nowhere: region").await;
+    logs(&relay, "whose values are not published: region").await;
 }

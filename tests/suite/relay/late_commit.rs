@@ -20,7 +20,7 @@ async fn on_mysql() {
     let said = shop.says(&["check"], 0, "GRANT PROCESS").await;
     shop.db
         .database
-        .execute_as_root(said.lines().find_map(|line| line.split("Against that: ").nth(1)).unwrap())
+        .execute_as_root(said.lines().find_map(|line| line.split("To avoid that, run: ").nth(1)).unwrap())
         .await;
     commit_late(shop, "").await;
 }

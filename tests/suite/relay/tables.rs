@@ -62,7 +62,7 @@ async fn a_partitioned_table_is_an_outbox<P: Place>() {
     );
     shop.db.execute(&table).await;
     let said = shop.says(&["check"], PREFLIGHT, "has no column \"position\"").await;
-    let fix = said.split_once("in order. Run: ").unwrap().1;
+    let fix = said.split_once("order of events. Run: ").unwrap().1;
     shop.db.execute(fix.split_once(" If the application").unwrap().0).await;
     shop.write(1..=6).await;
     shop.run_until_end().await;
@@ -129,13 +129,13 @@ async fn other_columns_are_named_in_the_file<P: Home>() {
     shop.lines = "outbox = \"o'@$1\"";
     let said = shop.says(&["check"], PREFLIGHT, "has no column").await;
     let keys = said
-        .split("write columns.")
+        .split("set columns.")
         .skip(1)
         .map(|rest| format!("\ncolumns.{}", rest.split(" in [").next().unwrap()));
     shop.lines = format!("{}{}", shop.lines, keys.collect::<String>()).leak();
     let said = shop.says(&["check"], PREFLIGHT, "seems to mark as published").await;
     shop.db.execute(statement(&said, "INSERT INTO")).await;
-    shop.says(&["run", "--until-end"], 0, "they go nowhere: published").await;
+    shop.says(&["run", "--until-end"], 0, "whose values are not published: published").await;
     let [read] = <[Read; 1]>::try_from(shop.published().await).unwrap();
     assert_eq!((read.key_text(), read.header("id"), read.header("type")), ("7", Some(id), Some("paid")));
     assert_eq!(read.value, Some(vec![0, 255]));
@@ -147,9 +147,8 @@ async fn a_row_that_survives_its_delete_is_not_published_again() {
     shop.db.execute("CREATE RULE keep AS ON DELETE TO oncesink_outbox DO INSTEAD NOTHING").await;
     shop.write(1..=3).await;
     let relay = shop.run();
-    logs(&relay, "stay although they are deleted").await;
-    eventually_within(PATIENCE, || shop.says(&["status"], 0, ""), |text| text.contains("stay although"))
-        .await;
+    logs(&relay, "remain after they are deleted").await;
+    eventually_within(PATIENCE, || shop.says(&["status"], 0, ""), |text| text.contains("remain after")).await;
     shop.db.execute("DROP RULE keep ON oncesink_outbox").await;
     shop.once(1..=3).await;
 }
@@ -162,7 +161,7 @@ async fn tables_that_would_lose_or_reorder_events_are_refused() {
         ("ALTER event_id DROP NOT NULL", "allows events without an id"),
         ("ALTER payload TYPE oid USING 0", "large object"),
         ("DROP CONSTRAINT oncesink_outbox_pkey", "CREATE INDEX ON"),
-        ("ALTER position DROP IDENTITY", "tells no order"),
+        ("ALTER position DROP IDENTITY", "cannot order events by"),
         ("SET UNLOGGED", "SET LOGGED"),
     ] {
         shop.db.execute(&format!("ALTER TABLE oncesink_outbox {change}")).await;

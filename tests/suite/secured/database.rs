@@ -47,8 +47,8 @@ async fn what_mysql_refuses_is_said_in_one_line() {
         key: "ssl-key",
         modes: ("ssl-mode=VERIFY_IDENTITY", "ssl-mode=DISABLED"),
         // This server says of each of them that the access is denied, and no more.
-        plain: "demand TLS",
-        no_certificate: "demand TLS or a certificate",
+        plain: "require TLS",
+        no_certificate: "require TLS or a certificate",
         unknown: "the user",
     };
     let rows = rows(&stage, &words);

@@ -57,7 +57,7 @@ async fn the_file() {
         wrong(
             "a format that the bytes say",
             &[("table = \"@t\"", "format = \"avro\"")],
-            &["oncesink.toml:16: ", "leave format out", "[schema_registry]"],
+            &["oncesink.toml:16: ", "remove format", "[schema_registry]"],
         ),
         wrong(
             "a mode without its key",

@@ -54,7 +54,11 @@ async fn servers() {
             "a wrong password",
             "ALTER ROLE @r PASSWORD 'right'; GRANT oncesink_with_password TO @r",
             &[("@url", "postgres://@r:wrong@@postgres/postgres")],
-            &["\"@r\"", "28P01", "Check the user and the password in the target's url, or its key password"],
+            &[
+                "\"@r\"",
+                "28P01",
+                "Check the user and the password in the target's url, or the option password",
+            ],
         ),
         refused(
             "no password",
@@ -75,7 +79,7 @@ async fn servers() {
             exit: 2,
             says: &[
                 "oncesink.toml:13: sinks.s.target.url: ",
-                "unknown parameter \"sslmod\"; known are sslmode, ",
+                "unknown parameter \"sslmod\"; expected one of: sslmode, ",
             ],
             run: Run::Ends,
         },

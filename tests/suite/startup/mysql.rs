@@ -63,12 +63,12 @@ fn rows() -> Vec<Row> {
         row(
             "a view",
             "RENAME TABLE @t TO behind; CREATE VIEW @t AS SELECT * FROM behind",
-            &["@d.@t is a view", "name the table behind it"],
+            &["@d.@t is a view", "name its underlying table"],
         ),
         row(
             "rows that no transaction holds",
             "ALTER TABLE @t ENGINE = MyISAM",
-            &["@d.@t is kept by MyISAM", "ENGINE = InnoDB"],
+            &["@d.@t uses MyISAM", "ENGINE = InnoDB"],
         ),
         Row {
             table: UPSERT,

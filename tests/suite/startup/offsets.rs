@@ -27,7 +27,7 @@ async fn tables() {
             "of somebody else",
             "DROP TABLE kafka_offsets; CREATE TABLE kafka_offsets (id int)",
             &[],
-            &["@s.kafka_offsets is not a table of offsets", "choose another name"],
+            &["@s.kafka_offsets is not an offsets table", "choose another name"],
         ),
         refused(
             "unlogged",

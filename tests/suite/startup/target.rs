@@ -34,7 +34,7 @@ async fn tables() {
             "a view",
             "ALTER TABLE \"@t\" RENAME TO behind; CREATE VIEW \"@t\" AS SELECT * FROM behind",
             &[],
-            &["@s.@t is a view", "name the table behind it"],
+            &["@s.@t is a view", "name its underlying table"],
         ),
         refused(
             "a materialized view",
@@ -49,12 +49,12 @@ async fn tables() {
             &[],
             &["@s.@t has a partition", "part", "SET LOGGED"],
         ),
-        refused("foreign", FILE_FDW, &[], &["@s.@t is a foreign table", "name a table of this server"]),
+        refused("foreign", FILE_FDW, &[], &["@s.@t is a foreign table", "name a table on this server"]),
         refused(
             "a rule",
             "CREATE RULE away AS ON INSERT TO \"@t\" DO INSTEAD NOTHING",
             &[],
-            &["@s.@t has a rule on INSERT", "Replace it by a trigger"],
+            &["@s.@t has a rule on INSERT", "Replace it with a trigger"],
         ),
         refused(
             "no INSERT",
@@ -78,7 +78,7 @@ async fn tables() {
             "no USAGE of the search path",
             "REVOKE ALL ON SCHEMA @s FROM @r",
             &[("@url", "@role")],
-            &["no schema of the search_path", "GRANT USAGE", "offsets = \"schema.kafka_offsets\""],
+            &["no schema in the search_path", "GRANT USAGE", "offsets = \"schema.kafka_offsets\""],
         ),
         refused(
             "no columns",

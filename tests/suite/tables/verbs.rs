@@ -19,7 +19,7 @@ async fn answer<H: Home>(rig: &Rig<H>, line: &str) -> Value {
 
 async fn looks_make_nothing_and_a_replay_does<H: Home>() {
     let mut rig = rig::<H>(BOTH).await;
-    says(&rig, "check", 0, "made with its first row").await;
+    says(&rig, "check", 0, "created with its first row").await;
     rig.kafka.produce(&rig.topic, [typed(1, &[]), typed(2, &["more"])]).await;
     says(&rig, "check", 0, "2 of 2 fields have a column").await;
     says(&rig, "preview", 0, "made\n       id = 2\n       more = \"x\"").await;
@@ -62,7 +62,7 @@ async fn a_misfit_names_the_statement_that_makes_room<H: Home>() {
     for _ in &fields {
         let shown = answer(&rig, "preview").await;
         let message = shown["records"][0]["becomes"]["bad"]["message"].as_str().unwrap();
-        assert!(message.contains("This would make room"), "{message}");
+        assert!(message.contains("To widen the column"), "{message}");
         rig.schema.execute(message.rsplit(": ").next().unwrap()).await;
     }
     rig.run_until_end().await;

@@ -54,7 +54,10 @@ impl Charset {
         if holds {
             return Ok(());
         }
-        Err(Fault::new(Reason::WrongType, format!("a text with a character that {name} does not have")))
+        Err(Fault::new(
+            Reason::WrongType,
+            format!("a text with a character outside the character set {name}"),
+        ))
     }
 
     /// Bytes that a text takes in the column; none where that is the server's to say.

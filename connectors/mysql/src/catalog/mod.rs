@@ -113,7 +113,7 @@ impl plan::Table for Table {
         if self.numbered == Some(column) && is_zero(kind, out.get(start..).unwrap_or_default()) {
             return Err(Fault::new(
                 Reason::OutOfRange,
-                "0, for which AUTO_INCREMENT puts a number of its own,",
+                "0, which AUTO_INCREMENT would replace with a generated number,",
             ));
         }
         Ok(())

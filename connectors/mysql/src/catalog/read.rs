@@ -117,7 +117,8 @@ pub(crate) async fn read(
     let here = here(tx).await?;
     let Some(schema) = name.schema.clone().or_else(|| here.database.clone()) else {
         return Err(Failure::fatal(format!(
-            "no database is named: write it behind the host in url, or {section} table = \"database.{}\"",
+            "no database is specified: add it after the host in url, or set {section} table = \
+             \"database.{}\"",
             name.table
         ))
         .into());
@@ -163,7 +164,8 @@ fn undefined(table: &Table, account: &str, error: sqlx::Error) -> SinkError {
     unfit(
         table,
         &format!(
-            "has no grant as a whole for {account}, which the server wants to tell what the table is. GRANT REFERENCES ON {} TO {account}: it lets it read and write nothing",
+            "has no table-level privilege for {account}, which the server requires to show the table's \
+             definition. Run: GRANT REFERENCES ON {} TO {account} (this allows neither reading nor writing)",
             table.sql()
         ),
     )
@@ -283,14 +285,15 @@ fn refuse_unfit(table: &Table, relation: &MySqlRow) -> Result<(), SinkError> {
     let kind = text(relation, "kind")?.unwrap_or_default();
     let engine = text(relation, "engine")?.unwrap_or_default();
     let what = match kind.as_str() {
-        "VIEW" | "SYSTEM VIEW" => "is a view; name the table behind it".to_owned(),
+        "VIEW" | "SYSTEM VIEW" => "is a view; name its underlying table".to_owned(),
         "SEQUENCE" => "is a sequence; name a table".to_owned(),
         "TEMPORARY" | "LOCAL TEMPORARY" => {
-            "is a temporary table: it ends with its session; name a permanent one".to_owned()
+            "is a temporary table, which is dropped when its session ends; name a permanent one".to_owned()
         }
         _ if !engine.eq_ignore_ascii_case("InnoDB") => format!(
-            "is kept by {}, whose rows are not committed and rolled back together with the offsets. ALTER TABLE {} ENGINE = InnoDB",
-            if engine.is_empty() { "no engine that answers" } else { engine.as_str() },
+            "uses {}, so its rows are not committed and rolled back together with the offsets. Run: ALTER \
+             TABLE {} ENGINE = InnoDB",
+            if engine.is_empty() { "an unavailable storage engine" } else { engine.as_str() },
             table.sql()
         ),
         _ => return Ok(()),
@@ -305,7 +308,8 @@ fn refuse_shadow(table: &Table) -> Result<(), SinkError> {
     }
     Err(unfit(
         table,
-        "is hidden by a temporary table of that name, which ends with its session. Something makes it in every session (init_connect, a proxy that shares sessions): let it be",
+        "is hidden by a temporary table of the same name, which is dropped when its session ends. Something \
+         creates it in every session (init_connect, or a proxy that shares sessions); turn that off",
     ))
 }
 

@@ -105,8 +105,9 @@ pub(super) async fn refuse_lasting(tx: &mut Tx, table: &Table, ways: &[Does]) ->
 
 fn refusal(table: &Table, trigger: &str, schema: &str, name: &str, engine: &str) -> SinkError {
     Failure::fatal(format!(
-        "table {} has a trigger, {trigger}, by which {schema}.{name} is written, which is kept by {engine}: what is written there stays when the transaction is rolled \
-         back, and comes again with the next attempt. ALTER TABLE {}.{} ENGINE = InnoDB",
+        "table {} has a trigger, {trigger}, that writes to {schema}.{name}, which uses {engine}: those \
+         writes are not rolled back with the transaction, and are repeated on the next attempt. Run: ALTER \
+         TABLE {}.{} ENGINE = InnoDB",
         plan::Table::display(table),
         quote::identifier(schema),
         quote::identifier(name),

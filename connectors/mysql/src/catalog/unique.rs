@@ -38,7 +38,7 @@ impl Unique {
     fn display(&self) -> String {
         let columns: Vec<_> =
             self.columns.iter().map(|column| column.as_deref().unwrap_or("<expression>")).collect();
-        let partly = if self.partly { ", of which only the beginning counts" } else { "" };
+        let partly = if self.partly { ", prefix only" } else { "" };
         format!("{} ({}{partly})", self.name, columns.join(", "))
     }
 }
@@ -55,7 +55,8 @@ pub(super) fn check_key(table: &Table, key: &[usize]) -> Result<(), String> {
         let Some(column) = table.columns.get(*index) else { continue };
         if table.kind(*index).is_some_and(Kind::is_foreign) {
             return Err(format!(
-                "key column {display}.{} is {} in a collation that this version does not know: two of its values can be equal and still differ. Give it another one, for instance utf8mb4_bin",
+                "key column {display}.{} is {} with a collation that this version does not know, so \
+                 different values may compare as equal. Use another collation, for instance utf8mb4_bin",
                 column.name, column.type_name
             ));
         }
@@ -65,7 +66,8 @@ pub(super) fn check_key(table: &Table, key: &[usize]) -> Result<(), String> {
     }
     let columns = quote::list(table.names(key));
     Err(format!(
-        "key = ({}): table {display} has no unique index on exactly these columns, whole ({}). ALTER TABLE {} ADD UNIQUE INDEX ({columns}), or name another key",
+        "key = ({}): table {display} has no unique index on exactly these columns, without a prefix length \
+         ({}). ALTER TABLE {} ADD UNIQUE INDEX ({columns}), or name another key",
         table.names(key).collect::<Vec<_>>().join(", "),
         indexes(table),
         table.sql()
@@ -89,7 +91,8 @@ pub(super) fn check_accepted(
         return match accepted.first() {
             None => Ok(()),
             Some(_) => Err(format!(
-                "accept_unique_indexes goes with mode = \"upsert\", and with \"insert-ignore\" where it has a key; with mode = {:?} as it is here leave it out",
+                "accept_unique_indexes requires mode = \"upsert\", or \"insert-ignore\" with a key; with \
+                 mode = {:?} as configured here, remove it",
                 mode.name()
             )),
         };
@@ -100,10 +103,12 @@ pub(super) fn check_accepted(
     let Some(index) = other else { return Ok(()) };
     let (what, otherwise) = match mode {
         Mode::Upsert => ("change", "\"update\" or \"insert\""),
-        _ => ("be passed over for", "\"insert\""),
+        _ => ("be skipped because of", "\"insert\""),
     };
     Err(format!(
-        "table {display} has another unique index, {}: a record that meets a row there would {what} that row, whatever its key. DROP INDEX {}, or write mode = {otherwise}, or accept it: accept_unique_indexes = [{:?}]",
+        "table {display} has another unique index, {}: a record that conflicts with a row on that index \
+         would {what} that row, whatever its key. DROP INDEX {}, or set mode = {otherwise}, or accept it: \
+         accept_unique_indexes = [{:?}]",
         index.display(),
         quote::identifier(&index.name),
         index.name

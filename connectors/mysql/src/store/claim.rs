@@ -58,7 +58,7 @@ pub(super) async fn claim_waiting(
         Err(error) => return Err(error.into()),
     };
     let claims = finish(store, control, identity, wanted, absent, locked).await?;
-    claims.into_iter().next().ok_or_else(|| Failure::fatal("a claim of one partition has no answer"))
+    claims.into_iter().next().ok_or_else(|| Failure::fatal("claiming a partition returned no result"))
 }
 
 /// Compares, raises, commits.

@@ -22,7 +22,7 @@ const LETTER_BESIDE: usize = 8 << 10;
 pub(super) fn room(tx: &Tx) -> LetterRoom {
     LetterRoom {
         bytes: tx.server().max_allowed_packet.saturating_sub(LETTER_BESIDE),
-        limit: "max_allowed_packet of the server: raise it",
+        limit: "the server's max_allowed_packet, which can be raised",
     }
 }
 
@@ -96,7 +96,7 @@ async fn upsert(tx: &mut Tx, group: &str, table: &str, letters: &[DeadLetter<'_>
     // One for each that is new, two for each that came again.
     if kept < letters.len() as u64 {
         let told = format!(
-            "{table}: took {kept} of {} dead letters; does a trigger of it drop rows?",
+            "{table}: stored only {kept} of {} dead letters; check whether a trigger on it drops rows",
             letters.len()
         );
         return Err(Failure { session_alive: true, ..Failure::new(Class::SickObject, told) });

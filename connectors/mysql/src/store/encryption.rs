@@ -100,11 +100,13 @@ fn way_past_socket(greeting: &[u8], is_disabled: bool) -> Option<&'static str> {
     match flags(greeting)? & CAN_TLS != 0 {
         _ if is_mariadb => None,
         true if is_disabled => Some(
-            "Leave ssl-mode=DISABLED out of the target's url: on a local socket MySQL takes no password from us without TLS. Or check the user and the password",
+            "Remove ssl-mode=DISABLED from the target's url: on a local socket, password authentication \
+             with MySQL needs TLS. Otherwise check the user and the password",
         ),
         true => None,
         false => Some(
-            "Name host and port in the target's url and leave out socket: there MySQL takes no password from us without TLS, which this server has not. Or check the user and the \
+            "Use host and port instead of socket in the target's url: on a local socket, password \
+             authentication with MySQL needs TLS, which this server lacks. Otherwise check the user and the \
              password",
         ),
     }
@@ -174,9 +176,9 @@ mod tests {
             greeting.extend(flags.to_le_bytes());
             way_past_socket(&greeting, is_disabled).map(|way| &way[..10])
         };
-        assert_eq!(helps("8.4.2", CAN_TLS, true), Some("Leave ssl-"));
+        assert_eq!(helps("8.4.2", CAN_TLS, true), Some("Remove ssl"));
         assert_eq!(helps("8.4.2", CAN_TLS, false), None, "it was sent by TLS, and is wrong");
-        assert_eq!([true, false].map(|mode| helps("8.4.2", 0, mode)), [Some("Name host "); 2]);
+        assert_eq!([true, false].map(|mode| helps("8.4.2", 0, mode)), [Some("Use host a"); 2]);
         assert_eq!(helps("5.5.5-10.11.19-MariaDB", 0, true), None, "MariaDB asks for no password in plain");
     }
 }

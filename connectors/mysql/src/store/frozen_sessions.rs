@@ -54,7 +54,7 @@ impl Suspects {
 /// Ends the sessions that hold these rows, if they are ours and have been seen to hold them for this long. A look that fails is only a look.
 pub(super) async fn look(store: &Mysql, places: &[TopicPartition], age: Duration) {
     if let Err(failure) = end_holders(store, places, age).await {
-        debug!(%failure, "cannot look for sessions that hold a row");
+        debug!(%failure, "cannot check for sessions that lock an offset row");
     }
 }
 
@@ -66,7 +66,7 @@ async fn end_holders(store: &Mysql, places: &[TopicPartition], age: Duration) ->
             && let Some((name, _)) = holder.as_deref().and_then(|holder| holder.split_once(MARK))
             && end(store, &mut session, name).await?
         {
-            warn!(%place, "ended a frozen session of this group that held a row");
+            warn!(%place, "terminated a frozen session of this group that locked an offset row");
         }
     }
     session.close().await;

@@ -55,7 +55,7 @@ pub(super) async fn look(connection: &mut MySqlConnection) -> Result<(), sqlx::E
     if count.parse::<usize>().is_ok_and(|count| count <= warnings.len()) {
         return Ok(());
     }
-    let message = "more warnings of a statement with IGNORE than the server keeps".to_owned();
+    let message = "a statement with IGNORE raised more warnings than the server keeps".to_owned();
     let data = DataError { reason: Reason::ServerData, table: None, column: None };
     Err(sqlx::Error::Database(Box::new(Hidden { message, data })))
 }

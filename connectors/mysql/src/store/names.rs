@@ -37,7 +37,8 @@ pub(super) fn parse(offsets: Option<&str>, of_url: Option<&str>) -> Result<Names
     };
     let Some(database) = database else {
         return Err(Failure::fatal(
-            "the url names no database: mysql://user@host:port/database; the offsets stand in it",
+            "the url names no database, which is needed for the offsets table; write \
+             mysql://user@host:port/database",
         ));
     };
     for part in [database, table] {

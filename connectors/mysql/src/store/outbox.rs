@@ -75,7 +75,8 @@ impl OutboxStore for Mysql {
         {
             Ok(_) => None,
             Err(error) if classify::number(&error) == Some(1227) => Some(format!(
-                "while somebody holds an old snapshot, as a dump does, each look at the outbox gets slower. Against that: GRANT PROCESS ON *.* TO {}",
+                "while another session holds an old snapshot, as a dump does, each poll of the outbox gets \
+                 slower. To avoid that, run: GRANT PROCESS ON *.* TO {}",
                 Self::account(tx).await?
             )),
             Err(error) => return Err(error.into()),

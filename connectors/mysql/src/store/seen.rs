@@ -65,7 +65,7 @@ impl SeenTable for Mysql {
         Ok(Some(if stored == Storage::Missing {
             let print = oncesink_engine::command_hints::command("migrate --print");
             format!(
-                "account {account} sees no table {}. Let a DBA apply what this shows: {print}",
+                "account {account} cannot see table {}. Have a DBA apply the SQL printed by: {print}",
                 names.shown(TABLE)
             )
         } else {

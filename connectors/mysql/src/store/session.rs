@@ -123,7 +123,8 @@ async fn introduced(
                 return Err(Failure::new(
                     Class::WrongServer,
                     format!(
-                        "the server is read-only ({setting} is {value}): a replica perhaps. Name the primary in the target's url"
+                        "the server is read-only ({setting} is {value}) and may be a replica. Name the \
+                         primary in the target's url"
                     ),
                 ));
             }
@@ -161,7 +162,7 @@ fn unpinned(failure: Failure) -> Failure {
         Class::Transient | Class::WrongServer => failure.class,
         _ => Class::Fatal,
     };
-    Failure { class, ..failure.context("the server does not take the settings of our sessions") }
+    Failure { class, ..failure.context("the server rejects oncesink's session settings") }
 }
 
 /// Takes the lock by which the session is known.
@@ -199,8 +200,9 @@ async fn refused(error: sqlx::Error, options: &MySqlConnectOptions) -> Failure {
     if number == Some(1524) {
         let user = options.get_username();
         failure.message = format!(
-            "{}. Check the user in the target's url: the server has no account {user}, or one with a login that it has not loaded, which ALTER USER {user} IDENTIFIED \
-             WITH caching_sha2_password BY .. replaces",
+            "{}. Check the user in the target's url: the server has no account {user}, or the account's \
+             authentication plugin is not loaded. To change the plugin, run: ALTER USER {user} IDENTIFIED \
+             WITH caching_sha2_password BY ..",
             failure.message
         );
         return failure;
@@ -218,14 +220,16 @@ async fn refused(error: sqlx::Error, options: &MySqlConnectOptions) -> Failure {
     }
     let remedy = match number {
         Some(1045 | 1698) if encryption::has_certificate(options) => {
-            "Check the user and the password in the target's url, or its key password; the account may also demand another certificate than that of ssl-cert"
+            "Check the user and the password in the target's url, or the option password; the account may \
+             also require a different certificate than the one in ssl-cert"
         }
         Some(1045 | 1698) => {
-            "Check the user and the password in the target's url, or its key password; an account may also be bound to a host, or demand TLS or a certificate"
+            "Check the user and the password in the target's url, or the option password; an account may \
+             also be restricted to a host, or require TLS or a certificate"
         }
-        Some(3159) => "The server demands TLS: write ssl-mode=VERIFY_IDENTITY into the target's url",
+        Some(3159) => "The server requires TLS: add ssl-mode=VERIFY_IDENTITY to the target's url",
         Some(1049) => "Create it, or name another in the target's url",
-        Some(1130) => "Make an account for this host, or connect from another",
+        Some(1130) => "Create an account for this host, or connect from another",
         Some(4150 | 4151) => "Unlock it: ALTER USER .. ACCOUNT UNLOCK",
         None if unreachable => CHECK_ADDRESS,
         _ => return failure,

@@ -114,7 +114,8 @@ pub(super) async fn verify(
         return Ok(());
     }
     Err(Failure::fatal(format!(
-        "the server does not take the settings of our sessions: {}. Let this user set them, or connect past what keeps them (a proxy, init_connect)",
+        "the server rejects oncesink's session settings: {}. Allow this user to set them, or bypass \
+         whatever overrides them (a proxy, init_connect)",
         problems.join("; ")
     )))
 }

@@ -90,7 +90,10 @@ async fn shut(
     }
     // Mine, and not raised: it was not when it was raised, and is now. Nothing but a restored row is like that.
     if steps.iter().any(|step| found.get(&step.place).is_some_and(|(fence, _)| *fence == step.fence)) {
-        return Err(Failure::new(Class::Transient, "a row changed hands while it was settled"));
+        return Err(Failure::new(
+            Class::Transient,
+            "an offset row changed its owner while the outcome of a COMMIT was being determined",
+        ));
     }
     Ok(steps.iter().map(|step| claim_rules::settled(step, token, found.get(&step.place))).collect())
 }

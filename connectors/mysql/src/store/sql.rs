@@ -64,14 +64,17 @@ impl Sql {
         if let Some(failure) = self.memory.failed.take() {
             let said = failure.to_string();
             let mut flaw = Failure::fatal(format!(
-                "the connector swallowed an error of a statement and went on: {said}"
+                "the connector swallowed an error of a statement and continued: {said}"
             ));
             flaw.sql_state = None;
             flaw.session_alive = failure.session_alive;
             return Some(flaw);
         }
         self.memory.open.then(|| {
-            Failure::fatal("the connector left a statement before its answer was read to the end; it may still run, and its error would be lost")
+            Failure::fatal(
+                "the connector did not read a statement's result to the end; the statement may still be \
+                 running, and its error would be lost",
+            )
         })
     }
 }

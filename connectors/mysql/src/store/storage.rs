@@ -63,14 +63,15 @@ fn unfit(kind: &str, engine: Option<&str>) -> Option<String> {
     match (kind, engine) {
         ("BASE TABLE" | "SYSTEM VERSIONED", Some(engine)) if engine.eq_ignore_ascii_case("InnoDB") => None,
         ("BASE TABLE" | "SYSTEM VERSIONED", Some(engine)) => Some(format!(
-            "is stored by {engine}, which does not roll back together with the offsets; ALTER TABLE .. ENGINE = InnoDB helps"
+            "is stored by {engine}, which does not roll back together with the offsets. Run: ALTER TABLE .. \
+             ENGINE = InnoDB"
         )),
         ("BASE TABLE" | "SYSTEM VERSIONED", None) => {
             Some("cannot be read by the server (CHECK TABLE says why)".to_owned())
         }
         ("VIEW", _) => Some("is a view; name the table itself".to_owned()),
-        ("TEMPORARY", _) => Some("is a temporary table: it ends with its session".to_owned()),
-        _ => Some("is no table".to_owned()),
+        ("TEMPORARY", _) => Some("is a temporary table, which is dropped when its session ends".to_owned()),
+        _ => Some("is not a table".to_owned()),
     }
 }
 

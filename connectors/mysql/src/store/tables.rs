@@ -66,7 +66,7 @@ impl Mysql {
         let account = self.grantee().await?;
         let text = self.print();
         Ok(format!(
-            "{text}-- The account as SELECT CURRENT_USER() tells it.\n{}",
+            "{text}-- The account as returned by SELECT CURRENT_USER().\n{}",
             check::grants(&self.names, &account)
         ))
     }
@@ -170,7 +170,7 @@ impl SqlTransaction for OwnTransaction {
             Ok(row) if row.try_get_unchecked::<Option<i64>, _>(0)? == Some(1) => Ok(()),
             Err(error) if classify::number(&error).is_none() => Err(error.into()),
             Err(_) => Ok(()),
-            Ok(_) => Err(Failure::new(Class::Transient, "another migration of this database is under way")),
+            Ok(_) => Err(Failure::new(Class::Transient, "another migration of this database is in progress")),
         }
     }
 

@@ -126,7 +126,7 @@ async fn undone(connection: &mut MySqlConnection, text: &str) -> Result<u64, sql
     let rows = connection.fetch_all(text).await?;
     let row = rows.first().ok_or(sqlx::Error::RowNotFound)?;
     let count: String = row.try_get_unchecked(1)?;
-    count.parse().map_err(|_| sqlx::Error::Decode("a count that is no number".into()))
+    count.parse().map_err(|_| sqlx::Error::Decode("a count that is not a number".into()))
 }
 
 /// Numbers by which a server says that it has no XA, or none for us: not understood, not supported, switched off, no privilege.
@@ -156,8 +156,9 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
             _ => "",
         };
         let mut failure = Failure::fatal(format!(
-            "{or}a procedure or a trigger that the connector ran swallowed an error of one of its statements (a lock timeout, a duplicate key) and went on: the \
-             server has undone that statement. Let it pass the error on (no CONTINUE HANDLER for it)",
+            "{or}a procedure or a trigger that the connector ran swallowed an error of one of its \
+             statements (a lock timeout, a duplicate key) and continued, but the server has rolled back \
+             that statement. Let the error propagate (do not use a CONTINUE HANDLER for it)",
         ));
         failure.session_alive = true;
         return Err(failure);
@@ -169,14 +170,15 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
 fn broken(error: sqlx::Error) -> Failure {
     let found = match classify::number(&error) {
         Some(1402 | 1613 | 1614) => {
-            "the connector swallowed a deadlock and went on; the server has rolled the transaction back"
+            "the connector swallowed a deadlock and continued; the server has rolled the transaction back"
         }
         Some(1397 | 1399 | 1400) => {
-            "the connector ended the transaction by itself, or swallowed a deadlock and went on"
+            "the connector ended the transaction by itself, or swallowed a deadlock and continued"
         }
         Some(1305) => {
-            "the connector ended the transaction by itself (COMMIT, ROLLBACK, or a statement that commits, as DDL does), or swallowed a deadlock and went on. What \
-             it committed that way stays; compare the target with the stored offsets"
+            "the connector ended the transaction by itself (COMMIT, ROLLBACK, or a statement that commits, \
+             as DDL does), or swallowed a deadlock and continued. Anything it committed that way remains; \
+             compare the target with the stored offsets"
         }
         _ => return error.into(),
     };
@@ -245,8 +247,9 @@ fn is_left_behind(told: &[MySqlRow]) -> bool {
 /// Each further attempt would write it again.
 pub(super) fn left_behind() -> Failure {
     Failure::fatal(
-        "a trigger or a procedure wrote into a table without transactions (MyISAM, Aria, MEMORY): what it wrote there stays, although our transaction was rolled \
-         back, and would come again with each attempt. ALTER TABLE .. ENGINE = InnoDB for each table that they write, and look at its last rows",
+        "a trigger or a procedure wrote to a table without transactions (MyISAM, Aria, MEMORY): those \
+         writes remain although the transaction was rolled back, and would be repeated on each attempt. Run \
+         ALTER TABLE .. ENGINE = InnoDB for each such table, and check its latest rows",
     )
 }
 

@@ -57,17 +57,18 @@ fn parse(url: &str) -> Result<Vec<MySqlConnectOptions>, String> {
         return Err(format!("this is not of the form {FORM}"));
     };
     if !SCHEMES.contains(&scheme) {
-        return Err(format!("this is no URL of MySQL or MariaDB: write {FORM}"));
+        return Err(format!("this is not a MySQL or MariaDB URL; write {FORM}"));
     }
     if address::is_cut(url, |name| KNOWN.contains(&name)) {
-        return Err(format!("it ends a name or a password too early: {}", address::CURE));
+        return Err(format!("its user name or password contains an unescaped character: {}", address::CURE));
     }
     if let Some((_, query)) = url.split_once('?') {
         for pair in query.split('&').filter(|pair| !pair.is_empty()) {
             let name = pair.split('=').next().unwrap_or_default();
             if !KNOWN.contains(&name) {
                 return Err(format!(
-                    "the url has an unknown parameter {name:?}; known are {} (character set, time zone and modes of a session are set by oncesink)",
+                    "the url has an unknown parameter {name:?}; expected one of: {} (character set, time \
+                     zone and modes of a session are set by oncesink)",
                     KNOWN.join(", ")
                 ));
             }

@@ -47,7 +47,7 @@ fn survives(text: &str) -> Result<(), Fault> {
     if high.saturating_add(low) > DOUBLE_DIGITS && !is_written(&decimal, double) {
         return Err(Fault::new(
             Reason::Inexact,
-            "a document with a number of more digits than a double keeps",
+            "a JSON document with a number that has more digits than a double keeps",
         ));
     }
     if double.is_normal() { Ok(()) } else { Err(super::out_of_range()) }

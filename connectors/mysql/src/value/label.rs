@@ -10,7 +10,7 @@ use oncesink_sql::value::{self, Fault};
 pub(super) fn one(raw: &str, labels: &[String], out: &mut Vec<u8>) -> Result<(), Fault> {
     let text = value::text(raw)?;
     if !labels.iter().any(|label| *label == *text) {
-        return Err(Fault::new(Reason::WrongType, "a string that is none of the labels"));
+        return Err(Fault::new(Reason::WrongType, "a string that is not one of the labels"));
     }
     out.extend_from_slice(text.as_bytes());
     Ok(())
@@ -27,11 +27,11 @@ pub(super) fn several(raw: &str, labels: &[String], out: &mut Vec<u8>) -> Result
             Ok(())
         }
         Some(_) => Err(Fault::new(Reason::WrongType, "a set that has a label twice")),
-        None => Err(Fault::new(Reason::WrongType, "a set with a string that is none of the labels")),
+        None => Err(Fault::new(Reason::WrongType, "a set with a string that is not one of the labels")),
     };
     if raw.starts_with('[') {
         let items: Vec<String> = serde_json::from_str(raw)
-            .map_err(|_| Fault::new(Reason::WrongType, "an array that is not one of strings"))?;
+            .map_err(|_| Fault::new(Reason::WrongType, "an array with an element that is not a string"))?;
         items.iter().try_for_each(|item| add(item))?;
     } else {
         let text = value::text(raw)?;

@@ -26,7 +26,7 @@ pub(crate) fn encode(kind: &Kind, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>
     let raw = match (kind, cell) {
         (_, Cell::Json(raw)) => raw,
         (Kind::Bytes(_) | Kind::Binary(_), Cell::Bytes(bytes)) => return text::bytes(kind, bytes, out),
-        _ => return Err(Fault::new(Reason::WrongType, "a value that is no JSON")),
+        _ => return Err(Fault::new(Reason::WrongType, "a value that is not JSON")),
     };
     match kind {
         Kind::Signed(bits) => number::signed(number::within(raw, *bits)?, out),

@@ -13,11 +13,11 @@ pub(super) fn uuid(raw: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
 }
 
 pub(super) fn inet4(raw: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
-    address::<Ipv4Addr>(raw, "a string that is no IPv4 address", out)
+    address::<Ipv4Addr>(raw, "a string that is not an IPv4 address", out)
 }
 
 pub(super) fn inet6(raw: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
-    address::<Ipv6Addr>(raw, "a string that is no IPv6 address", out)
+    address::<Ipv6Addr>(raw, "a string that is not an IPv6 address", out)
 }
 
 fn address<A: std::str::FromStr + ToString>(

@@ -60,7 +60,7 @@ pub(super) fn bits(raw: &str, bits: u8) -> Result<u64, Fault> {
         return Err(Fault::new(Reason::WrongType, "a string that is not made of 0 and 1"));
     }
     if text.len() != usize::from(bits) {
-        return Err(Fault::new(Reason::TooLong, "a string of another number of bits"));
+        return Err(Fault::new(Reason::TooLong, "a string with the wrong number of bits"));
     }
     Ok(text.bytes().fold(0, |value, byte| value << 1 | u64::from(byte - b'0')))
 }

@@ -141,7 +141,7 @@ async fn an_account_with_grants_on_columns_is_told_the_grant_that_it_lacks_on_my
     let refused = failure(fixture.open_at(&url, config, &["t"]).await.unwrap_err());
     assert_eq!(refused.class, Class::Fatal, "{refused}");
     let (_, grant) = refused.message.split_once("GRANT ").expect("a grant");
-    let (grant, _) = grant.split_once(": ").expect("what it means");
+    let (grant, _) = grant.split_once(" (this ").expect("what it means");
     fixture.database.execute_as_root(&format!("GRANT {grant}")).await;
     let sink = fixture.open_at(&url, config, &["t"]).await.unwrap();
     fixture.write(&sink, &mut keyed(&[("1", Some(r#"{"id":1}"#))])).await.unwrap();
@@ -165,7 +165,7 @@ async fn a_password_that_a_local_socket_refuses_for_want_of_tls_is_told_with_wha
     assert!(encryption.starts_with("TLSv1."), "{encryption}");
     let plain = connect(database.url(), "&ssl-mode=DISABLED").await;
     let wrong = connect(&database.url().replace(":ordinary@", ":wrong@"), "").await.unwrap_err();
-    let helps = "Leave ssl-mode=DISABLED out of the target's url";
+    let helps = "Remove ssl-mode=DISABLED from the target's url";
     assert!(
         wrong.message.contains("Check the user and the password") && !wrong.message.contains(helps),
         "{wrong}"

@@ -67,7 +67,8 @@ pub(crate) async fn check_identity(
         return Ok(());
     }
     Err(Failure::fatal(format!(
-        "table {} is in a publication that publishes the changes of its rows, and has no replica identity: the server refuses to change any. {}",
+        "table {} is in a publication that publishes updates or deletes, but has no replica identity, so \
+         the server refuses to change its rows. {}",
         oncesink_sql::plan::Table::display(table),
         mending.join("; ")
     ))

@@ -150,7 +150,8 @@ impl plan::Table for Table {
             let Some(column) = self.columns.get(*index) else { continue };
             if self.loose.contains(&column.name) {
                 return Err(format!(
-                    "key column {table}.{} has a nondeterministic collation, which takes different texts for one key",
+                    "key column {table}.{} has a nondeterministic collation, which treats different strings \
+                     as the same key",
                     column.name
                 ));
             }
@@ -170,7 +171,8 @@ impl plan::Table for Table {
             if keys.is_empty() { "it has none".to_owned() } else { format!("it has {}", keys.join(", ")) };
         let columns = crate::quote::list(self.names(columns));
         Err(format!(
-            "key = ({}): table {table} has no unique index on exactly these columns, immediate and without a condition ({has}). ALTER TABLE {} ADD PRIMARY KEY ({columns}), or name another key",
+            "key = ({}): table {table} has no unique index on exactly these columns that is neither \
+             deferrable nor partial ({has}). ALTER TABLE {} ADD PRIMARY KEY ({columns}), or name another key",
             wanted.join(", "),
             self.sql()
         ))

@@ -180,7 +180,7 @@ pub(crate) async fn read(
     table.fingerprint = read.into_iter().next().map(|now| now.fingerprint).unwrap_or_default();
     if table.fingerprint.is_empty() {
         return Err(Failure::fatal(format!(
-            "table {} has no columns. ALTER TABLE {} ADD COLUMN .. helps",
+            "table {} has no columns. Add them with ALTER TABLE {} ADD COLUMN ..",
             oncesink_sql::plan::Table::display(&table),
             table.sql()
         ))
@@ -239,7 +239,7 @@ async fn missing(tx: &mut Tx, name: &TableName, section: &str) -> Result<Failure
         None => format!(" on the search_path ({path})"),
     };
     let hint = match similar {
-        Some(similar) => format!("; there is {similar}: names are compared exactly, schemas and all"),
+        Some(similar) => format!("; there is {similar}: names are compared exactly, including the schema"),
         None => String::new(),
     };
     Ok(Failure::fatal(format!(
@@ -254,16 +254,23 @@ fn refuse_unfit(table: &Table, relation: &PgRow, needs: Needs) -> Result<(), Sin
     let persistence: String = relation.try_get("persistence")?;
     let unfit_partition: Option<String> = relation.try_get("unfit_partition")?;
     let what = match (kind.as_str(), persistence.as_str(), unfit_partition) {
-        ("v", _, _) => "is a view; name the table behind it".to_owned(),
+        ("v", _, _) => "is a view; name its underlying table".to_owned(),
         ("m", _, _) => "is a materialized view; name a table".to_owned(),
-        ("f", _, _) => "is a foreign table: its rows are not in the transaction of the offsets; name a table of this server".to_owned(),
+        ("f", _, _) => {
+            "is a foreign table, so its rows are not written in the same transaction as the offsets; name a \
+             table on this server"
+                .to_owned()
+        }
         (_, "u", _) => format!(
             "is unlogged: a crash would empty it and keep the offsets. ALTER TABLE {} SET LOGGED",
             table.sql()
         ),
-        (_, "t", _) => "is a temporary table: it ends with its session; name a permanent one".to_owned(),
+        (_, "t", _) => {
+            "is a temporary table, which is dropped when its session ends; name a permanent one".to_owned()
+        }
         (_, _, Some(partition)) => format!(
-            "has a partition {partition} that is foreign or unlogged: its rows and the offsets would be lost apart. ALTER TABLE {partition} SET LOGGED, or detach it"
+            "has a partition {partition} that is foreign or unlogged: its rows could be lost while the \
+             offsets remain. ALTER TABLE {partition} SET LOGGED, or detach it"
         ),
         _ if !relation.try_get::<bool, _>("reachable")? => {
             let role: String = relation.try_get("role")?;
@@ -290,7 +297,8 @@ fn refuse_forbidden(table: &Table, relation: &PgRow, needs: Needs) -> Result<(),
     for (privilege, granted, rule) in needs.each() {
         if rules.iter().any(|kind| kind == rule) {
             let what = format!(
-                "has a rule on {privilege}; COPY and ON CONFLICT do not go with rules. Replace it by a trigger"
+                "has a rule on {privilege}; COPY and ON CONFLICT do not work with rules. Replace it with a \
+                 trigger"
             );
             return Err(unfit(table, &what));
         }

@@ -17,7 +17,7 @@ const CHUNK_LETTERS: usize = 1000;
 /// No message to the server, and no value in it, may have 1 GiB or more; a larger one ends the session. Some room is left for what a letter takes beside its bytes.
 pub(super) const ROOM: LetterRoom = LetterRoom {
     bytes: (1 << 30) - (64 << 10),
-    limit: "what Postgres takes at once, which cannot be raised",
+    limit: "Postgres's message size limit, which cannot be raised",
 };
 
 /// Keeps them, in statements of bounded size.
@@ -91,7 +91,8 @@ async fn upsert(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<
         .rows_affected();
     if kept != letters.len() as u64 {
         let told = format!(
-            "{table}: took {kept} of {} dead letters; does a trigger or a rule of it drop rows?",
+            "{table}: stored only {kept} of {} dead letters; check whether a trigger or a rule on it drops \
+             rows",
             letters.len()
         );
         let mut failure = Failure::new(Class::SickObject, told);

@@ -85,7 +85,7 @@ struct Watch<'a> {
 impl Watch<'_> {
     async fn look(&mut self) {
         if let Err(failure) = self.end_blockers().await {
-            debug!(%failure, "cannot look for sessions that hold a row");
+            debug!(%failure, "cannot check for sessions that lock an offset row");
         }
     }
 
@@ -105,7 +105,7 @@ impl Watch<'_> {
             let state: Option<String> = blocker.try_get("state")?;
             if ended && self.ended.insert(pid) {
                 self.store.count_ended();
-                warn!(pid, state, "ended a frozen session of this group that held a row");
+                warn!(pid, state, "terminated a frozen session of this group that locked an offset row");
             }
         }
         Ok(())

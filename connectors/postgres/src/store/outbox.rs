@@ -79,7 +79,9 @@ impl OutboxStore for Postgres {
         let hides: bool =
             ask::query_scalar("SELECT row_security_active($1)").bind(&name).fetch_one(tx.sql()).await?;
         let hides = hides.then(|| {
-            format!("{schema}.{table} has row security, which may hide events: give our role BYPASSRLS")
+            format!(
+                "{schema}.{table} has row security, which may hide events: give the relay's role BYPASSRLS"
+            )
         });
         let flaw = storage_of(tx, schema, table).await?.problem(schema, table).or(hides);
         let referrer = "SELECT min(conrelid::regclass::text) FROM pg_catalog.pg_constraint WHERE confrelid = $1::regclass";
@@ -176,8 +178,8 @@ fn column(row: &PgRow) -> Result<Column, sqlx::Error> {
             Some("only points to a large object: store the value itself, as text or bytea".to_owned())
         }
         (_, Some((sequence, true))) => Some(format!(
-            "is not counted one by one, so that a later event may get a lower number. Leave the numbers to the database, and run: ALTER SEQUENCE {sequence} \
-             INCREMENT 1 CACHE 1 NO CYCLE"
+            "does not increase one by one, so a later event may get a lower number. Let the database assign \
+             the numbers, and run: ALTER SEQUENCE {sequence} INCREMENT 1 CACHE 1 NO CYCLE"
         )),
         _ => None,
     };

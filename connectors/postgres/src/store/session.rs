@@ -142,7 +142,8 @@ pub(super) async fn connect(
             let schema: Option<String> = row.try_get("schema")?;
             let Some(schema) = schema else {
                 return Err(Failure::fatal(format!(
-                    "no schema of the search_path is there for this role: GRANT USAGE ON SCHEMA .. TO it, or name one, offsets = \"schema.{DEFAULT_OFFSETS}\""
+                    "no schema in the search_path is available to this role; GRANT USAGE ON SCHEMA .. TO \
+                     it, or name one with offsets = \"schema.{DEFAULT_OFFSETS}\""
                 )));
             };
             Arc::new(Names::new(&DIALECT, &schema, &wanted.table))
@@ -172,20 +173,23 @@ async fn refused(error: sqlx::Error, options: &PgConnectOptions) -> Failure {
     let mut failure = Failure::from(error);
     let remedy = match failure.sql_state.as_deref() {
         Some("28P01") if encryption::has_certificate(options) => {
-            "Check the user and the password in the target's url, or its key password; the server may also compare the role with the name in the \
-             certificate of sslcert"
+            "Check the user and the password in the target's url, or the option password; the server may \
+             also compare the role with the name in the certificate in sslcert"
         }
-        Some("28P01") => "Check the user and the password in the target's url, or its key password",
+        Some("28P01") => "Check the user and the password in the target's url, or the option password",
         Some("28000") if server_message.contains("no encryption") => {
-            "The server may demand TLS: write sslmode=verify-full into the target's url, or let this user in by its pg_hba.conf"
+            "The server may require TLS: add sslmode=verify-full to the target's url, or allow this user in \
+             the server's pg_hba.conf"
         }
         Some("28000") if server_message.contains("certificate") => {
-            "Write sslcert and sslkey into the target's url; the name in the certificate must be the role's, or mapped to it by the server"
+            "Add sslcert and sslkey to the target's url; the name in the certificate must be the role's, or \
+             mapped to it by the server"
         }
         Some("28000") => "Check the user in the target's url, and the server's pg_hba.conf",
         Some("08P01") if server_message.contains("startup parameter") => {
             failure.class = Class::Fatal;
-            "A transaction pooler such as PgBouncer stands in front of the database: write pooler = true into the target"
+            "A transaction pooler such as PgBouncer is in front of the database: set pooler = true in the \
+             target"
         }
         Some("3D000") => "Create it, or name another in the target's url",
         Some("42501") => "GRANT CONNECT ON DATABASE .. TO the role",

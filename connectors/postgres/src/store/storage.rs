@@ -86,11 +86,12 @@ fn unfit(kind: &str, persistence: &str) -> Option<&'static str> {
     match (kind, persistence) {
         ("r" | "p", "p") => None,
         ("r" | "p", "u") => Some(
-            "is UNLOGGED: a crash of the server empties it while the offsets stay; ALTER TABLE .. SET LOGGED helps",
+            "is UNLOGGED: a crash of the server empties it while the offsets remain. Run: ALTER TABLE .. \
+             SET LOGGED",
         ),
-        ("r" | "p", _) => Some("is a temporary table: it ends with its session"),
+        ("r" | "p", _) => Some("is a temporary table, which is dropped when its session ends"),
         ("f", _) => Some("is a foreign table: its rows do not commit together with the offsets"),
         ("v" | "m", _) => Some("is a view; name the table itself"),
-        _ => Some("is no table"),
+        _ => Some("is not a table"),
     }
 }

@@ -110,7 +110,9 @@ pub(super) fn storable(milliseconds: i64) -> Option<i64> {
 /// error still has a class of its own.
 pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
     if tx.depth() != 1 {
-        return Err(Failure::fatal("the connector left a transaction of its own open inside ours"));
+        return Err(Failure::fatal(
+            "the connector left a transaction of its own open inside the sink's transaction",
+        ));
     }
     let guard = format!("RELEASE SAVEPOINT {}; SET CONSTRAINTS ALL IMMEDIATE", tx.savepoint);
     let guarded = match tx.sql().execute(&*guard).await {
@@ -123,7 +125,7 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
 /// What a statement of ours finds that the connector did to the transaction.
 pub(super) fn of_the_connector(mut failure: Failure) -> Failure {
     let broken = match failure.sql_state.as_deref() {
-        Some("25P02") => Some("the connector swallowed an error of a statement and went on"),
+        Some("25P02") => Some("the connector swallowed an error of a statement and continued"),
         Some("25P01" | "3B001") => Some("the connector ended the transaction by itself (COMMIT or ROLLBACK)"),
         _ => None,
     };
@@ -137,7 +139,8 @@ pub(super) fn of_the_connector(mut failure: Failure) -> Failure {
 /// Sends COMMIT, once. Only the server's own verdicts count as rolled back; everything else is in doubt.
 pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
     if tx.depth() != 1 {
-        let failure = Failure::fatal("the connector left a transaction of its own open inside ours");
+        let failure =
+            Failure::fatal("the connector left a transaction of its own open inside the sink's transaction");
         return Err(CommitFailure::InDoubt(failure));
     }
     match Manager::commit(tx.sql()).await {

@@ -73,7 +73,8 @@ pub fn check_url(url: &str) -> Result<(), String> {
     for url in hosts::each(&checked(url, false)?) {
         PgConnectOptions::from_str(&url).map_err(|_| {
             format!(
-                "this is not of the form postgres://user@host:port/database?sslmode=..., of several servers postgres://user@host:port,host:port/database; {}",
+                "this is not of the form postgres://user@host:port/database?sslmode=... or, for several \
+                 servers, postgres://user@host:port,host:port/database; {}",
                 address::CURE
             )
         })?;
@@ -89,7 +90,8 @@ pub(super) fn settings(config: &PostgresConfig) -> Result<Vec<(String, String)>,
     let options = given.as_ref().and_then(PgConnectOptions::get_options).unwrap_or_default();
     listed(options).ok_or_else(|| {
         Failure::fatal(
-            "the url's options are not of the form -c name=value, and nothing else passes a pooler",
+            "the url's options are not of the form -c name=value, which is the only form supported with a \
+             pooler",
         )
     })
 }
@@ -117,7 +119,10 @@ fn listed(options: &str) -> Option<Vec<(String, String)>> {
 /// The URL without what is ours to read, behind a pooler also without the settings of a session; refuses what nobody would read.
 fn checked(url: &str, pooler: bool) -> Result<String, String> {
     if address::is_cut(url, |name| is_setting(name) || KNOWN.contains(&name)) {
-        return Err(format!("the url ends a name or a password too early: {}", address::CURE));
+        return Err(format!(
+            "the user name or password in the url contains an unescaped character: {}",
+            address::CURE
+        ));
     }
     let Some((address, query)) = url.split_once('?') else { return Ok(url.to_owned()) };
     let mut left = Vec::new();
@@ -125,16 +130,21 @@ fn checked(url: &str, pooler: bool) -> Result<String, String> {
         let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
         let is_setting = is_setting(name);
         if !is_setting && !KNOWN.contains(&name) {
-            return Err(format!("the url has an unknown parameter {name:?}; known are {}", KNOWN.join(", ")));
+            return Err(format!(
+                "the url has an unknown parameter {name:?}; expected one of: {}",
+                KNOWN.join(", ")
+            ));
         }
         if matches!(name, "host" | "hostaddr" | "port") && value.contains(',') {
             return Err(format!(
-                "the url names several servers by its parameter {name:?}; write them in front of the database: postgres://user@host:port,host:port/database"
+                "the url lists several servers in its parameter {name:?}; list them before the database \
+                 name instead: postgres://user@host:port,host:port/database"
             ));
         }
         if name == SESSION && !WRITING.contains(&value) {
             return Err(format!(
-                "the url asks for sessions that may not write; leave {SESSION} out: of several servers the one is used that takes writes"
+                "the url asks for sessions that may be read-only; remove {SESSION}. When several servers \
+                 are listed, the one that accepts writes is used"
             ));
         }
         if name != SESSION && !(pooler && is_setting) {

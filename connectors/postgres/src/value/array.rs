@@ -126,5 +126,5 @@ impl Writer<'_> {
 }
 
 fn not_rectangular() -> Fault {
-    Fault::new(Reason::WrongType, "an array of arrays that are not all of one length")
+    Fault::new(Reason::WrongType, "an array of arrays that differ in length")
 }

@@ -10,7 +10,7 @@ pub(super) fn exactly(text: &str, length: Option<u32>, out: &mut Vec<u8>) -> Res
     match length {
         Some(length) if text.len() > length as usize => Err(too_long()),
         Some(length) if text.len() < length as usize => {
-            Err(Fault::new(Reason::WrongType, "a string of fewer bits than the column has"))
+            Err(Fault::new(Reason::WrongType, "a string with fewer bits than the column"))
         }
         _ => encode(text, out),
     }
@@ -23,7 +23,7 @@ pub(super) fn at_most(text: &str, limit: Option<u32>, out: &mut Vec<u8>) -> Resu
 
 fn encode(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
     if !text.bytes().all(|digit| matches!(digit, b'0' | b'1')) {
-        return Err(Fault::new(Reason::WrongType, "a string of other characters than 0 and 1"));
+        return Err(Fault::new(Reason::WrongType, "a string with characters other than 0 and 1"));
     }
     out.extend_from_slice(&(text.len() as i32).to_be_bytes());
     for eight in text.as_bytes().chunks(8) {
@@ -34,5 +34,5 @@ fn encode(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
 }
 
 fn too_long() -> Fault {
-    Fault::new(Reason::TooLong, "a string of more bits than the column has")
+    Fault::new(Reason::TooLong, "a string with more bits than the column")
 }

@@ -30,9 +30,11 @@ pub(super) fn encode(text: &str, bounds: IntervalBounds, out: &mut Vec<u8>) -> R
     let interval = read.map_err(|wrong| match wrong {
         Wrong::Form => Fault::new(
             Reason::NotATime,
-            "a string that is no interval of the form P1DT2H3M4.5S or \"1 day 02:03:04.5\"",
+            "a string that is not an interval of the form P1DT2H3M4.5S or \"1 day 02:03:04.5\"",
         ),
-        Wrong::Fraction => Fault::new(Reason::Inexact, "an interval with more than six digits of a second"),
+        Wrong::Fraction => {
+            Fault::new(Reason::Inexact, "an interval with more than six fractional digits in its seconds")
+        }
     })?;
     interval.check(bounds)?;
     let range = |_| Fault::new(Reason::OutOfRange, "an interval out of range");

@@ -33,7 +33,7 @@ pub(crate) fn encode(sort: &Type, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>
             out.extend_from_slice(bytes);
             Ok(())
         }
-        (Cell::Bytes(_), _) => Err(Fault::new(Reason::WrongType, "a value that is no JSON")),
+        (Cell::Bytes(_), _) => Err(Fault::new(Reason::WrongType, "a value that is not JSON")),
     }
 }
 

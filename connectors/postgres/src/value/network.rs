@@ -26,7 +26,7 @@ pub(super) fn cidr(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
         IpAddr::V6(address) => u128::from(address).checked_shl(bits.into()).unwrap_or(0) != 0,
     };
     if beyond {
-        return Err(Fault::new(Reason::WrongType, "an address with bits beyond its network"));
+        return Err(Fault::new(Reason::WrongType, "an address with bits set outside its netmask"));
     }
     append(address, bits, true, out);
     Ok(())
@@ -61,12 +61,12 @@ fn append(address: IpAddr, bits: u8, network: bool, out: &mut Vec<u8>) {
 }
 
 fn no_address() -> Fault {
-    Fault::new(Reason::WrongType, "a string that is no address such as 192.0.2.1/24 or 2001:db8::/32")
+    Fault::new(Reason::WrongType, "a string that is not an address such as 192.0.2.1/24 or 2001:db8::/32")
 }
 
 /// The address of a card, of so many bytes: pairs of digits between colons or hyphens, fours between dots, or all digits together.
 pub(super) fn mac<const BYTES: usize>(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
-    let wrong = || Fault::new(Reason::WrongType, "a string that is no address such as 08:00:2b:01:02:03");
+    let wrong = || Fault::new(Reason::WrongType, "a string that is not an address such as 08:00:2b:01:02:03");
     let (separator, width) = match text.bytes().find(|byte| !byte.is_ascii_hexdigit()) {
         None => (None, 2 * BYTES),
         Some(separator @ (b':' | b'-')) => (Some(separator), 2),

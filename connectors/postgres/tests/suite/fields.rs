@@ -36,7 +36,7 @@ async fn an_unknown_field_can_be_ignored() {
     let many = format!(r#"{{"id":1,{}}}"#, many.join(","));
     let bad = fixture.bad(config, &[r#"{"id":1,"x":1,"x":2}"#, &many]).await;
     assert!(bad.iter().all(|bad| bad.reason == Reason::InvalidJson), "{bad:?}");
-    assert!(bad[1].message.contains("field \"x0\" stands in the object twice"), "{}", bad[1].message);
+    assert!(bad[1].message.contains("field \"x0\" occurs twice in the object"), "{}", bad[1].message);
 }
 
 #[tokio::test]
@@ -100,7 +100,7 @@ async fn missing_and_null_are_told_apart() {
     );
     assert!(bad.iter().all(|bad| bad.sql_state.as_deref() == Some("23502")), "{bad:?}");
     assert!(bad[0].message.contains("is missing"), "{}", bad[0].message);
-    assert!(bad[1].message.contains("id integer is NOT NULL, the field is null"), "{}", bad[1].message);
+    assert!(bad[1].message.contains("id integer is NOT NULL, but the field is null"), "{}", bad[1].message);
 }
 
 #[tokio::test]

@@ -27,7 +27,7 @@ async fn unfit_tables_are_refused_by_name() {
             r#"Create it, or name another in [sinks.<name>.table] table = "schema.table""#.to_owned(),
         ),
         ("lonely_orders", format!(r#"there is {schema}."Lonely_Orders": names are compared exactly"#)),
-        ("a_view", "is a view; name the table behind it".to_owned()),
+        ("a_view", "is a view; name its underlying table".to_owned()),
         ("a_matview", "is a materialized view".to_owned()),
         (
             "unlogged",

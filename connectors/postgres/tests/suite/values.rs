@@ -63,7 +63,7 @@ async fn what_would_be_altered_is_bad() {
     assert_eq!(
         bad[9].message,
         format!(
-            "field \"amount\": a string that is no number does not fit column {schema}.t.amount numeric(12,2)"
+            "field \"amount\": a string that is not a number does not fit column {schema}.t.amount numeric(12,2)"
         )
     );
     assert_eq!(fixture.schema.count("t").await, 0);

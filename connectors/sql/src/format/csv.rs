@@ -23,14 +23,20 @@ impl Csv {
     /// The error is for people.
     pub(crate) fn new(fields: Vec<String>, delimiter: Option<&str>) -> Result<Self, String> {
         if fields.is_empty() {
-            return Err("format = \"csv\" needs the names of a line's values, in their order; write for instance fields = [\"id\", \"name\"]".to_owned());
+            return Err(
+                "format = \"csv\" needs the names of the values in a line, in order; write for instance \
+                 fields = [\"id\", \"name\"]"
+                    .to_owned(),
+            );
         }
         if let Some((_, name)) = fields.iter().enumerate().find(|(nth, name)| fields[..*nth].contains(name)) {
-            return Err(format!("fields names {name:?} twice; give each value a name of its own"));
+            return Err(format!("fields lists {name:?} twice; give each value a unique name"));
         }
         match delimiter.unwrap_or(",").parse() {
             Ok('"' | '\r' | '\n') | Err(_) => {
-                Err("delimiter is one character, but no quote and no line break; a tab is \"\\t\"".to_owned())
+                Err("delimiter must be one character other than a quote or a line break; write a tab as \
+                     \"\\t\""
+                    .to_owned())
             }
             Ok(delimiter) => Ok(Self { fields, delimiter }),
         }
@@ -79,12 +85,17 @@ impl Csv {
             let behind =
                 rest.strip_prefix("\r\n").or(rest.strip_prefix(LINE_ENDS)).or(rest.is_empty().then_some(""));
             *rest = behind.ok_or_else(|| {
-                format!("has no delimiter = {:?} behind the closing quote of value {nth}; a quote within quotes is written twice", self.delimiter.to_string())
+                format!(
+                    "has no delimiter = {:?} after the closing quote of value {nth}; a quote inside a \
+                     quoted value must be doubled",
+                    self.delimiter.to_string()
+                )
             })?;
             return Ok(line);
         }
         Err(format!(
-            "has more values than the {} of fields; a value with the delimiter in it stands in quotes",
+            "has more values than the {} listed in fields; a value that contains the delimiter must be \
+             quoted",
             self.fields.len()
         ))
     }
@@ -94,7 +105,7 @@ impl Csv {
             let (value, behind) =
                 rest.split_at(rest.find([self.delimiter, '\r', '\n']).unwrap_or(rest.len()));
             if value.trim_start().starts_with('"') {
-                return Err("a blank before the opening quote");
+                return Err("a space before the opening quote");
             }
             *rest = behind;
             return Ok((!value.is_empty()).then_some(value.into()));
@@ -119,7 +130,7 @@ impl Csv {
                 .into_iter()
                 .find(|other| !other.starts_with(self.delimiter) && count(other) + 1 == wanted);
             let cure = other.map(|other| format!("; delimiter = {other:?} would fit")).unwrap_or_default();
-            return Err(format!("has {found} of the {wanted} values of fields{cure}"));
+            return Err(format!("has {found} of the {wanted} values listed in fields{cure}"));
         }
         self.no_header(&line, skips).map(|()| line)
     }
@@ -136,9 +147,13 @@ impl Csv {
         match line.iter().zip(&self.fields).all(|(value, name)| is(value, name)) {
             true if skips => Ok(()),
             true => Err(format!(
-                "is a header; pass over it by a first section with mode = \"skip\" and when = {{ \"value.{first}\" = \"{first}\" }}, spelled as in the header"
+                "is a header; to skip it, add a first table mapping with mode = \"skip\" and when = {{ \
+                 \"value.{first}\" = \"{first}\" }}, spelled as in the header"
             )),
-            false => Err("is a header in another order than fields; write them in its order".to_owned()),
+            false => {
+                Err("is a header whose order differs from fields; list the fields in the header's order"
+                    .to_owned())
+            }
         }
     }
 
@@ -179,13 +194,16 @@ mod tests {
     fn what_could_be_misread_is_refused_with_its_place() {
         for (text, expected) in [
             ("", "row 1 of the CSV has 1 of the 2 values"),
-            ("1,a\n2;b", "row 2 of the CSV has 1 of the 2 values of fields; delimiter = \";\" would fit"),
+            (
+                "1,a\n2;b",
+                "row 2 of the CSV has 1 of the 2 values listed in fields; delimiter = \";\" would fit",
+            ),
             ("1,a,", "more values than the 2"),
             ("1,\"a", "a quote that is not closed in value 2"),
-            ("1,\"a\\\"b\"", "behind the closing quote of value 2"),
-            ("1, \"a\"", "a blank before the opening quote in value 2"),
-            ("ID, Note\n1,a", "is a header; pass over it"),
-            ("note,id\na,1", "is a header in another order"),
+            ("1,\"a\\\"b\"", "after the closing quote of value 2"),
+            ("1, \"a\"", "a space before the opening quote in value 2"),
+            ("ID, Note\n1,a", "is a header; to skip it"),
+            ("note,id\na,1", "is a header whose order"),
         ] {
             let message = read(text, ",").unwrap_err();
             assert!(

@@ -39,7 +39,9 @@ impl<'b> Event<'b> {
             return Self::of(field("op").unwrap_or_default(), row);
         }
         if field("iodebeziumop").is_some() && field("specversion").is_some() {
-            let message = "a change event of Debezium's CloudEvents converter, which is not read; give the source another converter. Without format, rows = \"value.data.after\" reads its inserts";
+            let message = "a change event from Debezium's CloudEvents converter, which is not supported; configure \
+                 another converter on the source connector. To read only its inserts, remove format and set \
+                 rows = \"value.data.after\"";
             return Err((Reason::Rejected, message.to_owned()));
         }
         let row = || value.node.clone();
@@ -68,14 +70,15 @@ impl<'b> Event<'b> {
             "\"c\"" | "\"r\"" | "\"u\"" => match row("after")? {
                 Some(after) if after.raw.starts_with('{') => Ok(Self::Row(after)),
                 Some(after) if after.raw.starts_with('"') => malformed(
-                    "whose after is a string, as MongoDB's are: let the source flatten them (ExtractNewDocumentState)",
+                    "whose after field is a string, as with MongoDB; flatten the events in the source \
+                     connector (ExtractNewDocumentState)",
                 ),
-                _ => malformed("without a row in after"),
+                _ => malformed("without a row in its after field"),
             },
             "\"d\"" => Ok(Self::Delete(row("before")?)),
             "\"t\"" => Ok(Self::Truncate),
             "\"m\"" => Ok(Self::Other),
-            _ => malformed("whose op is none of c, r, u, d, t and m"),
+            _ => malformed("whose op is not c, r, u, d, t or m"),
         }
     }
 }

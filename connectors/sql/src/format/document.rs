@@ -196,8 +196,8 @@ pub(crate) fn may_be_envelope(bytes: &[u8]) -> bool {
 /// A value that begins as those of a schema registry do: a zero, and the four bytes of a schema's id.
 fn of_registry(bytes: &[u8], id: u32) -> Refusal {
     let message = format!(
-        "no plain JSON: it begins with the id of a schema ({id}), as Avro, Protobuf and JSON Schema do with a schema registry, and no schema \
-         registry is configured; write its url in [schema_registry]"
+        "not plain JSON: it begins with a schema id ({id}), as Avro, Protobuf and JSON Schema records do, \
+         but no schema registry is configured; set url in [schema_registry]"
     );
     (json::utf8(bytes).map_or(Reason::InvalidUtf8, |_| Reason::InvalidJson), message)
 }

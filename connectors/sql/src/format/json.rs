@@ -70,7 +70,7 @@ impl<'b> Visitor<'b> for Fields {
 }
 
 pub(crate) fn twice(name: &str) -> Refusal {
-    (Reason::InvalidJson, format!("field {} stands in the object twice", names::field(name)))
+    (Reason::InvalidJson, format!("field {} occurs twice in the object", names::field(name)))
 }
 
 /// Refuses a name that stands there twice: which of the two values counts would be a guess.

@@ -39,7 +39,7 @@ impl Output {
             return Ok(());
         }
         Err(invalid(format!(
-            "it unfolds to more than {} bytes, out of all proportion to its size",
+            "it expands to more than {} bytes, which is too much for a record of its size",
             self.limit
         )))
     }
@@ -88,7 +88,7 @@ impl Output {
     /// Rewrites the value from `start` on as it stands in a document: for the leaves below a [`Schema::document`], which has no word on them.
     pub(crate) fn explain(&mut self, start: usize, schema: &Schema) -> Result<(), Refusal> {
         let text = crate::plan::in_document(self.between(start, self.len())?, Some(schema))
-            .map_err(|fault| (fault.reason, format!("{} does not fit into a document", fault.what)))?
+            .map_err(|fault| (fault.reason, format!("{} cannot be stored in a JSON document", fault.what)))?
             .into_owned();
         self.text.truncate(start);
         self.raw(&text);

@@ -112,8 +112,7 @@ impl Kind {
 impl Schema {
     /// Reads the member `schema`; none where it has none of Connect's types, and so is somebody's own field.
     pub(crate) fn read(raw: &str) -> Result<Option<Arc<Self>>, Refusal> {
-        let refused =
-            |what: &str| (Reason::InvalidJson, format!("the schema in front of the payload {what}"));
+        let refused = |what: &str| (Reason::InvalidJson, format!("the schema in the envelope {what}"));
         let tree: Value = serde_json::from_str(raw).map_err(|_| refused("cannot be read"))?;
         if type_of(&tree).is_none() {
             return Ok(None);
@@ -226,7 +225,7 @@ impl Schema {
             "time.MicroDuration" => (Kind::Duration(Microseconds), Type::Span),
             "time.NanoDuration" => (Kind::Duration(Nanoseconds), Type::Span),
             "data.Bits" => {
-                let length = parameter("length").parse().map_err(|_| "has bits without a length")?;
+                let length = parameter("length").parse().map_err(|_| "has a Bits type without a length")?;
                 (Kind::Bits(length), Type::Bits(length))
             }
             "data.Json" => (Kind::Json, Type::Document),

@@ -41,7 +41,7 @@ impl Texts<'_> {
 
     fn json<'b>(&self, bytes: &[u8], values: &mut Envelopes<'b>) -> Result<&'b str, Refusal> {
         let text = json::utf8(bytes)
-            .map_err(|(reason, why)| (reason, format!("{why}; let the producer write UTF-8")))?;
+            .map_err(|(reason, why)| (reason, format!("{why}; configure the producer to write UTF-8")))?;
         let out = &mut values.decoders.out;
         match self.text {
             Text::Csv(csv) => csv.json(text, self.skips, out)?,

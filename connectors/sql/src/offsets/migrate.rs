@@ -43,7 +43,7 @@ pub async fn apply<S: SqlStore>(
         }
         failure.class = Class::Fatal;
         failure.context(&format!(
-            "creating {} and the tables beside it (let a DBA apply what this shows: {})",
+            "creating {} and its companion tables (a DBA can apply the SQL printed by: {})",
             names.display(),
             oncesink_engine::command_hints::command("migrate --print")
         ))
@@ -112,7 +112,10 @@ async fn make_room<T: SqlTransaction>(
         },
     };
     let Some(old) = names.before.clone() else {
-        return Err(Failure::fatal(format!("{} is too long a name to be renamed", names.display())));
+        return Err(Failure::fatal(format!(
+            "{} cannot be renamed because the new name would be too long",
+            names.display()
+        )));
     };
     if present == Present::Recipe {
         if exists(transaction, &old).await? {
@@ -162,7 +165,8 @@ async fn copy<S: SqlStore>(
 pub fn cut_off(names: &Names, applied: &[i32]) -> Option<String> {
     applied.contains(&ADOPTING).then(|| {
         format!(
-            "{}: taking over the table of the three-column recipe was cut off, its rows are not copied yet. Run again: {}",
+            "{}: adopting the three-column offsets table was interrupted before its rows were copied. Run \
+             again: {}",
             names.display(),
             oncesink_engine::command_hints::command("migrate --adopt next|processed --group G")
         )

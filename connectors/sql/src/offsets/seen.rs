@@ -143,7 +143,10 @@ impl<S: SeenTable> SeenIds<S::Tx> for SqlSeen<'_, S> {
             Ok(took) if took == new.len() as u64 => Ok(true),
             Ok(took) => Err(Failure::new(
                 Class::SickObject,
-                format!("{TABLE} took {took} of {} ids; does a trigger of it drop rows?", new.len()),
+                format!(
+                    "{TABLE} stored only {took} of {} ids; check whether a trigger on it drops rows",
+                    new.len()
+                ),
             )),
             Err(failure) if failure.data.as_ref().is_some_and(|data| data.reason == Reason::Unique) => {
                 Ok(false)
@@ -264,5 +267,5 @@ async fn not_ours<S: SeenTable>(transaction: &mut S::Transaction) -> Result<Opti
         None => return Ok(None),
     };
     let print = oncesink_engine::command_hints::command("migrate --print");
-    Ok(Some(format!("{shown} lacks {lacks}. Make it as this shows: {print}")))
+    Ok(Some(format!("{shown} lacks {lacks}. Create it with the SQL printed by: {print}")))
 }

@@ -237,7 +237,7 @@ impl Row {
     pub(super) fn maybe_small(&self, column: usize) -> Result<Option<i32>, Failure> {
         let number = self.maybe_int(column)?;
         number
-            .map(|number| i32::try_from(number).map_err(|_| unexpected(column, "so large a number", None)))
+            .map(|number| i32::try_from(number).map_err(|_| unexpected(column, "a number this large", None)))
             .transpose()
     }
 
@@ -285,7 +285,7 @@ fn unexpected(column: usize, wanted: &str, found: Option<&Cell>) -> Failure {
     let number = column + 1;
     Failure::new(
         Class::SickObject,
-        format!("an answer from our own tables has {found} as value {number}, not {wanted}"),
+        format!("a query on oncesink's own tables returned {found} in column {number}, instead of {wanted}"),
     )
 }
 

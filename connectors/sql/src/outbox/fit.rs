@@ -111,7 +111,7 @@ impl<'c> Fit<'c> {
     }
 
     fn key(&self, key: &str, name: &str) -> String {
-        format!("write columns.{key} = {name:?} in [relays.{}]", self.relay)
+        format!("set columns.{key} = {name:?} in [relays.{}]", self.relay)
     }
 
     /// `usual` are other names of such a column.
@@ -121,11 +121,14 @@ impl<'c> Fit<'c> {
             let names: Vec<&str> = self.all.iter().map(|column| column.name.as_str()).collect();
             let meant = usual.iter().copied().find(|usual| names.contains(usual));
             let cure = match meant {
-                Some(meant) => format!("if it is {meant:?}, {}", self.key(key, meant)),
-                None => format!("{}, with one of {}", self.key(key, "..."), names.join(", ")),
+                Some(meant) => format!("if you meant {meant:?}, {}", self.key(key, meant)),
+                None => format!("{}, using one of {}", self.key(key, "..."), names.join(", ")),
             };
-            let or_none =
-                if ["aggregate_id", "payload"].contains(&key) { "" } else { " (\"\" where there is none)" };
+            let or_none = if ["aggregate_id", "payload"].contains(&key) {
+                ""
+            } else {
+                " (\"\" if there is no such column)"
+            };
             self.problems.push(format!("has no column {name:?}: {cure}{or_none}"));
         }
         found
@@ -142,13 +145,18 @@ impl<'c> Fit<'c> {
         let problem = match (self.find(name), other) {
             (Some(id), _) if id.is_counter => {
                 format!(
-                    "counts its event ids ({name:?}), and would give them again after a failover. Name a random one, as made by: {add}"
+                    "uses a counter for its event ids ({name:?}), which could repeat ids after a failover. \
+                     Use a column with random ids, such as the one added by: {add}"
                 )
             }
             (Some(id), _) if id.is_nullable => format!("allows events without an id: make {name:?} NOT NULL"),
             (Some(id), _) => return Some(id),
             (None, Some(id)) => {
-                format!("has no column {name:?}: if it is {:?}, {}", id.name, self.key("event_id", &id.name))
+                format!(
+                    "has no column {name:?}: if you meant {:?}, {}",
+                    id.name,
+                    self.key("event_id", &id.name)
+                )
             }
             (None, None) => format!("has no column {name:?}: {}, or run: {add}", self.key("event_id", "...")),
         };
@@ -167,7 +175,8 @@ impl<'c> Fit<'c> {
         let (table, quoted) = (&tables.outbox, (dialect::<S>().quote)(name));
         let problem = match (self.find(name), self.all.iter().find(|column| column.is_counter)) {
             (Some(column), _) if !column.is_counter || column.is_nullable => format!(
-                "does not count {name:?} up by itself, NOT NULL, so that it tells no order: {} for a new column",
+                "cannot order events by {name:?}, which is not an auto-incrementing NOT NULL column: {} to \
+                 use a new column",
                 self.key("position", "relay_position")
             ),
             (Some(column @ Column { index: Some(index), .. }), _) => return Some((column, index)),
@@ -182,7 +191,7 @@ impl<'c> Fit<'c> {
                 // The trigger needs the right names of all other columns.
                 let id = id.filter(|_| self.problems.is_empty());
                 format!(
-                    "has no column {name:?}, by which events go out in order. Run: {};{}{}",
+                    "has no column {name:?}, which determines the order of events. Run: {};{}{}",
                     add.replace("@table@", table).replace("@position@", &quoted),
                     time.map(|time| renumber::<S>(tables, &quoted, time)).unwrap_or_default(),
                     id.map(|id| self.trigger_advice::<S>(tables, &quoted, id)).unwrap_or_default()
@@ -236,7 +245,8 @@ fn renumber<S: OutboxStore>(tables: &Tables, position: &str, time: &Column) -> S
         .replace("@position@", position)
         .replace("@numbers@", &numbers);
     format!(
-        " That numbers the rows of now as they are stored; to have them go out by {} (those of one time in any order), run before the relay starts: {update};",
+        " That numbers the existing rows in storage order. To publish them in the order of {} instead (rows \
+         with the same time in any order), run this before the relay starts: {update};",
         time.name
     )
 }

@@ -135,8 +135,9 @@ impl<S: OutboxStore> Published<S> {
         match (row.text(0)?, row.text(1)?) {
             (other, _) if other != name => Err(self.taken(&other, relays)),
             (_, other) if other != shown => Err(Failure::fatal(format!(
-                "relay {name} has the outbox {other}; another outbox needs a relay of another name. If that table was renamed, run: UPDATE {relays} SET outbox = \
-                 {outbox} WHERE relay = {relay}"
+                "relay {name} already belongs to the outbox {other}; a different outbox needs a relay with \
+                 a different name. If that table was renamed, run: UPDATE {relays} SET outbox = {outbox} \
+                 WHERE relay = {relay}"
             ))),
             _ => row.token(2).map(Some),
         }
@@ -162,8 +163,9 @@ impl<S: OutboxStore> Published<S> {
     fn taken(&self, other: &str, relays: &str) -> Failure {
         let shown = self.tables.shown();
         Failure::fatal(format!(
-            "{shown} is the outbox of relay {other}, and two relays would publish its events twice. To rename that relay, stop it, see that its status \
-             shows a lag of 0, and run: DELETE FROM {relays} WHERE outbox = {}",
+            "{shown} is the outbox of relay {other}, and two relays would publish its events twice. To \
+             rename that relay, stop it, check that its status shows a lag of 0, and run: DELETE FROM \
+             {relays} WHERE outbox = {}",
             Self::literal(&shown)
         ))
     }
@@ -178,8 +180,9 @@ impl<S: OutboxStore> Published<S> {
             let marked = format!("SELECT 1 FROM {table} WHERE lower({value}) NOT IN ({UNMARKED}) LIMIT 1");
             if !S::ask(tx, &marked).await?.is_empty() {
                 return Err(unfit(format!(
-                    "{} has rows that {:?} seems to mark as published, and a relay publishes every row. Remove those that are published. If all that are left \
-                     wait, whatever that column says, confirm it by: {};",
+                    "{} has rows that {:?} seems to mark as published, but a relay publishes every row. \
+                     Delete the rows that are already published. If all remaining rows should be published \
+                     regardless of that column, confirm it with: {};",
                     self.tables.shown(),
                     column.name,
                     self.enlisting()
@@ -197,7 +200,8 @@ impl<S: OutboxStore> Published<S> {
             && !self.present(tx, entries).await?.is_empty()
         {
             return Err(unfit(format!(
-                "rows of {} stay although they are deleted, and would be published again: remove the trigger, rule or policy that keeps them",
+                "rows of {} remain after they are deleted, and would be published again; remove the \
+                 trigger, rule or policy that keeps them",
                 self.tables.shown()
             )));
         }
@@ -266,7 +270,8 @@ impl<S: OutboxStore> Outbox<S> for Published<S> {
     fn remarks(&self) -> Vec<String> {
         let others: Vec<&str> = self.table.others.iter().map(|column| column.name.as_str()).collect();
         let lost = format!(
-            "every row is published and deleted, whatever these columns say, and they go nowhere: {}",
+            "every row is published and deleted regardless of these columns, whose values are not \
+             published: {}",
             others.join(", ")
         );
         let deleted = format!(
@@ -298,7 +303,8 @@ impl<S: OutboxStore> Outbox<S> for Published<S> {
         );
         let gone = || {
             unfit(format!(
-                "its row in {relays} is gone, so that another relay may have the outbox: put the row back"
+                "its row in {relays} is gone, so another relay may have taken over the outbox; restore the \
+                 row"
             ))
         };
         S::ask(tx, &question).await?.pop().ok_or_else(gone)?.maybe_int(0)
@@ -328,7 +334,7 @@ impl<S: OutboxStore> Outbox<S> for Published<S> {
         let row = S::ask(tx, &question)
             .await?
             .pop()
-            .ok_or_else(|| unfit("a count without an answer".to_owned()))?;
+            .ok_or_else(|| unfit("counting the outbox returned no row".to_owned()))?;
         let positions = row.maybe_int(1)?.zip(row.maybe_int(2)?);
         Ok(Backlog { events: row.int(0)?, positions, age_ms: row.maybe_int(3)?, dead: row.int(4)? })
     }

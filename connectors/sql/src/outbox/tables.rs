@@ -64,7 +64,7 @@ impl Tables {
             return Err(unfit(match (failure.sql_state.as_deref(), ours) {
                 (Some("42P01" | "42S02"), Some(table)) => bookkeeping::no_table(&names.shown(table)),
                 (Some("42P01" | "42S02"), None) => {
-                    format!("{}: no such table; the key outbox names it", self.shown())
+                    format!("{}: no such table; check the option outbox", self.shown())
                 }
                 (Some("42501" | "42000"), _) => {
                     format!("{}. Run: {}", failure.message, self.grants(&account).join(" "))

@@ -201,7 +201,7 @@ fn add(there: &mut Vec<String>, name: &str) {
 /// `customer has id, name, address; did you mean name?`
 fn has(place: &str, there: &[String], wanted: Option<&String>) -> String {
     if there.is_empty() {
-        return format!("{} has none", names::kept(place));
+        return format!("{} has no fields", names::kept(place));
     }
     let near = wanted.and_then(|wanted| nearest(wanted, there.iter().map(String::as_str)));
     let near = near.map(|near| format!("; did you mean {near}?")).unwrap_or_default();

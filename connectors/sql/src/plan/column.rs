@@ -188,7 +188,8 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
         match accepted.first() {
             None => Ok(()),
             Some(name) => Err(format!(
-                "accept_unique_indexes = [{name:?}]: on this database only the index of the key decides which row is met, so there is nothing to accept; leave the key out"
+                "accept_unique_indexes = [{name:?}] has no effect on this database, where only the key's \
+                 index decides which row is matched; remove this option"
             )),
         }
     }

@@ -74,26 +74,28 @@ pub(super) fn rules(config: &TableConfig, implied: bool) -> Result<(), String> {
     let (mode, rules) = (config.mode.name(), capability::rules(config.mode));
     if rules.delete == Goes::Must && config.delete.is_none() && !implied {
         return Err(format!(
-            "mode = {mode:?} needs a word on records without a value; write delete = \"tombstone\" (they delete the row with their key) or delete = \"none\" (they are skipped)"
+            "mode = {mode:?} needs the option delete, for tombstones (records without a value); set delete \
+             = \"tombstone\" to delete the row with their key, or delete = \"none\" to skip them"
         ));
     }
     if rules.key == Goes::Not && !config.key.is_empty() {
         return Err(format!(
-            "mode = {mode:?} takes no key: every record becomes a row; write mode = \"upsert\", or leave key out"
+            "mode = {mode:?} takes no key, because every record becomes a row; set mode = \"upsert\", or \
+             remove key"
         ));
     }
     if config.key.is_empty() && config.key_from.is_some() && !rules.folds {
-        return Err("key_from without key: name the key columns".to_owned());
+        return Err("key_from without key: set key to the key columns".to_owned());
     }
     if rules.tombstone == Goes::Not && config.delete == Some(Delete::Tombstone) {
         return Err(format!(
-            "delete = \"tombstone\" goes with {}; with mode = {mode:?} write \"none\", or leave it out",
+            "delete = \"tombstone\" requires {}; with mode = {mode:?}, set it to \"none\" or remove it",
             modes_with(|rules| rules.tombstone)
         ));
     }
     if rules.accept_unique_indexes == Goes::Not && !config.accept_unique_indexes.is_empty() {
         return Err(format!(
-            "accept_unique_indexes goes with {}; with mode = {mode:?} leave it out",
+            "accept_unique_indexes requires {}; with mode = {mode:?}, remove it",
             modes_with(|rules| rules.accept_unique_indexes)
         ));
     }
@@ -167,7 +169,9 @@ impl<'de> Deserialize<'de> for Delete {
         match name.as_str() {
             "none" => Ok(Self::None),
             "tombstone" => Ok(Self::Tombstone),
-            _ => Err(de::Error::custom(format!("unknown delete {name:?}; known: \"none\", \"tombstone\""))),
+            _ => Err(de::Error::custom(format!(
+                "unknown delete {name:?}; expected one of: \"none\", \"tombstone\""
+            ))),
         }
     }
 }
@@ -294,36 +298,36 @@ mod tests {
                 r#"{"mode":"replace","rows":"value.lines"}"#,
                 "needs the columns that the rows of one record share",
             ),
-            (r#"{"sql":"CALL p()","table":"t"}"#, "sql says all that is done"),
-            (r#"{"mode":"insert","columns":{"a":{"add":true}}}"#, "add goes with"),
-            (r#"{"newer":"v","columns":{"a":{"add":true}}}"#, "add and newer exclude each other"),
-            (r#"{"when":{"value":{"type":"paid"}}}"#, "a place stands in quotes"),
-            (r#"{"format":"debezium","when":{"value.after.a":5}}"#, "would miss the events"),
-            (r#"{"format":"debezium","sql":"CALL p(:a)"}"#, "would run for a delete"),
-            (r#"{"format":"debezium"}"#, "this connector takes none of"),
-            (r#"{"mode":"upsert","key":["id"]}"#, "needs a word on records without a value"),
+            (r#"{"sql":"CALL p()","table":"t"}"#, "sql cannot be combined with"),
+            (r#"{"mode":"insert","columns":{"a":{"add":true}}}"#, "add requires"),
+            (r#"{"newer":"v","columns":{"a":{"add":true}}}"#, "add and newer cannot be used together"),
+            (r#"{"when":{"value":{"type":"paid"}}}"#, "put the field path in quotes"),
+            (r#"{"format":"debezium","when":{"value.after.a":5}}"#, "would miss events"),
+            (r#"{"format":"debezium","sql":"CALL p(:a)"}"#, "would also run for delete"),
+            (r#"{"format":"debezium"}"#, "this connector does not support"),
+            (r#"{"mode":"upsert","key":["id"]}"#, "needs the option delete, for tombstones"),
             (r#"{"key":["id"]}"#, "takes no key"),
             (r#"{"mode":"insert-ignore","key_from":"value"}"#, "key_from without key"),
-            (r#"{"delete":"tombstone"}"#, "goes with mode = \"upsert\" or \"update\";"),
+            (r#"{"delete":"tombstone"}"#, "requires mode = \"upsert\" or \"update\";"),
             (
                 r#"{"mode":"update","key":["id"],"delete":"none","accept_unique_indexes":["k"]}"#,
-                "accept_unique_indexes goes with mode = \"upsert\" or \"insert-ignore\";",
+                "accept_unique_indexes requires mode = \"upsert\" or \"insert-ignore\";",
             ),
-            (r#"{"format":"protobuf"}"#, "leave format out"),
+            (r#"{"format":"protobuf"}"#, "remove format"),
             (r#"{"format":"text"}"#, "needs a column for the text"),
-            (r#"{"format":"csv"}"#, "needs the names of a line's values"),
+            (r#"{"format":"csv"}"#, "needs the names of the values in a line"),
             (r#"{"format":"csv","fields":["a","a"]}"#, "twice"),
-            (r#"{"format":"csv","fields":["a"],"delimiter":"\\t"}"#, "delimiter is one character"),
-            (r#"{"format":"csv","fields":["a"],"flatten":"_"}"#, "leave rows and flatten out"),
-            (r#"{"delimiter":";"}"#, "go with format"),
-            (r#"{"flatten":""}"#, "what joins two names"),
-            (r#"{"columns":{"a":"lower(value.a)"}}"#, "Expressions and scripts are not run"),
-            (r#"{"create":true,"sql":"CALL p()"}"#, "are for a table"),
+            (r#"{"format":"csv","fields":["a"],"delimiter":"\\t"}"#, "delimiter must be one character"),
+            (r#"{"format":"csv","fields":["a"],"flatten":"_"}"#, "remove rows and flatten"),
+            (r#"{"delimiter":";"}"#, "require format"),
+            (r#"{"flatten":""}"#, "the separator that joins nested field names"),
+            (r#"{"columns":{"a":"lower(value.a)"}}"#, "Expressions and scripts are not supported"),
+            (r#"{"create":true,"sql":"CALL p()"}"#, "need a table"),
             (r#"{"create":true,"format":"csv","fields":["a"]}"#, "need a schema"),
-            (r#"{"unknown_fields":"add","by_name":false}"#, "would not fill"),
-            (r#"{"unknown_fields":"add"}"#, "this connector takes none of"),
+            (r#"{"unknown_fields":"add","by_name":false}"#, "would leave them empty"),
+            (r#"{"unknown_fields":"add"}"#, "this connector does not support"),
             (r#"{"mode":"inset"}"#, "unknown variant `inset`"),
-            (r#"{"delete":"soft:gone"}"#, "goes with mode"),
+            (r#"{"delete":"soft:gone"}"#, "requires mode"),
             (r#"{"delete":"all"}"#, "unknown delete \"all\""),
             (r#"{"unknown_fields":"drop"}"#, "\"column:<json column>\""),
             (r#"{"unknown_fields":"column:"}"#, "\"column:<json column>\""),
@@ -331,7 +335,7 @@ mod tests {
             (r#"{"columns":{"a":"body.x"}}"#, "unknown path \"body.x\""),
             (r#"{"columns":{"a":{"as":"epoch"}}}"#, "unknown as = \"epoch\""),
             (r#"{"columns":{"a":{}}}"#, "a path such as"),
-            (r#"{"columns":{"a":{"from":"key","constant":1}}}"#, "exclude each other"),
+            (r#"{"columns":{"a":{"from":"key","constant":1}}}"#, "cannot be used together"),
             (r#"{"columns":{"a":{"form":"key"}}}"#, "unknown variant `form`"),
         ] {
             let message = table(json).unwrap_err();

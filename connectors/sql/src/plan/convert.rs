@@ -200,7 +200,8 @@ impl Converter {
             (_, Writer::Anybody) => return Ok(RowCell::json(raw)),
             (None, _) => {
                 return unknown(
-                    "a number (and no schema tells its unit: write times = \"adaptive\" if the columns have the source's types, or a unit such as \"epoch-us\")",
+                    "a number (its unit is unknown without a schema; set times = \"adaptive\" if the \
+                     columns have the source's types, or a unit such as \"epoch-us\")",
                 );
             }
             _ if self.detail.digits > 3 => Unit::Microseconds,
@@ -210,7 +211,8 @@ impl Converter {
                 Some(false) => Unit::Milliseconds,
                 None => {
                     return unknown(
-                        "a number (whose unit depends on a source that the record does not name: write as = \"epoch-ms\" or \"epoch-us\")",
+                        "a number (its unit depends on the source database, which the record does not name; \
+                         set as = \"epoch-ms\" or \"epoch-us\")",
                     );
                 }
             },
@@ -237,14 +239,14 @@ impl Converter {
             }
             (Kind::Bytes | Kind::Bits(_), Class::Bytes) => read(Reading::Base64, None),
             (Kind::Bytes, class) if class != Class::Json => {
-                return Err(Fault::new(Reason::WrongType, "a value of bytes"));
+                return Err(Fault::new(Reason::WrongType, "a binary value"));
             }
             (Kind::Bits(length), Class::Bits) => {
                 const LENGTH_MAX: usize = 4096;
                 if self.detail.is_varying || *length > LENGTH_MAX {
                     return Err(Fault::new(
                         Reason::Inexact,
-                        "a string of bits whose length the source does not tell",
+                        "a bit string whose length the source does not specify",
                     ));
                 }
                 text(&format!("{:0length$b}", unscaled::bits(raw)?))
@@ -276,7 +278,7 @@ impl Converter {
             (Kind::Json, Class::Json) => match value::text(raw)? {
                 // The document `null` is no NULL.
                 inner if json::is_value(&inner) => RowCell::Json(inner.trim_ascii().to_owned().into()),
-                _ => return Err(Fault::new(Reason::InvalidJson, "a string that holds no JSON document")),
+                _ => return Err(Fault::new(Reason::InvalidJson, "a string that is not a JSON document")),
             },
             (Kind::Struct(_) | Kind::Array(_) | Kind::Map(..), Class::Json) => {
                 RowCell::json(compound(raw, kind)?)
@@ -307,7 +309,7 @@ fn is_single(raw: &str) -> bool {
 }
 
 fn malformed((reason, _): json::Refusal) -> Fault {
-    Fault::new(reason, "a value of another shape than its schema says")
+    Fault::new(reason, "a value that does not match its schema")
 }
 
 /// `as = "number"`.
@@ -331,11 +333,11 @@ fn no_base64(raw: &str) -> Converted<'_> {
         (false, _) => Ok(RowCell::json(raw)),
         (true, Some(_)) => Err(Fault::new(
             Reason::WrongType,
-            "a string that is both a number and base64 (say which: as = \"number\", or as = \"decimal:<scale>\")",
+            "a string that could be a number or base64 (set as = \"number\" or as = \"decimal:<scale>\")",
         )),
         (true, None) => Err(Fault::new(
             Reason::NotANumber,
-            "base64 without a schema (write as = \"decimal:<scale>\", with the scale of the source's column)",
+            "base64 without a schema (set as = \"decimal:<scale>\", with the scale of the source's column)",
         )),
     }
 }
@@ -388,7 +390,7 @@ fn compound(raw: &str, kind: &Kind) -> Result<String, Fault> {
                     }
                     field(&value::text(&key).unwrap_or(Cow::Borrowed(&key)), value, Some(&**values))
                 }
-                _ => Err(Fault::new(Reason::WrongType, "a map that is no list of pairs")),
+                _ => Err(Fault::new(Reason::WrongType, "a map that is not a list of pairs")),
             };
             json::elements(raw).map_err(malformed)?.into_iter().map(pair).collect()
         }

@@ -131,7 +131,7 @@ pub fn none_unmatched<'r>(
     batch: &Batch,
     records: impl Iterator<Item = &'r RecordAt>,
 ) -> Result<(), SinkError> {
-    let message = "the UPDATE of sql finds no row for it (missing_row = \"ignore\" lets that pass)";
+    let message = "the UPDATE in sql matches no row (set missing_row = \"ignore\" to allow that)";
     let bad = without_rows(batch, crate::statement::NAME, message.to_owned(), records);
     if bad.is_empty() { Ok(()) } else { Err(SinkError::Bad(bad)) }
 }
@@ -159,7 +159,7 @@ fn without_rows<'r>(
 }
 
 fn not_opened(topic: &str) -> Failure {
-    Failure::new(Class::StaleCatalog, format!("topic {topic:?} was not there when the sink was opened"))
+    Failure::new(Class::StaleCatalog, format!("topic {topic:?} did not exist when the sink was opened"))
 }
 
 /// What `write` does for a batch.

@@ -146,7 +146,7 @@ impl<'b> Spread<'_, 'b> {
         };
         if self.reader.values[slot].replace(node.raw).is_some() {
             let message = format!(
-                "flatten gives two fields the name {}; join by something else, such as \"__\"",
+                "flatten gives two fields the name {}; use another separator, such as \"__\"",
                 names::field(name)
             );
             return Err((Reason::Rejected, message));

@@ -109,7 +109,7 @@ impl<T: Table> Mapping<T> {
             .enumerate()
             .find(|(nth, name)| config.key.iter().take(*nth).any(|before| before == *name))
         {
-            return Err(format!("key names column {:?} twice", double.1));
+            return Err(format!("key lists column {:?} twice", double.1));
         }
         if let Some(target) = table.target() {
             capability::check(target, config.mode, &asked(config))?;
@@ -265,7 +265,8 @@ impl<T: Table> Mapping<T> {
     pub(super) fn lacking(&self, record: &Record<'_>, column: &Column) -> BadRecord {
         if self.is_statement() {
             let message = format!(
-                "parameter :{0}: the record has no value for it (optional = true in columns.{0} lets it be NULL)",
+                "parameter :{0}: the record has no value for it (set optional = true in columns.{0} to \
+                 allow NULL)",
                 column.name
             );
             return self.concerning(record.bad_record(Reason::MissingField, message), Some(column));

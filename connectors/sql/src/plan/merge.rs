@@ -32,7 +32,7 @@ impl Merge {
             let why = if mapping.converters[column].is_number() {
                 mapping.table.refuses_sums(column)
             } else {
-                Some("add needs a column of numbers")
+                Some("add needs a numeric column")
             };
             merge.sums.push(
                 changing(mapping, column, why)
@@ -46,7 +46,7 @@ impl Merge {
                 changing(
                     mapping,
                     column,
-                    (!orders).then_some("a version is a number, a date, a timestamp or a text"),
+                    (!orders).then_some("a version must be a number, a date, a timestamp or text"),
                 )
             });
             merge.version =
@@ -65,13 +65,13 @@ impl Merge {
 fn changing<T: Table>(mapping: &Mapping<T>, index: usize, against: Option<&str>) -> Result<usize, String> {
     let column = &mapping.table.columns()[index];
     let why = match against {
-        _ if mapping.converters[index].detail.element.is_some() => "name one that holds a single value",
+        _ if mapping.converters[index].detail.element.is_some() => "use a column that holds a single value",
         Some(why) => why,
         None if mapping.key.contains(&index) || column.insert_only => {
-            "a key or an identity never changes; name another column"
+            "a key or identity column is never updated; use another column"
         }
         None if matches!(mapping.sources[index], None | Some(Source::Gone)) => {
-            "nothing of a record is mapped to it; name its place in columns"
+            "no field is mapped to it; set its field path in columns"
         }
         None => return Ok(index),
     };
@@ -80,7 +80,7 @@ fn changing<T: Table>(mapping: &Mapping<T>, index: usize, against: Option<&str>)
 
 /// The column of this name, or the one that takes this place.
 fn version_column<T: Table>(mapping: &Mapping<T>, word: &str) -> Result<usize, String> {
-    let named = column_of(&*mapping.table, "it is no place", word);
+    let named = column_of(&*mapping.table, "it is not a field path", word);
     let (Err(_), Ok(place)) = (&named, Place::try_from(word.to_owned())) else { return named };
     if let Some((name, _)) = mapping.section.columns.iter().find(|(_, keys)| keys.value.from.contains(&place))
     {
@@ -96,7 +96,13 @@ fn version_column<T: Table>(mapping: &Mapping<T>, word: &str) -> Result<usize, S
     let field =
         names.filter(|names| names.len() == 1).and_then(|names| mapping.slot(&names[0])).map(Source::Field);
     let found = mapping.sources.iter().position(|source| field.is_some() && *source == field);
-    found.ok_or_else(|| format!("no column of {} keeps it for the next record to be compared with; write columns.<column> = {word:?}", mapping.table.display()))
+    found.ok_or_else(|| {
+        format!(
+            "no column of {} stores it, so later records cannot be compared with it; set columns.<column> = \
+         {word:?}",
+            mapping.table.display()
+        )
+    })
 }
 
 /// A record's version, as its column keeps it.
@@ -118,7 +124,7 @@ impl Version {
             (_, RowCell::NonFinite(NonFinite::Infinity)) => return Ok(Self::Greatest),
             (_, RowCell::NonFinite(NonFinite::MinusInfinity)) => return Ok(Self::Least),
             (_, RowCell::Unfit(fault)) => return Err((**fault).clone()),
-            _ => return Err(Fault::new(Reason::WrongType, "a value without an order")),
+            _ => return Err(Fault::new(Reason::WrongType, "a value that cannot be ordered")),
         };
         Ok(match converter.class {
             Class::Instant => Self::Time(value::instant(raw, converter.detail.digits, form)?),

@@ -36,7 +36,7 @@ fn way<T: Table>(mapping: &Mapping<T>) -> String {
     }
     let mode = if mapping.replaces() { "replace" } else { mapping.mode.name() };
     if mapping.absent.is_some() {
-        return format!("mode {mode}, into a table that is made with its first row");
+        return format!("mode {mode}, into a table that is created with its first row");
     }
     let columns = mapping.table.columns();
     let key: Vec<&str> = mapping

@@ -46,7 +46,7 @@ impl<'t, 'b, T: Table> Records<'t, 'b, T> {
                 } else {
                     bad
                 };
-                bad.message.extend(nth.map(|nth| format!(" (in the row of index {nth})")));
+                bad.message.extend(nth.map(|nth| format!(" (in the row at index {nth})")));
                 return Err(step.with_room(row, bad));
             }
             if nth.is_some_and(|nth| nth > 0) {
@@ -69,6 +69,7 @@ fn bytes_of_values(record: &Record<'_>) -> usize {
 
 fn too_large() -> String {
     format!(
-        "its rows come to more than {GROWTH_MAX} times its size, since each repeats what stands beside them; write that into a table of its own"
+        "its rows add up to more than {GROWTH_MAX} times its size, because each row repeats fields from \
+         outside the array; write those fields to a separate table"
     )
 }

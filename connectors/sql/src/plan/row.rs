@@ -30,7 +30,7 @@ fn no_key<T: Table>(mapping: &Mapping<T>, record: &Record<'_>, column: usize, nu
     let name = mapping.table.columns().get(column).map_or("", |column| column.name.as_str());
     let table = mapping.table.display();
     let (reason, message) = if null {
-        (Reason::NullInKey, format!("key column {table}.{name}: null is no key"))
+        (Reason::NullInKey, format!("key column {table}.{name}: a key cannot be null"))
     } else if record.key().is_none() && mapping.reads_key {
         (
             Reason::NoKey,
@@ -39,7 +39,7 @@ fn no_key<T: Table>(mapping: &Mapping<T>, record: &Record<'_>, column: usize, nu
             ),
         )
     } else {
-        (Reason::NoKey, format!("key column {table}.{name}: the record does not carry it"))
+        (Reason::NoKey, format!("key column {table}.{name}: the record has no value for it"))
     };
     mapping.bad(record, reason, message, Some(column))
 }
@@ -173,7 +173,8 @@ impl<'b> RowReader<'b> {
     fn complete<T: Table>(&mut self, step: &Step<'_, 'b, T>, is_first: bool) -> Result<(), Refusal> {
         let mapping = step.mapping;
         if self.is_partial && mapping.is_statement() {
-            let message = "the source left out a large value that the statement asks for; give the source's table REPLICA IDENTITY FULL";
+            let message = "the source omitted a large value that the statement needs; set REPLICA IDENTITY FULL on \
+                 the source table";
             return Err((Reason::Rejected, message.to_owned()));
         }
         for column in &mapping.merge.sums {
@@ -195,7 +196,9 @@ impl<'b> RowReader<'b> {
             if (is_whole && self.is_partial)
                 || ((is_whole || matches!(mapping.unknown, Unknown::Column(_))) && rest())
             {
-                let message = "the source left out a large value, and the document that holds it would lose it; give that field a column of its own, or the source's table REPLICA IDENTITY FULL";
+                let message = "the source omitted a large value, which would be lost from the JSON document that \
+                     contains it; map that field to its own column, or set REPLICA IDENTITY FULL on the \
+                     source table";
                 return Err((Reason::Rejected, message.to_owned()));
             }
         }
@@ -246,7 +249,7 @@ impl<'b> RowReader<'b> {
                     record,
                     column,
                     Reason::MissingField,
-                    "tells which record is newer, and this one has no value for it",
+                    "determines which record is newer, but this record has no value for it",
                 ))
             };
             return if self.version.is_some() { Ok(()) } else { Err(lacks()) };
@@ -335,7 +338,7 @@ impl<'b> RowReader<'b> {
                     Some(mapping.lacking(record, column))
                 }
                 Some(RowCell::Null) if column.not_null => {
-                    let why = "is NOT NULL, the field is null";
+                    let why = "is NOT NULL, but the field is null";
                     Some(mapping.closed(record, column, Reason::NullInNotNull, why))
                 }
                 None if column.required
@@ -437,7 +440,8 @@ impl<'b> RowReader<'b> {
                 append_key(&*mapping.table, *index, &bytes, out);
             }
             if twin == RowCell::Null || key != value {
-                let why = "comes from the record's key, and the value has another in the field of that name; columns.<column> names the one that counts";
+                let why = "comes from the record's key, but the field of the same name in the value differs; set \
+                     columns.<column> to the one to use";
                 return Err(Box::new(mapping.closed(record, column, Reason::Rejected, why)));
             }
         }

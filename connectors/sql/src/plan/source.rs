@@ -147,7 +147,7 @@ impl<T: Table> Mapping<T> {
         let (column, converter) = (&self.table.columns()[index], &mut self.converters[index]);
         let unsuited = |word: &str| {
             Err(format!(
-                "as = {word:?} does not suit column {}.{} {}",
+                "as = {word:?} cannot be used for column {}.{} {}",
                 self.table.display(),
                 column.name,
                 column.type_name
@@ -170,7 +170,11 @@ impl<T: Table> Mapping<T> {
                 return unsuited(&format!("decimal:{scale}"));
             }
             (_, Some(Conversion::BigEndian)) if keys.from.is_empty() || !keys.from.iter().all(is_bytes) => {
-                return Err("as = \"big-endian\" reads the bytes of a key or a header; write from = \"key\" or \"header.<name>\"".to_owned());
+                return Err(
+                    "as = \"big-endian\" reads the bytes of a key or a header; set from = \"key\" or \
+                     \"header.<name>\""
+                        .to_owned(),
+                );
             }
             _ => {}
         }
@@ -190,7 +194,8 @@ impl<T: Table> Mapping<T> {
             return Ok(index);
         }
         Err(format!(
-            "delete = \"soft:{name}\": column {}.{name} is {}; name a boolean, or a timestamp that may be NULL, which nothing else fills",
+            "delete = \"soft:{name}\": column {}.{name} is {}; use a boolean or nullable timestamp column \
+             that no field is mapped to",
             self.table.display(),
             column.type_name
         ))
@@ -261,17 +266,19 @@ impl<T: Table> Mapping<T> {
             };
             if self.tombstones == Tombstones::Delete && !source.beside_the_value() {
                 let at_source = if self.section.is_debezium {
-                    ". The source puts other columns into the key by message.key.columns"
+                    ". To add columns to the record key, set message.key.columns in the source connector"
                 } else {
-                    ", or delete = \"none\" where records have no key"
+                    ", or delete = \"none\" if the records have no key"
                 };
                 return Err(format!(
-                    "delete = \"tombstone\": key column {name} comes from the value, which a record without a value does not have; write key_from = \"key\", or columns.{name} = \"key...\"{at_source}"
+                    "delete = \"tombstone\": key column {name} comes from the value, which a tombstone does \
+                     not have; set key_from = \"key\", or columns.{name} = \"key...\"{at_source}"
                 ));
             }
             if self.replaces() && source.is_of_row() {
                 return Err(format!(
-                    "mode = \"replace\": key column {name} comes from a row; key names only what all rows of a record share, such as the order's id for its lines"
+                    "mode = \"replace\": key column {name} comes from a row; key may list only columns that \
+                     all rows of a record share, such as the order id for order lines"
                 ));
             }
         }

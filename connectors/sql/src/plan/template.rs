@@ -42,7 +42,7 @@ pub fn expand(template: &str, topic: &str) -> Result<TableName, String> {
     }
     append(&mut parts, rest);
     if parts.iter().any(String::is_empty) {
-        return Err(format!("table = {template:?} names no table for topic {topic:?}"));
+        return Err(format!("table = {template:?} gives an empty name for topic {topic:?}"));
     }
     let mut parts = parts.into_iter();
     match (parts.next(), parts.next(), parts.next()) {
@@ -64,13 +64,14 @@ fn placeholder<'t>(word: &str, topic: &'t str) -> Result<&'t str, String> {
     }
     if matches!(word.split_once('.'), Some(("value" | "key" | "header" | "source", _))) {
         return Err(format!(
-            "${{{word}}} in table: a record cannot name its table, since tables are read and checked at the start; write a section for each table, and choose its records by when"
+            "${{{word}}} in table: the table name cannot depend on the record, because tables are checked \
+             at startup; write a table mapping for each table, and select its records with when"
         ));
     }
     let index = word.strip_prefix("topic[").and_then(|inside| inside.strip_suffix(']'));
     let Some(index) = index.and_then(|digits| digits.parse::<usize>().ok()) else {
         return Err(format!(
-            "unknown ${{{word}}} in table; known: ${{topic}} and ${{topic[0]}}, ${{topic[1]}}, ..."
+            "unknown ${{{word}}} in table; expected one of: ${{topic}} and ${{topic[0]}}, ${{topic[1]}}, ..."
         ));
     };
     topic.split('.').nth(index).ok_or_else(|| {
@@ -103,9 +104,9 @@ mod tests {
     fn mistakes_are_named() {
         for (template, expected) in [
             ("a.b.c", "more than one dot"),
-            ("", "names no table"),
-            ("a.", "names no table"),
-            ("${value.kind}", "a record cannot name its table"),
+            ("", "gives an empty name"),
+            ("a.", "gives an empty name"),
+            ("${value.kind}", "the table name cannot depend on the record"),
             ("${key}", "unknown ${key}"),
             ("${topic[9]}", "has no part 9"),
             ("${topic[x]}", "unknown ${topic[x]}"),

@@ -460,13 +460,10 @@ mod reports {
         for (value, words) in [
             (
                 r#"{"before":null,"after":{"id":1},"source":{},"op":"c"}"#,
-                "a change event of Debezium; write format = \"debezium\"",
+                "a Debezium change event; set format = \"debezium\"",
             ),
-            (
-                r#"{"schema":null,"payload":{"before":null,"after":{},"op":"c"}}"#,
-                "write format = \"debezium\"",
-            ),
-            ("\0\0\0\0\u{7}\u{2}abc", "it begins with the id of a schema (7), as Avro"),
+            (r#"{"schema":null,"payload":{"before":null,"after":{},"op":"c"}}"#, "set format = \"debezium\""),
+            ("\0\0\0\0\u{7}\u{2}abc", "it begins with a schema id (7), as Avro"),
         ] {
             let bad = one("{}", None, value);
             assert!(bad.message.contains(words), "{}", bad.message);

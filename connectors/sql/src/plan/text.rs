@@ -50,7 +50,7 @@ impl Converter {
         match self.class {
             _ if self.class == Class::Json || self.detail.element.is_some() => match json::is_value(&text) {
                 true => bare(),
-                false => RowCell::unfit(Fault::new(Reason::WrongType, "a text that is no JSON")),
+                false => RowCell::unfit(Fault::new(Reason::WrongType, "text that is not JSON")),
             },
             Class::Boolean if is(["true", "t", "1"]) => RowCell::json("true"),
             Class::Boolean if is(["false", "f", "0"]) => RowCell::json("false"),

@@ -144,7 +144,8 @@ impl<T: Table> Topic<T> {
     fn unknown_record(&self, record: &Record<'_>) -> Box<BadRecord> {
         let places: std::collections::BTreeSet<String> = self.conditions().map(ToString::to_string).collect();
         let message = format!(
-            "{}: it fits the when of no section (they ask for {}). Add a section for it, or a last one with mode = \"skip\" for all others",
+            "{}: it matches the when condition of no table mapping (they test {}). Add a mapping for it, or \
+             a final one with mode = \"skip\" for all other records",
             BadRecord::UNKNOWN_RECORD,
             names::list(places.iter().map(String::as_str))
         );
@@ -328,8 +329,9 @@ impl<'i, 'b, T: Table> Input<'i, 'b, T> {
             return match Event::read(value, self.key.as_ref().ok()).map_err(refused)? {
                 Event::Bare(_) if deletes && mapping.ignores_tombstones() => bad(
                     Reason::Rejected,
-                    "a flattened event without __deleted: its source tells deletes by tombstones, which have no value for when and newer. Set \
-                     delete.tombstone.handling.mode=rewrite there, or write delete = \"none\"",
+                    "a flattened event without __deleted: its source signals deletes with tombstones, which \
+                     have no value for when and newer to read. Set delete.tombstone.handling.mode=rewrite \
+                     in the source connector, or set delete = \"none\"",
                 ),
                 Event::Row(row) | Event::Bare(row) => step(Action::Write, Some(&row), None),
                 Event::Delete(before) if deletes => step(Action::Delete, before.as_ref(), None),
@@ -337,7 +339,7 @@ impl<'i, 'b, T: Table> Input<'i, 'b, T> {
                     step(Action::Write, Some(&before), None)
                 }
                 Event::Delete(None) if mapping.mode == Mode::Insert => {
-                    bad(Reason::MissingField, "a delete event without a row in before")
+                    bad(Reason::MissingField, "a delete event without a row in its before field")
                 }
                 Event::Truncate => match mapping.section.truncate {
                     Some(Truncate::Apply) => step(Action::Truncate, None, None),
@@ -370,7 +372,7 @@ impl<'i, 'b, T: Table> Input<'i, 'b, T> {
             _ => bad(
                 Reason::WrongType,
                 &format!(
-                    "rows = \"{}\": neither an object nor an array stands there",
+                    "rows = \"{}\": that field is neither an object nor an array",
                     Path::Value(path.clone())
                 ),
             ),
@@ -391,7 +393,8 @@ impl<'i, 'b, T: Table> Input<'i, 'b, T> {
         }
         let fields: Vec<String> = places(&left).iter().map(|place| names::field(place)).collect();
         let message = format!(
-            "rows = \"{}\" is not there, and nothing takes {} (unknown_fields = \"ignore\" skips such records)",
+            "rows = \"{}\" is missing, and no column is mapped to {} (unknown_fields = \"ignore\" skips \
+             such records)",
             Path::Value(path.to_vec()),
             names::list(fields.iter().map(String::as_str))
         );

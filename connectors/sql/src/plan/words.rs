@@ -13,13 +13,11 @@ pub(super) fn without_column<T: Table>(left: &LeftFields<'_>, mapping: &Mapping<
     let places = places(left);
     let (what, has) = listed(&places, ("field", "fields"), ("has", "have"));
     if mapping.is_statement() && !is_change(left) {
-        return format!(
-            "{what} {has} no parameter in sql (unknown_fields = \"ignore\" leaves such fields out)"
-        );
+        return format!("{what} {has} no parameter in sql (unknown_fields = \"ignore\" drops such fields)");
     }
     let message = format!("{what} {has} no column in {}", mapping.table.display());
     if is_change(left) {
-        return format!("{message}: this is a change event of Debezium; write format = \"debezium\"");
+        return format!("{message}: this is a Debezium change event; set format = \"debezium\"");
     }
     message
         + &alike(
@@ -33,10 +31,10 @@ pub(super) fn without_column<T: Table>(left: &LeftFields<'_>, mapping: &Mapping<
 pub(super) fn without_key_column(left: &LeftFields<'_>) -> String {
     let places = places(left);
     match places.as_slice() {
-        [one] => format!("the key's field {} is no key column and goes to no other", names::field(one)),
+        [one] => format!("the key's field {} is not mapped to any column", names::field(one)),
         _ => {
             let (what, _) = listed(&places, ("", "fields"), ("", ""));
-            format!("the key's {what} are no key columns and go to no others")
+            format!("the key's {what} are not mapped to any column")
         }
     }
 }

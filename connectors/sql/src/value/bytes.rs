@@ -26,14 +26,13 @@ pub fn bytes(raw: &str, form: &Form) -> Result<Vec<u8>, Fault> {
         Some(Reading::Hex) => hex::decode(text.strip_prefix("\\x").unwrap_or(&text)).ok(),
         Some(Reading::Utf8) => Some(text.into_owned().into_bytes()),
         _ => {
-            let what =
-                "a string (and no key as says how it stands for bytes: \"base64\", \"hex\" or \"utf8\")";
+            let what = "a string (set as = \"base64\", \"hex\" or \"utf8\" to decode it)";
             return Err(Fault::new(Reason::WrongType, what));
         }
     };
     read.ok_or_else(|| {
         let name = form.reading.map_or("", Reading::name);
-        Fault::new(Reason::WrongType, format!("a string that is no {name}"))
+        Fault::new(Reason::WrongType, format!("a string that is not valid {name}"))
     })
 }
 

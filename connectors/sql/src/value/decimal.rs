@@ -97,7 +97,7 @@ impl<'t> Decimal<'t> {
             return Err(Fault::new(Reason::OutOfRange, "a number out of range"));
         }
         if low > fraction_max {
-            return Err(Fault::new(Reason::Inexact, "a number with more digits than the scale"));
+            return Err(Fault::new(Reason::Inexact, "a number with more decimal places than the scale"));
         }
         Ok(())
     }

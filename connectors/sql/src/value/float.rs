@@ -77,7 +77,7 @@ fn half_way(value: f32, text: &str) -> bool {
 }
 
 fn not_a_number() -> Fault {
-    Fault::new(Reason::NotANumber, "a string that is no number")
+    Fault::new(Reason::NotANumber, "a string that is not a number")
 }
 
 fn out_of_range() -> Fault {

@@ -139,7 +139,7 @@ pub fn number(raw: &str) -> Result<Cow<'_, str>, Fault> {
 /// # Errors
 /// A text that is no number.
 pub fn decimal(text: &str) -> Result<Decimal<'_>, Fault> {
-    Decimal::parse(text).ok_or(Fault::new(Reason::NotANumber, "a string that is no number"))
+    Decimal::parse(text).ok_or(Fault::new(Reason::NotANumber, "a string that is not a number"))
 }
 
 /// The content of a JSON string.
@@ -167,7 +167,7 @@ pub fn boolean(raw: &str) -> Result<bool, Fault> {
 /// # Errors
 /// Anything else.
 pub fn uuid(raw: &str) -> Result<[u8; 16], Fault> {
-    uuid_of(&text(raw)?).ok_or(Fault::new(Reason::WrongType, "a string that is no UUID"))
+    uuid_of(&text(raw)?).ok_or(Fault::new(Reason::WrongType, "a string that is not a UUID"))
 }
 
 /// The same of a text.

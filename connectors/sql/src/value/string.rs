@@ -92,7 +92,7 @@ pub fn unescape(raw: &str) -> Result<Cow<'_, str>, Fault> {
     unescape_into(raw, &mut out)?;
     String::from_utf8(out)
         .map(Cow::Owned)
-        .map_err(|_| Fault::new(Reason::InvalidUtf8, "a string that is no UTF-8"))
+        .map_err(|_| Fault::new(Reason::InvalidUtf8, "a string that is not UTF-8"))
 }
 
 /// Appends the content of a JSON string.
@@ -162,5 +162,5 @@ pub fn null_character() -> Fault {
 }
 
 fn lone_surrogate() -> Fault {
-    Fault::new(Reason::InvalidJson, "a text with half of a surrogate pair, which is no character,")
+    Fault::new(Reason::InvalidJson, "a text with an unpaired surrogate")
 }

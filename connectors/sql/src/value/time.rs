@@ -34,7 +34,7 @@ impl Zone {
                 probe.and_then(|wall| wall.offset).and_then(|seconds| Offset::from_seconds(seconds).ok());
             return offset
                 .map(|offset| Self(TimeZone::fixed(offset)))
-                .ok_or(format!("zone = {name:?} is no offset such as \"+02:00\""));
+                .ok_or(format!("zone = {name:?} is not an offset such as \"+02:00\""));
         }
         // The system's data may be newer than the program's; where it has none, or lacks this name, the program's own is taken.
         let found = TimeZone::get(name).or_else(|_| TimeZoneDatabase::bundled().get(name));
@@ -84,7 +84,7 @@ pub fn instant(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
         (Some(offset), _) => wall.micros_since_epoch() - i64::from(offset) * MICROS,
         (None, Some(zone)) => zone.instant(&wall).ok_or(skipped())?,
         (None, None) => {
-            return Err(Fault::new(Reason::NotATime, "a time without a zone (and no key zone)"));
+            return Err(Fault::new(Reason::NotATime, "a time without a zone (set the option zone)"));
         }
     };
     Ok(cut(instant, digits))
@@ -128,14 +128,17 @@ pub fn date(raw: &str, form: &Form) -> Result<i64, Fault> {
                 return Ok(wall_time::days_since_epoch(year, month, day));
             }
             if Wall::parse(&text).is_none() {
-                return Err(Fault::new(Reason::NotATime, "a string that is no date of the form 2026-11-30"));
+                return Err(Fault::new(
+                    Reason::NotATime,
+                    "a string that is not a date of the form 2026-11-30",
+                ));
             }
             Reason::NotATime
         }
     };
     let wall = wall(raw, 6, form)?;
     if wall.rem_euclid(DAY) != 0 {
-        return Err(Fault::new(reason, "a time that is not midnight, for a date,"));
+        return Err(Fault::new(reason, "a time other than midnight"));
     }
     Ok(wall.div_euclid(DAY))
 }
@@ -148,14 +151,14 @@ pub fn time_of_day(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
     if let Some(unit) = epoch_of(raw, form)? {
         let micros = epoch::micros(raw, unit)?;
         if !(0..DAY).contains(&micros) {
-            return Err(Fault::new(Reason::OutOfRange, "a number that is no time of a day"));
+            return Err(Fault::new(Reason::OutOfRange, "a number that is not a time of day"));
         }
         return Ok(cut(micros, digits));
     }
     let text = text(raw)?;
     match wall_time::time_of_day(text.as_bytes()) {
         Some((second, micros, [])) => Ok(cut(i64::from(second) * MICROS + micros, digits)),
-        _ => Err(Fault::new(Reason::NotATime, "a string that is no time of the form 23:59:59")),
+        _ => Err(Fault::new(Reason::NotATime, "a string that is not a time of the form 23:59:59")),
     }
 }
 
@@ -169,7 +172,7 @@ pub fn time_with_offset(raw: &str, digits: u8) -> Result<(i64, i32), Fault> {
     let read = wall_time::time_of_day(text.as_bytes())
         .and_then(|(second, micros, rest)| Some((second, micros, wall_time::offset(rest)??)));
     let Some((second, micros, offset)) = read else {
-        let what = "a string that is no time with an offset of the form 23:59:59+01:00";
+        let what = "a string that is not a time with an offset of the form 23:59:59+01:00";
         return Err(Fault::new(Reason::NotATime, what));
     };
     if offset.abs() >= OFFSET_BEYOND {
@@ -205,7 +208,7 @@ fn epoch_of(raw: &str, form: &Form) -> Result<Option<Unit>, Fault> {
         (None, Some(b'"')) => Ok(None),
         (None, Some(b'-' | b'0'..=b'9')) => Err(Fault::new(
             Reason::WrongType,
-            "a number (and no key as names its unit, such as \"epoch-ms\")",
+            "a number (set the option as to its unit, such as \"epoch-ms\")",
         )),
         _ => Err(wrong_type(raw)),
     }
@@ -230,11 +233,11 @@ pub fn cut(micros: i64, digits: u8) -> i64 {
 }
 
 fn not_a_time() -> Fault {
-    Fault::new(Reason::NotATime, "a string that is no time of the form 2026-11-30T23:59:59Z")
+    Fault::new(Reason::NotATime, "a string that is not a time of the form 2026-11-30T23:59:59Z")
 }
 
 fn skipped() -> Fault {
-    Fault::new(Reason::NotATime, "a time that the clocks of the zone skip")
+    Fault::new(Reason::NotATime, "a local time that does not exist in the time zone")
 }
 
 #[cfg(test)]

@@ -51,6 +51,6 @@ pub(crate) fn bits(raw: &str) -> Result<BigUint, Fault> {
 pub(crate) fn big_endian(bytes: &[u8]) -> Result<String, Fault> {
     match bytes.len() {
         1 | 2 | 4 | 8 => Ok(BigInt::from_signed_bytes_be(bytes).to_string()),
-        _ => Err(Fault::new(Reason::NotANumber, "a value that is no number of 1, 2, 4 or 8 bytes")),
+        _ => Err(Fault::new(Reason::NotANumber, "a value that is not an integer of 1, 2, 4 or 8 bytes")),
     }
 }

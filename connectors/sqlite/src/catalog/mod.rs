@@ -118,7 +118,10 @@ impl plan::Table for Table {
     }
 
     fn refuses_sums(&self, column: usize) -> Option<&'static str> {
-        (self.kind(column) == Some(Kind::Numeric(None))).then_some("SQLite adds in floats, which stay exact only with a scale to round to; declare it DECIMAL(15,2), or INTEGER")
+        (self.kind(column) == Some(Kind::Numeric(None))).then_some(
+            "SQLite adds floating-point numbers, which stay exact only with a scale to round to; declare it \
+             DECIMAL(15,2) or INTEGER",
+        )
     }
 
     fn check_key(&self, columns: &[usize]) -> Result<(), String> {
@@ -129,7 +132,8 @@ impl plan::Table for Table {
         let (loose, exact): (Vec<&Unique>, Vec<&Unique>) = same.partition(|index| index.loose.is_some());
         if let Some(collation) = loose.first().and_then(|index| index.loose.as_deref()) {
             return Err(format!(
-                "key = ({}): a unique index of table {table} on these columns has collation {collation}, which takes different texts for one key. Make it COLLATE BINARY, or name another key",
+                "key = ({}): a unique index of table {table} on these columns has collation {collation}, \
+                 which treats different strings as the same key. Make it COLLATE BINARY, or name another key",
                 wanted.join(", ")
             ));
         }
@@ -141,7 +145,8 @@ impl plan::Table for Table {
         let has =
             if keys.is_empty() { "it has none".to_owned() } else { format!("it has {}", keys.join(", ")) };
         Err(format!(
-            "key = ({}): table {table} has no unique index on exactly these columns, without a condition ({has}). CREATE UNIQUE INDEX .. ON {} ({}), or name another key",
+            "key = ({}): table {table} has no unique index on exactly these columns that is not partial \
+             ({has}). CREATE UNIQUE INDEX .. ON {} ({}), or name another key",
             wanted.join(", "),
             quote::identifier(table),
             quote::list(self.names(columns))

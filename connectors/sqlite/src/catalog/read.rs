@@ -108,9 +108,11 @@ pub(crate) async fn fingerprint(tx: &mut Tx, table: &str) -> Result<String, sqlx
 fn elsewhere(schema: &str, name: &TableName, section: &str) -> Failure {
     let table = &name.table;
     let refusal = capability::option(Choice::Schema).on(Target::Sqlite).refusal().unwrap_or_default();
-    let why = if schema == "temp" { "a temporary table ends with its connection" } else { refusal };
+    let why =
+        if schema == "temp" { "a temporary table is dropped when its connection closes" } else { refusal };
     Failure::fatal(format!(
-        "no table {}: {why}. Write {section} table = {table:?}; a table whose name holds a dot comes from ${{topic}} only",
+        "no table {}: {why}. Write {section} table = {table:?}; a table name can contain a dot only if it \
+         comes from ${{topic}}",
         name.display()
     ))
 }
@@ -129,7 +131,7 @@ async fn missing(tx: &mut Tx, name: &TableName, section: &str) -> Result<Failure
         None => String::new(),
     };
     Ok(Failure::fatal(format!(
-        "no table {} in the file{hint}. Create it, or name another in {section} table = \"...\"",
+        "no table {} in the database file{hint}. Create it, or name another in {section} table = \"...\"",
         name.table
     )))
 }
@@ -139,15 +141,18 @@ fn refuse_unfit(table: &str, relation: &SqliteRow) -> Result<(), SinkError> {
     let kind: String = relation.try_get("type")?;
     let definition: String = relation.try_get("definition")?;
     let what = match kind.as_str() {
-        "view" => "is a view; name the table behind it".to_owned(),
+        "view" => "is a view; name its underlying table".to_owned(),
         "virtual" => {
-            "is a virtual table: whether its rows commit together with the offsets is not known; name a table of the file, and fill the virtual one by triggers".to_owned()
+            "is a virtual table, whose rows may not commit together with the offsets; name an ordinary \
+             table, and fill the virtual one with triggers"
+                .to_owned()
         }
-        "shadow" => "is a part of a virtual table; name a table of the file".to_owned(),
-        _ if table.starts_with("sqlite_") => "is SQLite's own; name another".to_owned(),
+        "shadow" => "is a part of a virtual table; name an ordinary table".to_owned(),
+        _ if table.starts_with("sqlite_") => "is an internal SQLite table; name another".to_owned(),
         _ => match silent_conflict(&definition) {
             Some(clause) => format!(
-                "is declared with ON CONFLICT {clause}: rows would be lost in silence. Make the table without that clause, and write mode = \"upsert\" or \"insert-ignore\" for what it was meant to do"
+                "is declared with ON CONFLICT {clause}, so rows would be lost silently. Create the table \
+                 without that clause, and use mode = \"upsert\" or \"insert-ignore\" instead"
             ),
             None => return Ok(()),
         },

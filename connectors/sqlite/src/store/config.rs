@@ -62,7 +62,7 @@ const FORM: &str = "write sqlite:///absolute/path.db or sqlite:relative.db";
 /// The file that a URL names, as the driver would read it.
 fn path_of(url: &str) -> Result<PathBuf, String> {
     let Some(rest) = url.strip_prefix("sqlite:") else {
-        return Err(format!("this is no URL of SQLite; {FORM}"));
+        return Err(format!("this is not a SQLite URL; {FORM}"));
     };
     let name = rest.strip_prefix("//").unwrap_or(rest);
     if let Some((name, parameters)) = name.split_once('?') {
@@ -79,7 +79,7 @@ fn path_of(url: &str) -> Result<PathBuf, String> {
         return Err(IN_MEMORY.to_owned());
     }
     if name.starts_with("file:") {
-        return Err(format!("a name that begins with file: is read as a URI of SQLite's own; {FORM}"));
+        return Err(format!("SQLite would interpret a name that begins with file: as a URI; {FORM}"));
     }
     let options = SqliteConnectOptions::from_str(url).map_err(|_| format!("this names no file; {FORM}"))?;
     let path = options.get_filename();
@@ -89,7 +89,8 @@ fn path_of(url: &str) -> Result<PathBuf, String> {
     Ok(path.to_owned())
 }
 
-const IN_MEMORY: &str = "a database in memory ends with the process, and its offsets with it: nothing could be read on from; name a file, sqlite:relative.db";
+const IN_MEMORY: &str = "a database in memory is lost when the process ends, together with its offsets; name a file, as in \
+     sqlite:relative.db";
 
 #[cfg(test)]
 mod tests {
@@ -114,7 +115,7 @@ mod tests {
             ("sqlite:", "names no file"),
             ("sqlite:///", "names no file"),
             ("sqlite:file:x.db", "file:"),
-            ("postgres://x", "no URL of SQLite"),
+            ("postgres://x", "not a SQLite URL"),
         ] {
             let refused = path_of(url).unwrap_err();
             assert!(refused.contains(says), "{url}: {refused}");

@@ -11,7 +11,7 @@ use super::tx::Tx;
 /// SQLITE_MAX_LENGTH, of a value and of a whole row, as SQLite is built here; some room is left for what a letter takes beside its bytes.
 pub(super) const ROOM: LetterRoom = LetterRoom {
     bytes: 1_000_000_000 - (64 << 10),
-    limit: "what SQLite keeps in a row, which cannot be raised",
+    limit: "SQLite's row size limit, which cannot be raised",
 };
 
 /// Keeps them, one statement each: within the process a statement costs microseconds.
@@ -54,7 +54,8 @@ pub(super) async fn keep(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -
             .await
             .map_err(|error| of_the_table(error.into()))?;
         if kept.rows_affected() != 1 {
-            let told = "oncesink_dead_letters did not take a dead letter; does a trigger of it drop rows?";
+            let told =
+                "oncesink_dead_letters did not store a dead letter; check whether a trigger on it drops rows";
             return Err(Failure { session_alive: true, ..Failure::new(Class::SickObject, told) });
         }
     }

@@ -70,7 +70,7 @@ impl<'a> Quiet<'a> {
         if status == native::SQLITE_OK {
             Ok(owed != 0)
         } else {
-            Err(Failure::fatal("this SQLite does not tell whether foreign keys are owed"))
+            Err(Failure::fatal("this SQLite version cannot report pending foreign key violations"))
         }
     }
 }

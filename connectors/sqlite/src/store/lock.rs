@@ -51,7 +51,9 @@ impl ProcessLock {
     fn write(&self, word: &str) {
         let mut file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
         if let Err(error) = write_lines(&mut file, &self.name, word) {
-            tracing::debug!("the lock file does not take why the database cannot be written: {error}");
+            tracing::debug!(
+                "the reason why the database is not writable could not be written to the lock file: {error}"
+            );
         }
     }
 }
@@ -90,7 +92,7 @@ fn myself() -> String {
 pub(super) fn acquire(database: &Path) -> Result<Arc<ProcessLock>, Failure> {
     let path = std::fs::canonicalize(database).map_err(|error| {
         Failure::fatal(format!(
-            "{}: {error}. Run: {}, which makes the file",
+            "{}: {error}. Run: {}, which creates the file",
             database.display(),
             oncesink_engine::command_hints::command("migrate")
         ))
@@ -112,8 +114,9 @@ pub(super) fn acquire(database: &Path) -> Result<Arc<ProcessLock>, Failure> {
         if !mine || began.elapsed() > OWN_PATIENCE {
             let holder = holder.as_deref().unwrap_or("a process that has not written its name yet");
             return Err(Failure::fatal(format!(
-                "{}: {holder} runs sinks on this file, and one process at a time may. Stop that one first, or write all sinks of this file into \
-                 one configuration (the lock is {}; it goes when its process ends)",
+                "{}: {holder} runs sinks on this file, and only one process may do so at a time. Stop that \
+                 one first, or put all sinks of this file into one configuration (the lock is {}; it is \
+                 released when its process ends)",
                 path.display(),
                 side_file(&path).display()
             )));
@@ -126,7 +129,8 @@ pub(super) fn acquire(database: &Path) -> Result<Arc<ProcessLock>, Failure> {
 fn attempt(database: &Path) -> Result<Option<ProcessLock>, Failure> {
     let path = side_file(database);
     let failed = |error: std::io::Error| {
-        let message = format!("{}: {error}. Give this user the right to write the folder", path.display());
+        let message =
+            format!("{}: {error}. Give this user write permission on the directory", path.display());
         Failure::new(Class::Fatal, message).with_source(error)
     };
     let mut file =

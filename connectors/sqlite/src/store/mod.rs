@@ -206,7 +206,7 @@ impl Sqlite {
         *named = Some(Instant::now());
         drop(named);
         tracing::warn!(
-            "{}: {} holds the write lock and does not let go; it is waited for. End its transaction, or the process if it hangs",
+            "{}: {} holds the write lock; waiting for it. End its transaction, or the process if it hangs",
             self.path.display(),
             self.holder()
         );

@@ -21,12 +21,13 @@ pub(super) fn parse(offsets: Option<&str>) -> Result<Names, Failure> {
     let table = text.strip_prefix("main.").unwrap_or(text);
     if table.is_empty() || table.contains(['.', '\0']) {
         return Err(Failure::fatal(format!(
-            "offsets = {text:?} names no table of a SQLite file: write a name without a dot, offsets = \"{DEFAULT_OFFSETS}\""
+            "offsets = {text:?} is not a valid SQLite table name; write a name without a dot, such as \
+             offsets = \"{DEFAULT_OFFSETS}\""
         )));
     }
     if table.to_ascii_lowercase().starts_with("sqlite_") {
         return Err(Failure::fatal(format!(
-            "offsets = {text:?}: SQLite keeps names that begin with sqlite_"
+            "offsets = {text:?}: SQLite reserves names that begin with sqlite_"
         )));
     }
     Ok(Names::new(&DIALECT, "main", table))

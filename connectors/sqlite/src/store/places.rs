@@ -41,11 +41,11 @@ pub(super) fn token(row: &SqliteRow, column: usize) -> Result<uuid::Uuid, sqlx::
     let text: String = row.try_get(column)?;
     text.parse().map_err(|_| sqlx::Error::ColumnDecode {
         index: column.to_string(),
-        source: "not a token of ours".into(),
+        source: "not a valid owner token".into(),
     })
 }
 
 /// A call that must have an answer.
 pub(super) fn no_answer() -> Failure {
-    Failure::new(Class::Transient, "a claim of one partition has no answer")
+    Failure::new(Class::Transient, "claiming a partition returned no result")
 }

@@ -130,8 +130,9 @@ impl Session {
             return Ok(());
         }
         let message = format!(
-            "{}: the file was deleted, moved or replaced while it was open; going on with the one at this path. Stop the sink before a file is exchanged, \
-             together with its -wal and -shm",
+            "{}: the file was deleted, moved or replaced while it was open; continuing with the file now at \
+             this path. Stop the sink before you replace the file, and replace its -wal and -shm files with \
+             it",
             self.path.display()
         );
         Err(Failure::new(Class::Transient, message))
@@ -164,7 +165,7 @@ pub(super) async fn open(opening: &Opening<'_>) -> Result<Session, Failure> {
     let path = opening.path;
     if !opening.create && !path.exists() {
         return Err(Failure::fatal(format!(
-            "{}: there is no such file. Run: {}, which makes it",
+            "{}: there is no such file. Run: {}, which creates it",
             path.display(),
             oncesink_engine::command_hints::command("migrate")
         )));
@@ -230,7 +231,8 @@ async fn log_ahead(connection: &mut SqliteConnection, opening: &Opening<'_>) -> 
         return Ok(());
     }
     Err(Failure::fatal(format!(
-        "{}: SQLite cannot keep a write-ahead log here (journal mode {mode:?}): put the file onto a local disk, not onto a network share",
+        "{}: SQLite cannot keep a write-ahead log here (journal mode {mode:?}): put the file on a local \
+         disk, not on a network share",
         path.display()
     )))
 }
@@ -239,12 +241,14 @@ async fn log_ahead(connection: &mut SqliteConnection, opening: &Opening<'_>) -> 
 fn refused(mut failure: Failure, path: &Path) -> Failure {
     let remedy = match failure.sql_state.as_deref() {
         Some(state) if state.starts_with("SQLITE_CANTOPEN") || state.starts_with("SQLITE_PERM") => {
-            "Check that its folder is there, and that file and folder may be read and written by this user"
+            "Check that its directory exists, and that this user can read and write both the file and the \
+             directory"
         }
         Some(state) if state.starts_with("SQLITE_READONLY") => {
-            "Give this user the right to write the file and its folder, where the log stands beside it"
+            "Give this user write permission on the file and on its directory, which holds the write-ahead \
+             log"
         }
-        Some("SQLITE_NOTADB") => "Name another file, or check what this one is",
+        Some("SQLITE_NOTADB") => "Name another file, or check that this one is a SQLite database",
         _ => return failure.context(&path.display().to_string()),
     };
     failure.class = Class::Fatal;

@@ -17,7 +17,9 @@ pub async fn unfit(tx: &mut Tx, table: &str) -> Result<Option<String>, Failure> 
     .fetch_one(tx.sql())
     .await?;
     if temporary {
-        return Ok(Some(format!("{table} is a temporary table: it ends with its connection")));
+        return Ok(Some(format!(
+            "{table} is a temporary table, which is dropped when its connection closes"
+        )));
     }
     let found = sqlx::query(
         "SELECT type, COALESCE(sql LIKE 'CREATE VIRTUAL%', false) FROM main.sqlite_schema
@@ -30,9 +32,9 @@ pub async fn unfit(tx: &mut Tx, table: &str) -> Result<Option<String>, Failure> 
     let (kind, is_virtual): (String, bool) = (row.try_get(0)?, row.try_get(1)?);
     Ok(match (kind.as_str(), is_virtual) {
         ("table", false) => None,
-        ("table", true) => Some(format!(
-            "{table} is a virtual table: whether its rows commit together with the offsets is not known"
-        )),
+        ("table", true) => {
+            Some(format!("{table} is a virtual table, whose rows may not commit together with the offsets"))
+        }
         _ => Some(format!("{table} is a view; name the table itself")),
     })
 }

@@ -181,7 +181,7 @@ pub(super) async fn rollback(mut tx: Tx) -> Option<Session> {
 }
 
 fn left_open() -> Failure {
-    Failure::fatal("the connector left a transaction of its own open inside ours")
+    Failure::fatal("the connector left a transaction of its own open inside the sink's transaction")
 }
 
 #[cfg(test)]

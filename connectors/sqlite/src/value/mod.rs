@@ -30,7 +30,7 @@ pub(crate) fn encode(kind: Kind, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>)
     let raw = match (kind, cell) {
         (_, Cell::Json(raw)) => raw,
         (Kind::Blob(limit), Cell::Bytes(bytes)) => return blob(bytes, limit, out),
-        _ => return Err(Fault::new(Reason::WrongType, "a value that is no JSON")),
+        _ => return Err(Fault::new(Reason::WrongType, "a value that is not JSON")),
     };
     match kind {
         Kind::Integer(bits) => integer(number::within(raw, bits)?, out),

@@ -43,8 +43,11 @@ async fn a_schema_is_main_or_refused_with_the_reason_on_sqlite() {
     fixture.open(&at("main.Orders"), &["t"]).await.unwrap();
     for (table, says) in [
         ("orders", "there is Orders: names are compared exactly"),
-        ("nowhere", "no table nowhere in the file. Create it, or name another in [sinks.<name>.table] table"),
-        ("temp.Orders", "no table temp.Orders: a temporary table ends with its connection"),
+        (
+            "nowhere",
+            "no table nowhere in the database file. Create it, or name another in [sinks.<name>.table] table",
+        ),
+        ("temp.Orders", "no table temp.Orders: a temporary table is dropped when its connection closes"),
         ("sales.Orders", "Other files are never attached"),
         ("MAIN.Orders", "the only schema is main"),
     ] {

@@ -17,11 +17,11 @@ async fn what_cannot_take_rows_exactly_once_is_refused_on_sqlite() {
     )
     .await;
     for (table, says) in [
-        ("looks", "table looks is a view; name the table behind it"),
-        ("words", "table words is a virtual table: whether its rows commit together"),
+        ("looks", "table looks is a view; name its underlying table"),
+        ("words", "table words is a virtual table, whose rows may not commit together"),
         ("words_data", "table words_data is a part of a virtual table"),
-        ("sqlite_sequence", "table sqlite_sequence is SQLite's own"),
-        ("ignoring", "table ignoring is declared with ON CONFLICT IGNORE: rows would be lost in silence"),
+        ("sqlite_sequence", "table sqlite_sequence is an internal SQLite table"),
+        ("ignoring", "table ignoring is declared with ON CONFLICT IGNORE, so rows would be lost silently"),
         ("replacing", "declared with ON CONFLICT REPLACE"),
         ("rolling", "declared with ON CONFLICT ROLLBACK"),
     ] {
@@ -60,7 +60,7 @@ async fn a_key_needs_an_index_that_tells_its_values_apart_on_sqlite() {
     }
     for (key, says) in [
         ("\"part\"", "key = (part): table t has no unique index on exactly these columns"),
-        ("\"folded\"", "has collation NOCASE, which takes different texts for one key"),
+        ("\"folded\"", "has collation NOCASE, which treats different strings as the same key"),
         ("\"trimmed\"", "has collation RTRIM"),
         ("\"lowered\"", "no unique index on exactly these columns"),
         ("\"a\"", "(id))"),
@@ -112,7 +112,7 @@ async fn readings_that_do_not_suit_a_column_are_refused_on_sqlite() {
         let config = format!(r#"{{"table":{{"columns":{{"{column}":{{"as":"{reading}"}}}}}}}}"#);
         let refusal = fixture.refusal(&config, "t").await;
         assert!(
-            refusal.contains(&format!("as = \"{reading}\" does not suit column t.{column}")),
+            refusal.contains(&format!("as = \"{reading}\" cannot be used for column t.{column}")),
             "{refusal}"
         );
     }

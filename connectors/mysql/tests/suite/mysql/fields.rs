@@ -105,6 +105,6 @@ async fn c073_four_bytes_are_kept_or_bad_and_never_a_question_mark() {
     let bad = fixture.bad("{}", &[r#"{"id":2,"old":"ok"}"#, r#"{"id":3,"old":"ok 😀"}"#]).await;
     assert_eq!(bad.len(), 1);
     assert_eq!((bad[0].offset, bad[0].column.as_deref()), (1, Some("old")));
-    assert!(bad[0].message.contains("a text with a character that utf8mb3 does not have"), "{bad:?}");
+    assert!(bad[0].message.contains("a text with a character outside the character set utf8mb3"), "{bad:?}");
     assert_eq!(fixture.database.count("t").await, 1);
 }

@@ -21,14 +21,14 @@ async fn what_cannot_take_rows_exactly_once_is_refused_on_mysql() {
     .await;
     let name = fixture.database.name();
     for (table, says) in [
-        ("looks", "is a view; name the table behind it".to_owned()),
+        ("looks", "is a view; name its underlying table".to_owned()),
         (
             "old",
             format!(
-                "is kept by MyISAM, whose rows are not committed and rolled back together with the offsets. ALTER TABLE `{name}`.`old` ENGINE = InnoDB"
+                "uses MyISAM, so its rows are not committed and rolled back together with the offsets. Run: ALTER TABLE `{name}`.`old` ENGINE = InnoDB"
             ),
         ),
-        ("passing", "is kept by MEMORY".to_owned()),
+        ("passing", "uses MEMORY".to_owned()),
     ] {
         let refusal = fixture.refusal("{}", table).await;
         assert!(refusal.contains(&format!("table {name}.{table} {says}")), "{table}: {refusal}");
@@ -68,8 +68,8 @@ async fn a_trigger_that_writes_where_nothing_is_rolled_back_is_refused_on_mysql(
         let refusal = fixture.refusal("{}", "t").await;
         let name = fixture.database.name();
         for part in [
-            format!("table {name}.t has a trigger, g, by which {name}.log is written"),
-            format!("is kept by {engine}"),
+            format!("table {name}.t has a trigger, g, that writes to {name}.log"),
+            format!("uses {engine}"),
             format!("ALTER TABLE `{name}`.`log` ENGINE = InnoDB"),
         ] {
             assert!(refusal.contains(&part), "{engine} {body}: {part} in {refusal}");
@@ -89,7 +89,7 @@ async fn a_key_needs_an_index_on_exactly_its_columns_on_mysql() {
     for (key, says) in [
         (
             "\"part\"",
-            "has no unique index on exactly these columns, whole (it has PRIMARY (id), k1 (plain), k2 (part, of which only the beginning counts), k3 (a, b))",
+            "has no unique index on exactly these columns, without a prefix length (it has PRIMARY (id), k1 (plain), k2 (part, prefix only), k3 (a, b))",
         ),
         ("\"a\"", "has no unique index on exactly these columns"),
         ("\"not_unique\"", "ADD UNIQUE INDEX (`not_unique`)"),
@@ -99,7 +99,7 @@ async fn a_key_needs_an_index_on_exactly_its_columns_on_mysql() {
         // A key that could be written by, but not beside the others.
         (
             "\"plain\"",
-            "has another unique index, PRIMARY (id): a record that meets a row there would change that row, whatever its key",
+            "has another unique index, PRIMARY (id): a record that conflicts with a row on that index would change that row, whatever its key",
         ),
         ("\"b\",\"a\"", "another unique index, PRIMARY (id)"),
     ] {
@@ -119,7 +119,7 @@ async fn another_unique_index_is_refused_unless_it_is_accepted_by_name_on_mysql(
     let keys = r#""key":["id"],"key_from":"value""#;
     let at = |mode: &str, more: &str| format!(r#"{{"table":{{"mode":"{mode}",{keys}{more}}}}}"#);
     let delete = r#","delete":"none""#;
-    for (mode, does) in [("upsert", "change that row"), ("insert-ignore", "be passed over for that row")] {
+    for (mode, does) in [("upsert", "change that row"), ("insert-ignore", "be skipped because of that row")] {
         let more = if mode == "upsert" { delete } else { "" };
         let refusal = fixture.refusal(&at(mode, more), "t").await;
         assert!(refusal.contains("has another unique index, by_code (code)"), "{refusal}");
@@ -150,7 +150,7 @@ async fn another_unique_index_is_refused_unless_it_is_accepted_by_name_on_mysql(
     fixture.open(r#"{"table":{"mode":"insert-ignore"}}"#, &["t"]).await.unwrap();
     let keyless = r#"{"table":{"mode":"insert-ignore","accept_unique_indexes":["by_code"]}}"#;
     let refusal = fixture.refusal(keyless, "t").await;
-    assert!(refusal.contains("and with \"insert-ignore\" where it has a key"), "{refusal}");
+    assert!(refusal.contains("or \"insert-ignore\" with a key"), "{refusal}");
 }
 
 #[tokio::test]
@@ -183,7 +183,7 @@ async fn readings_that_do_not_suit_a_column_are_refused_on_mysql() {
     {
         let config = format!(r#"{{"table":{{"columns":{{"{column}":{{"as":"{reading}"}}}}}}}}"#);
         let refusal = fixture.refusal(&config, "t").await;
-        assert!(refusal.contains(&format!("as = \"{reading}\" does not suit column")), "{refusal}");
+        assert!(refusal.contains(&format!("as = \"{reading}\" cannot be used for column")), "{refusal}");
     }
 }
 

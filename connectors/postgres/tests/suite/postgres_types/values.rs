@@ -102,8 +102,8 @@ async fn bytes_are_read_in_the_named_form_and_whole_payloads_are_kept() {
         )]
     );
     for (config, expected) in [
-        (r#"{"table":{"columns":{"a":{"as":"epoch-ms"}}}}"#, "does not suit column"),
-        (r#"{"table":{"columns":{"a":{"as":"json-text"}}}}"#, "does not suit column"),
+        (r#"{"table":{"columns":{"a":{"as":"epoch-ms"}}}}"#, "cannot be used for column"),
+        (r#"{"table":{"columns":{"a":{"as":"json-text"}}}}"#, "cannot be used for column"),
     ] {
         let message = fixture.refusal(config, "t").await;
         assert!(message.contains(expected), "{message}");

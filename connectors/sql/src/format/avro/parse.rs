@@ -38,7 +38,7 @@ pub(super) fn parse(schema: &Registered) -> Result<(Vec<Node>, usize), String> {
     for text in with_references(schema) {
         let referred = text.references.iter().filter_map(|(_, other)| scopes.get(&Arc::as_ptr(other)));
         parser.referred = referred.flat_map(HashMap::clone).collect();
-        let tree = serde_json::from_str(&text.text).map_err(|error| format!("is no Avro: {error}"))?;
+        let tree = serde_json::from_str(&text.text).map_err(|error| format!("is not valid Avro: {error}"))?;
         top = parser.any(&tree, "")?;
         scopes.insert(text, parser.referred.drain().chain(parser.own.drain()).collect());
     }
@@ -55,7 +55,7 @@ impl Parser {
                 "enum" => self.named(symbols(tree).ok_or("has an enum without symbols")?, tree, space),
                 "fixed" => {
                     let size = tree["size"].as_u64().and_then(|size| size.try_into().ok());
-                    self.named(Scalar::Fixed(size.ok_or("has a fixed without a size")?), tree, space)
+                    self.named(Scalar::Fixed(size.ok_or("has a fixed type without a size")?), tree, space)
                 }
                 "array" => self.array(&tree["items"], space),
                 "map" => {
@@ -67,7 +67,7 @@ impl Parser {
                 name => self.by_name(name, tree, space),
             },
             (_, inner @ (Value::Object(_) | Value::Array(_))) => self.any(inner, space),
-            _ => Err("lacks a type where one must stand".to_owned()),
+            _ => Err("lacks a type where one is required".to_owned()),
         }
     }
 
@@ -103,7 +103,7 @@ impl Parser {
 
     /// Gives its full name to the type that is added next.
     fn define(&mut self, tree: &Value, space: &str) -> Result<String, String> {
-        let name = tree["name"].as_str().ok_or("has a record, an enum or a fixed without a name")?;
+        let name = tree["name"].as_str().ok_or("has a record, enum or fixed type without a name")?;
         let name = full(name, tree["namespace"].as_str().unwrap_or(space));
         match self.own.insert(name.clone(), self.nodes.len()) {
             None => Ok(name),

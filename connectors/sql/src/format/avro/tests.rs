@@ -122,17 +122,17 @@ fn a_union_at_the_top_gives_each_record_its_own_type_and_references() {
 #[test]
 fn bytes_that_do_not_fit_are_refused_with_their_place() {
     for (of, digits, says) in [
-        (json!("int"), "0200", "bytes behind its end at byte 1"),
+        (json!("int"), "0200", "extra bytes after its end at byte 1"),
         (json!("int"), "80", r#"too few bytes at byte 1, in field "f""#),
-        (json!("int"), "8080808010", "a number too wide"),
-        (json!("long"), "ffffffffffffffffff02", "a number too wide"),
+        (json!("int"), "8080808010", "a number too large"),
+        (json!("long"), "ffffffffffffffffff02", "a number too large"),
         (json!("boolean"), "02", "a boolean"),
-        (json!("string"), "02ff", "a string that is no UTF-8"),
-        (json!("bytes"), "01", "a wrong length"),
+        (json!("string"), "02ff", "a string that is not UTF-8"),
+        (json!("bytes"), "01", "an invalid length"),
         (json!("bytes"), "feffffffffffffffff01", "too few bytes"),
-        (json!(["null", "int"]), "0402", "a branch"),
-        (json!({"type": "enum", "name": "E", "symbols": ["A"]}), "01", "a branch or a symbol"),
-        (array(json!("int")), "01040200", "a wrong length"),
+        (json!(["null", "int"]), "0402", "a union branch"),
+        (json!({"type": "enum", "name": "E", "symbols": ["A"]}), "01", "a union branch or enum symbol"),
+        (array(json!("int")), "01040200", "an invalid length"),
     ] {
         let told = field(&of, digits).unwrap_err();
         assert!(told.starts_with(&format!("invalid_record: Avro with {says}")), "{told}");
@@ -149,8 +149,8 @@ fn few_bytes_ask_for_neither_much_time_nor_much_memory() {
     });
     let long_symbol = json!({"type": "enum", "name": "E", "symbols": ["A".repeat(5000)]});
     for (of, digits, says) in [
-        (doubling, String::new(), "it unfolds"),
-        (array(long_symbol), format!("7e{}", "00".repeat(64)), "it unfolds"),
+        (doubling, String::new(), "it expands"),
+        (array(long_symbol), format!("7e{}", "00".repeat(64)), "it expands"),
         (array(json!("null")), "feffffffffffffffff0100".to_owned(), "far more items"),
         (array(record("Empty", &[])), "7e".repeat(100) + "00", "far more items"),
         (json!(["null", "Top"]), "02".repeat(64) + "00", "more than 64 levels"),

@@ -40,12 +40,12 @@ impl fmt::Display for Flaw {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Cut => "too few bytes",
-            Self::Trailing => "bytes behind its end",
-            Self::Number => "a number too wide for its type",
-            Self::Length => "a wrong length",
+            Self::Trailing => "extra bytes after its end",
+            Self::Number => "a number too large for its type",
+            Self::Length => "an invalid length",
             Self::Boolean => "a boolean that is neither 0 nor 1",
-            Self::Choice => "a branch or a symbol that the schema does not have",
-            Self::Utf8 => "a string that is no UTF-8",
+            Self::Choice => "a union branch or enum symbol that is not in the schema",
+            Self::Utf8 => "a string that is not UTF-8",
             Self::Items => "far more items than bytes",
             Self::Depth => return write!(f, "more than {} levels of nesting", super::DEPTH_MAX),
         })

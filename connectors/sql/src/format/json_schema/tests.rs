@@ -76,7 +76,7 @@ fn a_schema_whose_hints_cannot_be_known_is_refused() {
     for (text, expected) in [
         (r#"{"$ref":"night.json"}"#, "has a $ref to \"night.json\""),
         (r#"{"title":"org.apache.kafka.connect.data.Decimal"}"#, "without a scale"),
-        (&"[".repeat(10_000), "is no JSON"),
+        (&"[".repeat(10_000), "is not valid JSON"),
     ] {
         assert!(read(text).unwrap_err().contains(expected), "{expected}");
     }

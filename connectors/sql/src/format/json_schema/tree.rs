@@ -35,7 +35,7 @@ pub(super) fn files(schema: &Registered) -> Result<Vec<File<'_>>, String> {
     for schema in &all {
         // This bounds the depth, too.
         serde_json::from_str::<serde_json::Value>(&schema.text)
-            .map_err(|error| format!("is no JSON: {error}"))?;
+            .map_err(|error| format!("is not valid JSON: {error}"))?;
         let references =
             schema.references.iter().filter_map(|(name, other)| Some((name.as_str(), place(other)?)));
         files.push(File {

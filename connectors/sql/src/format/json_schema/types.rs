@@ -49,7 +49,7 @@ impl<'f> Types<'f> {
 
     fn spend(&mut self, work: usize) -> Result<(), String> {
         self.work += work;
-        if self.work > WORK_MAX { Err(format!("unfolds to more than {WORK_MAX} parts")) } else { Ok(()) }
+        if self.work > WORK_MAX { Err(format!("expands to more than {WORK_MAX} parts")) } else { Ok(()) }
     }
 
     fn read(&mut self, tree: &'f Tree<'f>) -> Result<Said, String> {

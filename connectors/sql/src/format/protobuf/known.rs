@@ -16,7 +16,7 @@ const NANOS: i64 = 1_000_000_000;
 const MOMENTS: std::ops::Range<i64> = -62_135_596_800..253_402_300_800;
 
 /// One value has no room to keep it in.
-pub(super) const UNKNOWN_NUMBER: Flaw = "a field number that its type lacks";
+pub(super) const UNKNOWN_NUMBER: Flaw = "a field number that is not in its type";
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Known {
@@ -87,9 +87,9 @@ impl Known {
                 Self::TimeOfDay,
                 &[Int(hours @ 0..=24), Int(minutes @ 0..60), Int(seconds @ 0..60), Int(nanos @ 0..NANOS)],
             ) => Ok(Int(((hours * 60 + minutes) * 60 + seconds) * MICROS + nanos / 1000)),
-            (Self::TimeOfDay, _) => Err("a TimeOfDay that no clock shows"),
+            (Self::TimeOfDay, _) => Err("an invalid TimeOfDay"),
             (Self::Date, &[Int(year), Int(month), Int(day), _]) => {
-                days(year, month, day).map(Int).ok_or("a Date that is not one day of the calendar")
+                days(year, month, day).map(Int).ok_or("a Date that is not a valid calendar day")
             }
             (Self::Duration, &[Int(seconds), Int(nanos), ..]) => duration(seconds, nanos, out),
             (Self::Decimal, &[Bytes(bytes), _, Int(scale), _]) => decimal(bytes, scale as i32, out),
@@ -112,7 +112,7 @@ fn days(year: i64, month: i64, day: i64) -> Option<i64> {
 /// With 0, 3, 6 or 9 digits behind the point, as Protobuf's own JSON has it.
 fn duration(seconds: i64, nanos: i64, out: &mut Output) -> Result<Value<'static>, Flaw> {
     if nanos.abs() >= NANOS || seconds.signum() * nanos < 0 {
-        return Err("a Duration whose nanos do not go with its seconds");
+        return Err("a Duration whose nanos are out of range or differ in sign from its seconds");
     }
     let (mut whole, mut scale) = (i128::from(seconds) * i128::from(NANOS) + i128::from(nanos), 9);
     while scale > 0 && whole % 1000 == 0 {

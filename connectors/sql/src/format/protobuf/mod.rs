@@ -82,7 +82,8 @@ impl Compiled for File {
             Some(mut header) => self.root(&mut header).filter(|_| header.0.is_empty()),
             None => self.root(&mut value),
         };
-        let lost = "Protobuf whose message indexes name no message of the schema; a producer writes them behind the schema's id, one byte 0 for the first message";
+        let lost = "Protobuf whose message indexes match no message in the schema; the producer must write them \
+             after the schema id, as a single zero byte for the first message";
         Ok((root.ok_or_else(|| invalid(lost))?, value.0))
     }
 }

@@ -58,7 +58,7 @@ fn unread(error: &Error) -> String {
     // Only its Debug has the line.
     let (with_line, words) = (format!("{error:?}"), error.to_string());
     if error.is_file_not_found() {
-        return format!("lacks a reference: {words:.300}; register it with one of that name");
+        return format!("lacks a reference: {words:.300}; register the schema with a reference of that name");
     }
     format!("is neither proto2 nor proto3: {:.300}", if error.is_io() { words } else { with_line })
 }

@@ -51,7 +51,7 @@ impl<'w, 'b> Walk<'w, 'b> {
             (Count::List, _) => self.list(field, items)?,
             (Count::Optional, _) if items.is_empty() => self.out.value(Value::Null),
             (Count::Required, _) if items.is_empty() => {
-                return Err(field.refuse("no value where one is required"));
+                return Err(field.refuse("no value for a required field"));
             }
             _ => self.one(field, items)?,
         }

@@ -11,9 +11,9 @@ use crate::format::decoder::Value;
 /// Completes "Protobuf with ...".
 pub(super) type Flaw = &'static str;
 
-const CUT: Flaw = "a value that is cut off";
-pub(super) const OTHER_TYPE: Flaw = "a value of another type than the schema says";
-pub(super) const TOO_DEEP: Flaw = "messages more than 100 levels deep";
+const CUT: Flaw = "a truncated value";
+pub(super) const OTHER_TYPE: Flaw = "a value whose type differs from the schema";
+pub(super) const TOO_DEEP: Flaw = "messages nested more than 100 levels deep";
 
 const VARINT: u8 = 0;
 const EIGHT_BYTES: u8 = 1;
@@ -121,7 +121,7 @@ impl<'b> Wire<'b> {
         let tag = u32::try_from(self.varint()?)
             .ok()
             .filter(|tag| tag >> 3 != 0)
-            .ok_or("a field number that cannot be")?;
+            .ok_or("an invalid field number")?;
         Ok(Tag { number: tag >> 3, form: tag as u8 & 7 })
     }
 
@@ -179,8 +179,8 @@ impl<'b> Wire<'b> {
             DELIMITED => self.delimited(),
             GROUP if depth < DEPTH_MAX => self.group(tag.number, depth),
             GROUP => Err(TOO_DEEP),
-            GROUP_END => Err("the end of a group that has not begun"),
-            _ => Err("a wire type that does not exist"),
+            GROUP_END => Err("an end-group tag without a start-group tag"),
+            _ => Err("an unknown wire type"),
         }
     }
 

@@ -258,12 +258,12 @@ pub(super) fn unwritten(target: Option<Target>, type_name: &str) -> String {
 /// Refuses what does not hold on a database, naming key, database and reason.
 pub(super) fn check(target: Target, asked: Mode, choices: &[Choice]) -> Result<(), String> {
     if let Some(why) = mode(asked).on(target).refusal() {
-        return Err(format!("mode = {:?} does not hold on {}: {why}", asked.name(), target.name()));
+        return Err(format!("mode = {:?} is not supported on {}: {why}", asked.name(), target.name()));
     }
     for choice in choices {
         if let Some(why) = option(*choice).on(target).refusal() {
             let name = choice.name().replace('`', "");
-            return Err(format!("{name} does not hold on {}: {why}", target.name()));
+            return Err(format!("{name} is not supported on {}: {why}", target.name()));
         }
     }
     Ok(())

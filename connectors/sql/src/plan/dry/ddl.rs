@@ -46,7 +46,8 @@ pub fn tables(text: &str, file: &str, target: Target) -> Result<Vec<Declared>, S
     for statement in all.split(|word| *word == ";") {
         if let Some(table) = reader.statement(Words(statement)) {
             table.unread.get_or_insert(format!(
-                "{}: what this statement makes of table {:?} is not read here; give the table as one CREATE TABLE with all its columns, as a dump of the schema has it",
+                "{}: the effect of this statement on table {:?} cannot be determined; declare the table in \
+                 one CREATE TABLE with all its columns, as in a schema dump",
                 place(statement[0]),
                 table.name
             ));

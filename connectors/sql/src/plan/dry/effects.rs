@@ -77,13 +77,13 @@ fn verb<T: Table>(mapping: &Mapping<T>, action: Action) -> &'static str {
 /// What only the database can say of a mapping.
 pub(super) fn unknown<T: Table>(mapping: &Mapping<T>) -> Vec<String> {
     let asked = [
-        (mapping.is_statement(), "what the statement of sql does, and the types of its parameters"),
-        (mapping.mode == Mode::Update, "whether the row of an update is there"),
+        (mapping.is_statement(), "what the statement in sql does, and the types of its parameters"),
+        (mapping.mode == Mode::Update, "whether the row to update exists"),
         (mapping.merge.version.is_some(), "which record is newer"),
     ];
     let unwritten = mapping.table.columns().iter().filter(|column| column.takes == Takes::Unsupported);
-    let types =
-        unwritten.map(|column| format!("the type {:?}, which takes only null here", column.type_name));
+    let types = unwritten
+        .map(|column| format!("the type {:?}, for which only null is accepted here", column.type_name));
     asked.into_iter().filter(|(holds, _)| *holds).map(|(_, what)| what.to_owned()).chain(types).collect()
 }
 

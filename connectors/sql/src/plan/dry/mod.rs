@@ -145,7 +145,7 @@ fn table_of<'t>(name: &TableName, tables: &'t [Declared]) -> Result<&'t Declared
     match tables.iter().filter(|table| table.is(name)).collect::<Vec<_>>()[..] {
         [table] => table.unread.clone().map_or(Ok(table), Err),
         [] => Err(format!(
-            "no CREATE TABLE declares {:?} (there is {})",
+            "no CREATE TABLE declares {:?} (declared: {})",
             name.display(),
             if tables.is_empty() {
                 "none".to_owned()
@@ -154,7 +154,7 @@ fn table_of<'t>(name: &TableName, tables: &'t [Declared]) -> Result<&'t Declared
             }
         )),
         _ => Err(format!(
-            "{:?} is declared more than once; name its schema, or keep one declaration",
+            "{:?} is declared more than once; qualify it with its schema, or keep one declaration",
             name.display()
         )),
     }

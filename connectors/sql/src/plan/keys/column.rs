@@ -62,7 +62,7 @@ impl ColumnKeys {
             "time",
         ]);
         let names: Vec<String> = names.map(|name| format!("{name:?}")).collect();
-        Err(format!("unknown as = {name:?}; known: {}", names.join(", ")))
+        Err(format!("unknown as = {name:?}; expected one of: {}", names.join(", ")))
     }
 }
 
@@ -81,8 +81,8 @@ impl TryFrom<ColumnKeys> for ColumnConfig {
     type Error = &'static str;
 
     fn try_from(keys: ColumnKeys) -> Result<Self, Self::Error> {
-        const MORE: &str =
-            "this connector takes one place of the record or a constant for a column, and no add or optional";
+        const MORE: &str = "this connector accepts only one field path or a constant for a column, and does not support \
+             add or optional";
         let from = match keys.from.as_slice() {
             _ if keys.add || keys.optional || keys.conversion.is_some() => return Err(MORE),
             [] => keys.constant.map(ColumnFrom::Constant),
@@ -164,7 +164,7 @@ impl<'de> Visitor<'de> for ColumnVisitor {
         }
         match keys {
             Some(keys) if !keys.from.is_empty() && keys.constant.is_some() => {
-                Err(de::Error::custom("from and constant exclude each other"))
+                Err(de::Error::custom("from and constant cannot be used together"))
             }
             Some(keys) => Ok(keys),
             None => Err(de::Error::invalid_length(0, &self)),

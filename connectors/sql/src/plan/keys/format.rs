@@ -17,7 +17,8 @@ impl<'de> Deserialize<'de> for Format {
             "csv" => Ok(Self::Csv),
             word @ ("avro" | "protobuf" | "json" | "json-schema" | "connect-json") => {
                 Err(Error::custom(format_args!(
-                    "{word:?} needs no word, since the bytes say it: leave format out. Records that name a schema need [schema_registry]"
+                    "{word:?} is detected automatically; remove format. Records with a schema id need \
+                     [schema_registry]"
                 )))
             }
             word => Err(Error::unknown_variant(word, &["debezium", "text", "csv"])),

@@ -89,7 +89,7 @@ impl<'de> Visitor<'de> for OneOrMore {
     type Value = Sections;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a section with keys such as table and mode, or a list of sections")
+        f.write_str("a table mapping with options such as table and mode, or a list of table mappings")
     }
 
     fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Sections, A::Error> {
@@ -106,17 +106,19 @@ impl<'de> Visitor<'de> for OneOrMore {
 /// What the sections of a topic may say beside each other.
 fn together(sections: &[Section]) -> Result<(), &'static str> {
     let Some((_, before_last)) = sections.split_last() else {
-        return Err("an empty list of sections; mode = \"skip\" leaves a topic out");
+        return Err("the list of table mappings is empty; to skip a topic, use mode = \"skip\"");
     };
     if before_last.iter().any(|section| section.way == Way::Skip && section.when.is_empty()) {
         return Err(
-            "mode = \"skip\" without when takes every record from the sections behind it; put it last",
+            "mode = \"skip\" without when matches every record, so later table mappings would get none; put \
+             it last",
         );
     }
     let mut texts = sections.iter().filter(|section| section.way != Way::Skip).map(|section| &section.text);
     if texts.next().is_some_and(|first| texts.any(|other| other != first)) {
         return Err(
-            "a value is read once for all sections: with format = \"text\" or \"csv\", give each that writes the same format, fields and delimiter",
+            "a value is decoded once for all table mappings; with format = \"text\" or \"csv\", every \
+             mapping that writes must have the same format, fields and delimiter",
         );
     }
     let replaces_beside = |one: &Section| {
@@ -124,7 +126,9 @@ fn together(sections: &[Section]) -> Result<(), &'static str> {
     };
     if sections.iter().any(|section| section.newer.is_some() && replaces_beside(section)) {
         return Err(
-            "newer beside mode = \"replace\": an older record would leave the one table alone and replace the rows of the other. Leave newer out, or write both by a procedure (sql)",
+            "newer cannot be combined with mode = \"replace\": an older record would leave one table \
+             unchanged but replace the rows of the other. Remove newer, or write both tables in a procedure \
+             (sql)",
         );
     }
     Ok(())

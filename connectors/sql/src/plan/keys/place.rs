@@ -30,7 +30,8 @@ impl TryFrom<String> for Place {
             (_, Some(Ok(Path::Value(names)))) => Ok(Self::Row(names)),
             _ => {
                 let more = if text.contains(['(', ' ']) {
-                    ". Expressions and scripts are not run: compute it in a view, a generated column or a connector of your own"
+                    ". Expressions and scripts are not supported in a field path; compute the value in your own statement \
+     (sql), a view, a generated column or a custom connector"
                 } else {
                     ", row.<field>, index, schema"
                 };

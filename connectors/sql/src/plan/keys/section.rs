@@ -98,7 +98,9 @@ impl TryFrom<String> for Deletes {
             ("none", _) => Ok(Self(Delete::None, None)),
             ("tombstone", _) => Ok(Self(Delete::Tombstone, None)),
             (_, Some(column)) => Ok(Self(Delete::Tombstone, Some(column.to_owned()))),
-            _ => Err(format!("unknown delete {word:?}; known: \"none\", \"tombstone\", \"soft:<column>\"")),
+            _ => Err(format!(
+                "unknown delete {word:?}; expected one of: \"none\", \"tombstone\", \"soft:<column>\""
+            )),
         }
     }
 }
@@ -119,7 +121,8 @@ impl TryFrom<String> for Unknown {
             Ok(other) => Ok(Self::Other(other)),
             Err(_) if word == "add" => Ok(Self::Add),
             Err(_) => Err(format!(
-                "unknown word {word:?}; known: \"error\", \"ignore\", \"add\", \"column:<json column>\""
+                "unknown value {word:?}; expected one of: \"error\", \"ignore\", \"add\", \"column:<json \
+                 column>\""
             )),
         }
     }
@@ -169,14 +172,14 @@ impl Written {
         let takes_whole = self.columns.values().flat_map(|column| &column.value.from).any(is_whole);
         let mistake = match self.format {
             Some(Format::Text | Format::Csv) if self.rows.is_some() || self.flatten.is_some() => {
-                "text and CSV have no objects within them: leave rows and flatten out"
+                "text and CSV have no nested objects; remove rows and flatten"
             }
             Some(Format::Csv) => {
                 let fields = self.fields.clone().unwrap_or_default();
                 return Ok(Some(Text::Csv(Csv::new(fields, self.delimiter.as_deref())?)));
             }
             _ if self.fields.is_some() || self.delimiter.is_some() => {
-                "fields and delimiter go with format = \"csv\"; write that, or leave them out"
+                "fields and delimiter require format = \"csv\"; set that, or remove them"
             }
             Some(Format::Text) if takes_whole || self.mode == Some(Way::Skip) => {
                 return Ok(Some(Text::Whole));
@@ -225,32 +228,38 @@ impl Written {
         let conflicts = [
             (
                 (self.create || adds_columns) && (sql || way == Way::Skip),
-                "create and unknown_fields = \"add\" are for a table, which sql and mode = \"skip\" do not have; leave them out",
+                "create and unknown_fields = \"add\" need a table, so they cannot be used with sql or mode \
+                 = \"skip\"; remove them",
             ),
             (
                 (self.create || adds_columns) && matches!(self.format, Some(Format::Text | Format::Csv)),
-                "create and unknown_fields = \"add\" need a schema, which text and CSV do not have; leave them out, and let oncesink preview --ddl print a table",
+                "create and unknown_fields = \"add\" need a schema, which text and CSV do not have; remove \
+                 them, and use oncesink preview --ddl to print a CREATE TABLE statement",
             ),
             (
                 adds_columns && self.by_name == Some(false),
-                "unknown_fields = \"add\" names columns after fields, which by_name = false would not fill; leave one of them out",
+                "unknown_fields = \"add\" names new columns after fields, and by_name = false would leave \
+                 them empty; remove one of the two options",
             ),
             (
                 debezium && by_key && chooses_by_row && (deletes || delete.is_none()),
-                "when on a field of before or after would miss the events that lack it, deletes among them; choose by the key or by value.source, or write delete = \"none\"",
+                "when on a field of before or after would miss events that lack that field, including \
+                 deletes; filter on the key or on value.source, or set delete = \"none\"",
             ),
             (
                 debezium && sql && !reads_op,
-                "sql would run for a delete as for any other change; write when = { \"value.op\" = [\"c\", \"r\", \"u\"] } and a section for \"d\", or pass columns.op = \"value.op\"",
+                "sql would also run for delete events; set when = { \"value.op\" = [\"c\", \"r\", \"u\"] } \
+                 and add a table mapping for \"d\", or pass columns.op = \"value.op\"",
             ),
             (
                 sql && (of_table || self.mode.is_some()),
-                "sql says all that is done: leave out table, mode, key, newer and add; delete can be \"none\", truncate \"skip\"",
+                "sql cannot be combined with table, mode, key, newer or add; delete can only be \"none\", \
+                 and truncate only \"skip\"",
             ),
-            (!sql && self.missing_row.is_some(), "missing_row goes with sql; leave it out"),
+            (!sql && self.missing_row.is_some(), "missing_row requires sql; remove it"),
             (
                 way == Way::Skip && (of_table || self.rows.is_some() || !self.columns.is_empty()),
-                "mode = \"skip\" writes nothing: leave out every key but when",
+                "mode = \"skip\" writes nothing; remove every option except when",
             ),
             (
                 way == Way::Replace && self.key.is_empty(),
@@ -258,46 +267,50 @@ impl Written {
             ),
             (
                 way == Way::Replace && self.rows.is_none(),
-                "mode = \"replace\" needs the place of the rows; write for instance rows = \"value.lines\"",
+                "mode = \"replace\" needs the field path of the rows; write for instance rows = \
+                 \"value.lines\"",
             ),
             (
                 way == Way::Replace && !self.accept_unique_indexes.is_empty(),
-                "mode = \"replace\" only deletes and inserts: leave accept_unique_indexes out",
+                "mode = \"replace\" only deletes and inserts; remove accept_unique_indexes",
             ),
-            (
-                debezium && self.rows.is_some(),
-                "format = \"debezium\" knows where the row stands: leave rows out",
-            ),
+            (debezium && self.rows.is_some(), "format = \"debezium\" finds the row by itself; remove rows"),
             (
                 debezium && way == Way::InsertIgnore,
-                "format = \"debezium\" goes with mode = \"upsert\" (a copy), \"update\" or \"insert\" (a history)",
+                "format = \"debezium\" requires mode = \"upsert\" (a copy), \"update\" or \"insert\" (a \
+                 history)",
             ),
             (
                 debezium && adds,
-                "a change event is a row's whole state, and its source may send it twice: add would count it each time. Copy the table and sum it in a view",
+                "a change event contains the whole row and may be delivered twice, so add would count it \
+                 each time. Replicate the table and compute the sum in a view",
             ),
             (
                 !debezium && self.truncate.is_some(),
-                "truncate goes with format = \"debezium\"; write that, or leave it out",
+                "truncate requires format = \"debezium\"; set that, or remove truncate",
             ),
             (
                 !debezium && self.times == Some(Times::Adaptive),
-                "times = \"adaptive\" goes with format = \"debezium\"; name a unit such as \"epoch-ms\"",
+                "times = \"adaptive\" requires format = \"debezium\"; otherwise use a unit such as \
+                 \"epoch-ms\"",
             ),
             (
                 self.flatten.as_deref() == Some(""),
-                "flatten names what joins two names; write for instance flatten = \"_\"",
+                "flatten needs the separator that joins nested field names; write for instance flatten = \
+                 \"_\"",
             ),
-            (adds && !by_key, "add goes with mode = \"upsert\" or \"update\""),
-            (newer && !by_key, "newer goes with mode = \"upsert\" or \"update\""),
-            (soft && !by_key, "delete = \"soft:...\" goes with mode = \"upsert\" or \"update\""),
+            (adds && !by_key, "add requires mode = \"upsert\" or \"update\""),
+            (newer && !by_key, "newer requires mode = \"upsert\" or \"update\""),
+            (soft && !by_key, "delete = \"soft:...\" requires mode = \"upsert\" or \"update\""),
             (
                 adds && newer,
-                "add and newer exclude each other: the amount of an older record would be lost. Write two sections, one for each",
+                "add and newer cannot be used together, because the amount of an older record would be \
+                 lost. Use two table mappings, one for each",
             ),
             (
                 truncates && (soft || newer),
-                "truncate = \"apply\" takes all rows away, which newer and delete = \"soft:...\" are there to prevent; write truncate = \"skip\"",
+                "truncate = \"apply\" deletes all rows, which defeats newer and delete = \"soft:...\"; set \
+                 truncate = \"skip\"",
             ),
         ];
         conflicts.into_iter().find_map(|(is, message)| is.then_some(message))
@@ -333,7 +346,8 @@ impl TryFrom<Written> for Section {
             Some(Place::Record(Path::Value(names))) => Some(names),
             Some(place) => {
                 return Err(format!(
-                    "rows = \"{place}\": rows stand in the value; write for instance \"value.lines\""
+                    "rows = \"{place}\": the path must be in the record's value; write for instance \
+                     \"value.lines\""
                 ));
             }
         };
@@ -453,9 +467,9 @@ impl TryFrom<Section> for TableConfig {
             section.columns.iter().map(|(name, column)| Ok((name.clone(), column.value.clone().try_into()?)));
         let columns = columns.collect::<Result<_, Self::Error>>()?;
         if !section.is_plain() {
-            return Err(
-                "this connector takes none of format, rows, when, times, newer, sql, create, unknown_fields = \"add\", soft deletes and mode = \"skip\"; one that is opened with plan::Keys does",
-            );
+            return Err("this connector does not support format, rows, when, times, newer, sql, create, \
+                 unknown_fields = \"add\", soft deletes or mode = \"skip\"; they need a connector that is \
+                 opened with plan::Keys");
         }
         Ok(Self { columns, ..section.config })
     }

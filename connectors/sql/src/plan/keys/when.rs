@@ -49,12 +49,13 @@ impl TryFrom<BTreeMap<String, Value>> for When {
                 values.iter().map(wanted).collect::<Option<Vec<_>>>().filter(|values| !values.is_empty())
             else {
                 return Err(format!(
-                    "{name}: expected a value or a list of values; a place stands in quotes: when = {{ \"value.type\" = \"paid\" }}"
+                    "{name}: expected a value or a list of values; put the field path in quotes: when = {{ \
+                     \"value.type\" = \"paid\" }}"
                 ));
             };
             match Place::try_from(name)? {
                 place @ (Place::Row(_) | Place::Index) => Err(format!(
-                    "{place}: when chooses records, not rows; name a place in value, key or headers"
+                    "{place}: when selects records, not rows; use a field path in value, key or headers"
                 )),
                 place => Ok((place, values)),
             }

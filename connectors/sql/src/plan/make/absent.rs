@@ -73,7 +73,7 @@ impl<T: Table> Step<'_, '_, T> {
         if !self.needs_table() {
             return Ok(());
         }
-        let mut message = format!("table {} is not there yet", self.mapping.table.display());
+        let mut message = format!("table {} does not exist yet", self.mapping.table.display());
         if self.row.is_none_or(|row| row.schema.is_none()) {
             message += &format!(", and create = true needs a schema, which this record lacks; {}", by_hand());
         }
@@ -83,7 +83,7 @@ impl<T: Table> Step<'_, '_, T> {
 
 fn by_hand() -> String {
     format!(
-        "{} prints a table from a sample, for you to read and run",
+        "{} prints a CREATE TABLE statement from a sample, for you to review and run",
         command_hints::command("preview --ddl")
     )
 }
@@ -112,7 +112,8 @@ impl<T: Table> Topic<T> {
             }
         }
         Some(format!(
-            "{} needs a schema, and these records have none: one value does not tell the type of the next. Leave the key out; {}",
+            "{} needs a schema, and these records have none, so column types cannot be inferred safely. \
+             Remove this option; {}",
             key?,
             by_hand()
         ))

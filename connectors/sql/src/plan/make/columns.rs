@@ -63,13 +63,17 @@ impl<'s> Given<'s> {
                 None => field,
             };
             let (of, is_array) = typed.ok_or_else(|| {
-                format!("no schema tells the type of column {}; name a field that it has, write columns.<column> = \"key\" for a key of plain text, or make the table yourself", names::field(name))
+                format!(
+                    "no schema gives the type of column {}; map it to a field in the schema, set \
+                     columns.<column> = \"key\" for a plain text key, or create the table yourself",
+                    names::field(name)
+                )
             })?;
             layout.columns.push(NewColumn { name: name.clone(), of, is_array });
         }
         if layout.columns.is_empty() {
             return Err(
-                "its rows have no fields; name a column for them, such as columns.item = \"row\"".to_owned()
+                "its rows have no fields; map them to a column, such as columns.item = \"row\"".to_owned()
             );
         }
         Ok(layout)
@@ -82,7 +86,7 @@ impl<'s> Given<'s> {
             .iter()
             .all(|wanted| top.iter().any(|(name, _)| name == wanted) && !there(wanted));
         if is_change && !self.section.is_debezium && self.section.config.by_name != Some(false) {
-            return Err("this is a change event of Debezium; write format = \"debezium\"".to_owned());
+            return Err("this is a Debezium change event; set format = \"debezium\"".to_owned());
         }
         let mut waiting: Vec<_> = top
             .into_iter()
@@ -142,7 +146,11 @@ impl<'s> Given<'s> {
         // Added by the router that joins the topics of several tables.
         key.retain(|name| !self.section.is_debezium || name != "__dbz__physicalTableIdentifier");
         if key.is_empty() {
-            return Err("the record's key has no schema with fields; name the key columns, for instance key = [\"id\"]".to_owned());
+            return Err(
+                "the record's key has no schema with fields; list the key columns, for instance key = \
+                 [\"id\"]"
+                    .to_owned(),
+            );
         }
         Ok(key)
     }

@@ -100,7 +100,10 @@ impl<T: Table> Mappings<T> {
         let (table, quoted, target) = (mapping.table.display(), mapping.table.sql(), declarer.target);
         let layout = layout.map_err(|why| {
             let at = format!("{}/{}@{}", record.topic(), record.partition(), record.offset());
-            Failure::new(Class::SickObject, format!("table {table} cannot be made to fit {at}: {why}"))
+            Failure::new(
+                Class::SickObject,
+                format!("table {table} cannot be created or altered for {at}: {why}"),
+            )
         })?;
         let (sql, result) = match &mapping.absent {
             Some(name) => (layout.create(name, target), (declarer.table)(&layout.declared(name, target))),
@@ -112,11 +115,12 @@ impl<T: Table> Mappings<T> {
         let alteration = Alteration { table, quoted, creates: mapping.absent.is_some(), sql };
         let mut names = mapping.absent.iter().flat_map(|name| name.schema.iter().chain([&name.table]));
         if let Some(why) = names.find_map(|name| sql::too_long(name, target)) {
-            return Err(alteration.refused(why + "; write another as table = \"...\""));
+            return Err(alteration.refused(why + "; choose another name with table = \"...\""));
         }
         if let Some(why) = layout.columns.iter().find_map(|column| sql::too_long(&column.name, target)) {
-            return Err(alteration
-                .refused(why + "; give the column another, and write columns.<column> = \"row.<field>\""));
+            return Err(alteration.refused(
+                why + "; choose another column name, and map it with columns.<column> = \"row.<field>\"",
+            ));
         }
         let next = self.with(&Arc::new(result), declarer).map_err(|why| alteration.refused(why))?;
         Ok((alteration, next))

@@ -63,20 +63,22 @@ fn statement<T: Table>(mapping: &Mapping<T>, index: usize, of: &str, target: Tar
     let column = &mapping.table.columns()[index];
     let (alter, name) = (format!("ALTER TABLE {}", mapping.table.sql()), mapping.table.quoted(&column.name));
     match target {
-        Target::Postgres => format!(". This would make room: {alter} ALTER COLUMN {name} TYPE {of}"),
+        Target::Postgres => format!(". To widen the column: {alter} ALTER COLUMN {name} TYPE {of}"),
         Target::Mysql => {
             let null = if column.not_null { " NOT NULL" } else { "" };
             format!(
-                ". This would make room (add the column's default and the like, or they are lost): {alter} MODIFY COLUMN {name} {of}{null}"
+                ". To widen the column (add its default and other attributes, or they are lost): {alter} \
+                 MODIFY COLUMN {name} {of}{null}"
             )
         }
         Target::Sqlite if column.not_null => {
-            format!(". SQLite changes no column's type: copy the table into one with {name} {of}")
+            format!(". SQLite cannot change a column's type; copy the table into one with {name} {of}")
         }
         Target::Sqlite => {
             let (table, old) = (mapping.table.sql(), mapping.table.quoted(&format!("{}_old", column.name)));
             format!(
-                ". This would make room: BEGIN; {alter} RENAME COLUMN {name} TO {old}; {alter} ADD COLUMN {name} {of}; UPDATE {table} SET {name} = {old}; {alter} DROP COLUMN {old}; COMMIT"
+                ". To widen the column: BEGIN; {alter} RENAME COLUMN {name} TO {old}; {alter} ADD COLUMN \
+                 {name} {of}; UPDATE {table} SET {name} = {old}; {alter} DROP COLUMN {old}; COMMIT"
             )
         }
     }

@@ -11,7 +11,7 @@ use crate::plan::topic::{Action, Topic, Walker};
 use crate::plan::{Keys, Mapping, Mappings, Table, TableKeys, TableName, Taker};
 
 const SAMPLED: &str =
-    "-- These records have no schema. The types hold the values that were sampled; others may not fit.\n";
+    "-- These records have no schema. The types fit the sampled values; other values may not fit.\n";
 
 impl<T: Table> Declarer<T> {
     /// See [`Dry::ddl`](crate::plan::dry::Dry::ddl).
@@ -74,7 +74,7 @@ impl<T: Table> Declarer<T> {
         let names = layout.columns.iter().map(|column| &column.name).chain([&name.table]);
         let mut text: String = names
             .filter_map(|name| sql::too_long(name, self.target))
-            .map(|why| format!("-- Choose another: {why}.\n"))
+            .map(|why| format!("-- Choose another name: {why}.\n"))
             .collect();
         text.extend(given.rows.iter().any(|row| row.schema.is_none()).then_some(SAMPLED));
         Ok(Some(text + &layout.create(name, self.target)))

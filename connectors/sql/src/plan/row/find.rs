@@ -89,7 +89,8 @@ impl<'b> RowReader<'b> {
                 .map(|name| RowCell::json(json::string(name))),
             Source::KeyColumn { alone } => match key {
                 Key::Scalar(_) | Key::Text(_) if !alone => {
-                    let message = "the key is no JSON object, and there are several key columns".to_owned();
+                    let message =
+                        "the key is not a JSON object, but there are several key columns".to_owned();
                     return Err((Reason::NoKey, message));
                 }
                 Key::Scalar(node) => Some(cell(node.clone())),
@@ -120,7 +121,7 @@ impl<'b> RowReader<'b> {
             Source::Gone => Some(match (column.takes, step.action) {
                 (Takes::Time, Action::Delete) => timestamp().ok_or((
                     Reason::Rejected,
-                    "the record has no timestamp to mark its row with".to_owned(),
+                    "the record has no timestamp for the soft delete column".to_owned(),
                 ))?,
                 (Takes::Time, _) => RowCell::Null,
                 (_, Action::Delete) => RowCell::json("true"),

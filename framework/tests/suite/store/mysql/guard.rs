@@ -129,12 +129,12 @@ async fn a_statement_left_half_read_never_commits() {
     let mut tx = bench.begun(&store, Statements::Known).await;
     let left = tokio::time::timeout(Duration::from_millis(200), tx.sql().execute("SELECT SLEEP(1)")).await;
     assert!(left.is_err());
-    refused(&bench, &store, tx, "before its answer was read to the end").await;
+    refused(&bench, &store, tx, "did not read a statement's result to the end").await;
     let mut tx = bench.begun(&store, Statements::Known).await;
     let mut rows = sqlx::query("SELECT 1 UNION ALL SELECT 2").fetch(tx.sql());
     rows.try_next().await.unwrap().unwrap();
     drop(rows);
-    refused(&bench, &store, tx, "before its answer was read to the end").await;
+    refused(&bench, &store, tx, "did not read a statement's result to the end").await;
 }
 
 /// Without XA the end of the transaction is found with COMMIT, in its trip, and COMMIT does not run.
@@ -334,7 +334,7 @@ async fn where_the_server_refuses_xa_a_savepoint_and_a_count_guard_what_a_hook_d
     tx.sql().execute("INSERT INTO items VALUES (1); COMMIT; INSERT INTO items VALUES (2)").await.unwrap();
     let (failure, _) = finish(&store, tx).await.expect_err("committed");
     assert_eq!(failure.class, Class::Fatal, "{failure}");
-    assert!(failure.message.contains("What it committed that way stays"), "{failure}");
+    assert!(failure.message.contains("Anything it committed that way remains"), "{failure}");
     assert_eq!(bench.target().await, (12, 1));
 
     let fence = bench.claim(&store, 0).await.fence;

@@ -167,7 +167,7 @@ async fn an_adoption_cut_off_between_its_steps_is_known_and_finished() {
             bench.schema.execute("RENAME TABLE kafka_offsets TO kafka_offsets_before_oncesink").await;
         }
         let problems = store.preflight().await.unwrap().problems;
-        assert!(problems.len() == 1 && problems[0].contains("was cut off"), "{problems:?}");
+        assert!(problems.len() == 1 && problems[0].contains("was interrupted"), "{problems:?}");
         let failure = store.apply(None).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal);
         assert!(failure.message.contains("--adopt next|processed"), "{failure}");
@@ -184,7 +184,7 @@ async fn a_failed_adoption_starts_nothing_and_is_finished_when_the_cause_is_gone
     let store = bench.store();
     store.apply(Some(Meaning::Next)).await.unwrap_err();
     assert_eq!(bench.schema.count("kafka_offsets").await, 0, "no part of them");
-    assert!(store.preflight().await.unwrap().problems[0].contains("was cut off"));
+    assert!(store.preflight().await.unwrap().problems[0].contains("was interrupted"));
     bench.schema.execute("DELETE FROM kafka_offsets_before_oncesink WHERE partition_id = 2").await;
     store.apply(Some(Meaning::Next)).await.unwrap();
     is_adopted(&bench, &store, [41, 0]).await;

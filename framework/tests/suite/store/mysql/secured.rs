@@ -89,7 +89,7 @@ async fn certificates_are_verified_shown_and_their_faults_told_by_key() {
             format!("ssl-mode=VERIFY_CA&ssl-ca={ca}&ssl-cert={own}&ssl-key={other_key}"),
             "does not match the certificate",
         ),
-        (&at_localhost, format!("ssl-mode=VERIFY_IDENTITY&ssl-ca={ca}"), "demand TLS or a certificate"),
+        (&at_localhost, format!("ssl-mode=VERIFY_IDENTITY&ssl-ca={ca}"), "require TLS or a certificate"),
     ] {
         let failure = connect(url, &parameters).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal, "{parameters}: {failure}");

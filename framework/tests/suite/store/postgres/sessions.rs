@@ -116,7 +116,7 @@ async fn of_several_servers_all_sessions_are_on_the_one_that_took_writes_last() 
     order(&first, "on").await;
     let failure = store.connect().await.err().expect("refused");
     assert_eq!(failure.class, Class::WrongServer, "{failure}");
-    assert!(failure.message.contains("none of the 2 servers takes writes"), "{failure}");
+    assert!(failure.message.contains("none of the 2 servers accepts writes"), "{failure}");
 }
 
 #[tokio::test]

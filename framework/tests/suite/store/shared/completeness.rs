@@ -66,6 +66,9 @@ async fn tables_of_version_1_serve_as_they_are_and_are_upgraded_beside_a_sink() 
 
     bench.schema.execute("DROP VIEW oncesink_complete_until").await;
     let done = store.apply(None).await.unwrap();
-    assert!(done.len() == 1 && done[0].ends_with("oncesink_complete_until again"), "{done:?}");
+    assert!(
+        done.len() == 1 && done[0].starts_with("recreated ") && done[0].ends_with("oncesink_complete_until"),
+        "{done:?}"
+    );
     assert!(is_complete(&bench).await);
 }

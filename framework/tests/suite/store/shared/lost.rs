@@ -24,7 +24,7 @@ async fn dropped_offsets_are_made_again_and_what_was_begun_waits_for_a_word() {
     let bench = Bench::registered("lost_offsets", 2).await;
     let done = mended(&bench, &["kafka_offsets"]).await;
     assert_eq!(done.len(), 1, "{done:?}");
-    for part in ["kafka_offsets again", "the stored offsets are lost", "oncesink reset"] {
+    for part in ["recreated ", "kafka_offsets, empty", "the stored offsets are lost", "oncesink reset"] {
         assert!(done[0].contains(part), "{part} in {done:?}");
     }
     // A start resolves the policy and registers, as ever: no row comes of it.
@@ -44,7 +44,7 @@ async fn dropped_offsets_are_made_again_and_what_was_begun_waits_for_a_word() {
 async fn a_dropped_record_of_topics_is_counted_from_the_offsets() {
     let bench = Bench::registered("lost_topics", 2).await;
     let done = mended(&bench, &["oncesink_topics"]).await;
-    assert!(done.len() == 1 && done[0].contains("counted from the stored offsets"), "{done:?}");
+    assert!(done.len() == 1 && done[0].contains("rebuilt from the stored offsets"), "{done:?}");
     let (store, identity) = (bench.store(), bench.identity("a"));
     assert_eq!(store.recorded(&names(&["t"])).await.unwrap(), [Some(2)]);
     // A partition that came meanwhile begins at its beginning, not where the policy says now.
@@ -58,9 +58,9 @@ async fn a_dropped_record_of_topics_is_counted_from_the_offsets() {
 async fn whichever_is_dropped_is_made_again_and_said() {
     let bench = Bench::registered("lost_any", 1).await;
     for (dropped, says) in [
-        ("oncesink_events", "oncesink_events again, empty: what it held is lost"),
-        ("oncesink_dead_letters", "oncesink_dead_letters again, empty: what it held is lost"),
-        ("oncesink_migrations", "noted its version (2)"),
+        ("oncesink_events", "oncesink_events, empty: its previous contents are lost"),
+        ("oncesink_dead_letters", "oncesink_dead_letters, empty: its previous contents are lost"),
+        ("oncesink_migrations", "and recorded its version (2)"),
     ] {
         let done = mended(&bench, &[dropped]).await;
         assert!(done.len() == 1 && done[0].contains(says), "{dropped}: {done:?}");
@@ -68,6 +68,6 @@ async fn whichever_is_dropped_is_made_again_and_said() {
     }
     // With both of them nothing is left that could tell what was begun: said before the next start.
     let done = mended(&bench, &["kafka_offsets", "oncesink_topics"]).await;
-    assert!(done.len() == 2 && done[0].contains("The next start is a first one"), "{done:?}");
+    assert!(done.len() == 2 && done[0].contains("as on a first run"), "{done:?}");
     assert_eq!(bench.store().recorded(&names(&["t"])).await.unwrap(), [None]);
 }

@@ -140,7 +140,7 @@ async fn a_strangers_table_is_not_ours() {
     for adopt in [None, Some(Meaning::Next)] {
         let failure = bench.store().apply(adopt).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal);
-        assert!(failure.message.contains("choose another name, offsets = \"table\""), "{failure}");
+        assert!(failure.message.contains("choose another name with offsets = \"table\""), "{failure}");
     }
     assert!(bench.store().preflight().await.unwrap().problems[0].contains("choose another name"));
 }
@@ -177,9 +177,9 @@ async fn a_place_or_a_file_that_cannot_be_is_refused_with_the_remedy() {
     .unwrap();
     std::fs::create_dir(bench.schema.folder().join("folder.db")).unwrap();
     for (name, says) in [
-        ("absent/rows.db", "Check that its folder is there"),
-        ("text.db", "Name another file, or check what this one is"),
-        ("folder.db", "Check that its folder is there"),
+        ("absent/rows.db", "Check that its directory exists"),
+        ("text.db", "Name another file, or check that this one is a SQLite database"),
+        ("folder.db", "Check that its directory exists"),
     ] {
         let failure = at(name).apply(None).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal, "{name}: {failure}");

@@ -78,7 +78,7 @@ fn what_is_left_out_is_null_or_zero_and_never_missing() {
     assert_eq!(read(&*two, "0801"), r#"{"r":1,"o":null}"#);
     assert_eq!(
         read(&*two, "1001"),
-        "invalid_record: Protobuf with no value where one is required, in field \"r\""
+        "invalid_record: Protobuf with no value for a required field, in field \"r\""
     );
 }
 
@@ -90,7 +90,7 @@ fn a_number_that_the_schema_lacks_is_not_dropped() {
     assert_eq!(read(&*schema, "3801 3802"), r##"{"m":{},"d":null,"#7":"OAE4Ag=="}"##);
     assert!(read(&*schema, "0a04 1202 3801").contains("#7"));
     for digits in ["0a02 3801", "1202 3801"] {
-        assert!(read(&*schema, digits).contains("a field number that its type lacks"), "{digits}");
+        assert!(read(&*schema, digits).contains("a field number that is not in its type"), "{digits}");
     }
 }
 
@@ -129,11 +129,11 @@ fn well_known_types_are_one_value() {
         ("protobuf.Timestamp", "timestamp", "08ffffffffffffffff7f", "out of range"),
         ("protobuf.Duration", "duration", &format!("10{MINUS_ONE}"), ":-0.000000001}"),
         ("protobuf.Duration", "duration", "08808080808001 1001", ":34359738368.000000001}"),
-        ("protobuf.Duration", "duration", &minus, "do not go with"),
+        ("protobuf.Duration", "duration", &minus, "differ in sign"),
         ("protobuf.BytesValue", "wrappers", "", ":\"\"}"),
         ("protobuf.Value", "struct", "3208 0a022001 0a022a00", ":[true,{}]}"),
         ("type.Date", "date", "08b10f 100c 181f", ":-1}"),
-        ("type.Date", "date", "100c 181f", "not one day"),
+        ("type.Date", "date", "100c 181f", "not a valid calendar day"),
         ("type.TimeOfDay", "timeofday", "0801 1001 1801 20e807", ":3661000001}"),
         ("type.Decimal", "decimal", "0a03 312e35", ":\"1.5\"}"),
     ] {
@@ -237,8 +237,8 @@ fn no_record_takes_stack_or_memory_out_of_proportion() {
         (nested(1, DEPTH_MAX + 1), "levels deep"),
         ([nested(2, 1000), vec![0x18, 1]].concat(), "levels deep"),
         (vec![0x3b; 100_000], "levels deep"),
-        ([0x0a, 0].repeat(200), "out of all proportion"),
-        (b"\x0a\xff\xff\xff\xff\xff\xff\xff\xff\x7f".to_vec(), "cut off"),
+        ([0x0a, 0].repeat(200), "too much for a record of its size"),
+        (b"\x0a\xff\xff\xff\xff\xff\xff\xff\xff\x7f".to_vec(), "truncated"),
     ] {
         assert!(both_ways(&*schema, &bytes).0.is_err_and(|message| message.contains(expected)), "{expected}");
     }

@@ -118,10 +118,14 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
     fn plain(&mut self) -> &'static str {
         let top = fields(&self.sample.rows);
         let flat: Vec<Field<'b>> = top.iter().cloned().flat_map(flattened).collect();
-        self.key("mode = \"insert\"", "a row for each record; \"upsert\" keeps one for each key");
+        self.key("mode = \"insert\"", "one row per record; \"upsert\" keeps one row per key");
         if self.sample.has_tombstones {
             self.key("delete = \"none\"", "records without a value are skipped");
-            self.notes.push("some records have no value, and delete nothing here. If they should, give the table a primary key, and write mode = \"upsert\" and delete = \"tombstone\"".to_owned());
+            self.notes.push(
+                "some records are tombstones (they have no value), and are skipped. To make them delete \
+                 rows, give the table a primary key, and set mode = \"upsert\" and delete = \"tombstone\""
+                    .to_owned(),
+            );
         }
         self.place(if flat.len() > COLUMNS_MAX { top } else { flat });
         if self.sample.is_registered {
@@ -156,12 +160,12 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
         if self.primary.iter().all(can_be_key) {
             Ok("change events")
         } else {
-            Err("their key cannot be a primary key as it stands")
+            Err("their key cannot be used as a primary key")
         }
     }
 
     fn history(&mut self) -> &'static str {
-        self.key("format = \"debezium\"", "the row is that of the event");
+        self.key("format = \"debezium\"", "reads the row from each change event");
         self.key("mode = \"insert\"", "a history of the changes");
         self.place(fields(&[&self.sample.rows[..], &self.sample.gone].concat()));
         if self.sample.is_whole() {
@@ -195,19 +199,27 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
             left -= 1;
         }
         if is_debezium && rows.iter().any(|row| row.schema.is_none()) {
-            self.notes.push("the events have no schema, so decimals may arrive as base64 and times as numbers, and are kept so. To decode them, use the source's types with as = \"decimal:<scale>\" and times = \"adaptive\"".to_owned());
+            self.notes.push(
+                "the events have no schema, so decimals may arrive as base64 and times as numbers, and are \
+                 stored that way. To decode them, use the source's column types with as = \
+                 \"decimal:<scale>\" and times = \"adaptive\""
+                    .to_owned(),
+            );
         }
         if left == 0 {
             return self.key(
                 "unknown_fields = \"error\"",
-                "a new field makes its record bad; or \"ignore\", \"column:<json column>\"",
+                "rejects records with new fields; or \"ignore\", \"column:<json column>\"",
             );
         }
         let rest = self.beside("other_fields", Type::Json, None, false);
         self.key(&format!("unknown_fields = \"column:{rest}\""), "fields without a column");
-        self.notes.push(format!("fields go into the document {rest} where there are too many, or no path can name them: {left} so far"));
+        self.notes.push(format!(
+            "fields that exceed the column limit, or that no field path can address, are stored in the JSON \
+             column {rest}: {left} so far"
+        ));
         if has_envelopes && !is_debezium {
-            self.key("rows = \"value\"", "opens the envelope");
+            self.key("rows = \"value\"", "unwraps the envelope");
         }
     }
 
@@ -226,7 +238,12 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
             };
             match read.map(|keys| if keys.iter().any(is_struct) { Type::JsonText } else { Type::Text }) {
                 Some(of) => drop(self.beside("kafka_key", of, Some("key"), false)),
-                None => self.notes.push("the keys are no text, and are not written; columns.<column> = { from = \"key\", as = \"big-endian\" } reads a number of Java's LongSerializer or IntegerSerializer".to_owned()),
+                None => self.notes.push(
+                    "the record keys are not text, and are not written; columns.<column> = { from = \
+                     \"key\", as = \"big-endian\" } reads a number written by Java's LongSerializer or \
+                     IntegerSerializer"
+                        .to_owned(),
+                ),
             }
         }
         if records.iter().any(|record| record.headers().iter().next().is_some()) {

@@ -109,11 +109,11 @@ impl<'b> Sample<'b> {
     /// The fields of the key that all change events have; the error says why writing by key could merge rows.
     pub(super) fn key(&self) -> Result<Vec<Field<'b>>, &'static str> {
         if self.sources.len() > 1 {
-            return Err("they are of several tables");
+            return Err("they come from several tables");
         }
         let key = fields(&self.keys.iter().flatten().cloned().collect::<Vec<_>>());
         if key.is_empty() || key.iter().any(|field| field.present().count() < self.keys.len()) {
-            return Err("not all have an object with the same fields as their key");
+            return Err("their keys are not all objects with the same fields");
         }
         Ok(key)
     }

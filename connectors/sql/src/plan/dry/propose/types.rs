@@ -62,8 +62,8 @@ pub(super) fn choose<T: Table>(
     let fits = |candidate: &Type| takes_all(declarer, *candidate, field, writer);
     let chosen = wanted.wider(target).iter().copied().find(fits).unwrap_or(Type::JsonText);
     let remark = match chosen {
-        Type::JsonText => Some("JSON, as it comes".to_owned()),
-        _ if chosen != wanted => Some(format!("{} does not hold every value", wanted.name(target))),
+        Type::JsonText => Some("JSON, stored unchanged".to_owned()),
+        _ if chosen != wanted => Some(format!("{} cannot hold every sampled value", wanted.name(target))),
         Type::Instant if target == Target::Mysql => Some("UTC".to_owned()),
         _ => None,
     };
