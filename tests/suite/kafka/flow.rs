@@ -14,8 +14,9 @@ async fn committed_records_arrive_as_they_are_and_once() {
     let first = record().value("first").header("h", Some(b"\xff")).header("h", None);
     pipe.kafka.produce(&pipe.input, [first, record(), record().value("")]).await;
     pipe.expect("preview", 0, ".clean\nkey = \"k\"\nvalue = \"first\"").await;
+    pipe.expect("check", 0, "one Kafka transaction").await;
     for _ in 0..2 {
-        pipe.expect("run --until-end", 0, "one Kafka transaction").await;
+        pipe.expect("run --until-end", 0, "exactly once into").await;
     }
     let content =
         |all: Vec<Read>| Vec::from_iter(all.into_iter().map(|read| Read { partition: 0, offset: 0, ..read }));
