@@ -10,6 +10,7 @@ mod offsets;
 mod stage;
 mod target;
 mod topic;
+mod unique_index;
 
 use stage::{Row, Stage};
 

@@ -64,14 +64,36 @@ pub(super) fn check_key(table: &Table, key: &[usize]) -> Result<(), String> {
     if of_key(table, key).is_some() {
         return Ok(());
     }
-    let columns = quote::list(table.names(key));
+    let names: Vec<&str> = table.names(key).collect();
+    let advice = partitioning(table).unique_index_advice(&names, |columns| {
+        format!("ALTER TABLE {} ADD UNIQUE INDEX ({})", table.sql(), quote::list(columns.iter().copied()))
+    });
     Err(format!(
         "key = ({}): table {display} has no unique index on exactly these columns, without a prefix length \
-         ({}). ALTER TABLE {} ADD UNIQUE INDEX ({columns}), or name another key",
-        table.names(key).collect::<Vec<_>>().join(", "),
-        indexes(table),
-        table.sql()
+         ({}). {advice}",
+        names.join(", "),
+        indexes(table)
     ))
+}
+
+/// Reads the partition columns from the `PARTITION BY` clause of the table's definition.
+fn partitioning(table: &Table) -> plan::Partitioning {
+    // The clause starts a line after the table options. Line breaks in comments are escaped.
+    let starts_clause = |line: &&str| {
+        line.trim_start_matches(|c: char| "/*! ".contains(c) || c.is_ascii_digit())
+            .starts_with("PARTITION BY ")
+    };
+    let clause = table.definition.lines().skip_while(|line| !starts_clause(line));
+    let clause = clause.take_while(|line| !line.trim_start().starts_with("(PARTITION "));
+    let expressions: Vec<&str> = clause.filter_map(|line| Some(line.split_once('(')?.1)).collect();
+    let is_used = |name: &str| {
+        // Columns are quoted in expressions, and may be bare in the lists of COLUMNS and KEY.
+        let in_list = |list: &str| list.split([',', ')']).any(|word| word.trim() == name);
+        expressions.iter().any(|text| text.contains(&quote::identifier(name)) || in_list(text))
+    };
+    let columns =
+        table.columns.iter().map(|column| column.name.clone()).filter(|name| is_used(name)).collect();
+    plan::Partitioning { columns, forbids_unique_index: false }
 }
 
 pub(super) fn check_accepted(

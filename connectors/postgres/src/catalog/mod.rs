@@ -61,6 +61,8 @@ pub struct Table {
     pub(crate) overriding: bool,
     /// The columns of each unique index that no expression, predicate or late check weakens.
     pub(crate) unique: Vec<Vec<String>>,
+    /// Limits which unique indexes the table can have.
+    pub(crate) partitioning: plan::Partitioning,
     /// Columns whose collation takes different texts for equal.
     pub(crate) loose: Vec<String>,
     /// The columns of its primary key.
@@ -169,12 +171,14 @@ impl plan::Table for Table {
         let keys: Vec<_> = self.unique.iter().map(|index| format!("({})", index.join(", "))).collect();
         let has =
             if keys.is_empty() { "it has none".to_owned() } else { format!("it has {}", keys.join(", ")) };
-        let columns = crate::quote::list(self.names(columns));
+        let key: Vec<&str> = self.names(columns).collect();
+        let advice = self.partitioning.unique_index_advice(&key, |columns| {
+            format!("CREATE UNIQUE INDEX ON {} ({})", self.sql(), crate::quote::list(columns.iter().copied()))
+        });
         Err(format!(
             "key = ({}): table {table} has no unique index on exactly these columns that is neither \
-             deferrable nor partial ({has}). ALTER TABLE {} ADD PRIMARY KEY ({columns}), or name another key",
-            wanted.join(", "),
-            self.sql()
+             deferrable nor partial ({has}). {advice}",
+            wanted.join(", ")
         ))
     }
 

@@ -57,6 +57,15 @@ const UNIQUE: &str = "
       FROM pg_catalog.pg_index i
      WHERE i.indrelid = $1 AND i.indisunique AND i.indimmediate AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL";
 
+/// The partition columns of a table and of its partitions. An expression has no name.
+const PARTITION_COLUMNS: &str = "
+    SELECT DISTINCT a.attname::text
+      FROM pg_catalog.pg_partitioned_table p
+     CROSS JOIN UNNEST(p.partattrs::int2[]) AS k (attnum)
+      LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = p.partrelid AND a.attnum = k.attnum
+     WHERE p.partrelid = ANY (ARRAY(SELECT t.relid::oid FROM pg_catalog.pg_partition_tree($1::oid) t))
+     ORDER BY 1";
+
 /// Names that differ by case or schema only, for the message.
 const SIMILAR: &str = "
     SELECT string_agg(format('%I.%I', s.nspname, s.relname), ', '), current_setting('search_path')
@@ -175,6 +184,12 @@ pub(crate) async fn read(
             table.primary = row.try_get("columns")?;
         }
         table.unique.push(row.try_get("columns")?);
+    }
+    if relation.try_get::<String, _>("kind")? == "p" {
+        let names = sqlx::query_scalar(PARTITION_COLUMNS).persistent(false).bind(table.oid);
+        let names: Vec<Option<String>> = names.fetch_all(tx.sql()).await?;
+        table.partitioning.forbids_unique_index = names.contains(&None);
+        table.partitioning.columns = names.into_iter().flatten().collect();
     }
     let read = fingerprints(tx, &[table.oid]).await?;
     table.fingerprint = read.into_iter().next().map(|now| now.fingerprint).unwrap_or_default();

@@ -38,6 +38,9 @@ mod used;
 mod words;
 pub use rows::{Cells, Group, Groups, RowAt};
 mod by_key;
+mod index_advice;
+#[doc(hidden)]
+pub use index_advice::Partitioning;
 mod changes;
 mod fold;
 mod stages;

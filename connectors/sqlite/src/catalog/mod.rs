@@ -146,8 +146,9 @@ impl plan::Table for Table {
             if keys.is_empty() { "it has none".to_owned() } else { format!("it has {}", keys.join(", ")) };
         Err(format!(
             "key = ({}): table {table} has no unique index on exactly these columns that is not partial \
-             ({has}). CREATE UNIQUE INDEX .. ON {} ({}), or name another key",
+             ({has}). Choose another key, or run: CREATE UNIQUE INDEX {} ON {} ({})",
             wanted.join(", "),
+            quote::identifier(&format!("{table}_{}_key", wanted.join("_"))),
             quote::identifier(table),
             quote::list(self.names(columns))
         ))

@@ -67,7 +67,10 @@ async fn a_key_needs_an_index_that_tells_its_values_apart_on_sqlite() {
         ("\"twice\"", "has collation NOCASE"),
         ("\"j\"", "key column t.j is JSON"),
         ("\"odd\"", "key column t.odd is GEOMETRY"),
-        ("\"plain_not_unique\"", "CREATE UNIQUE INDEX .. ON \"t\" (\"plain_not_unique\")"),
+        (
+            "\"plain_not_unique\"",
+            "CREATE UNIQUE INDEX \"t_plain_not_unique_key\" ON \"t\" (\"plain_not_unique\")",
+        ),
         ("\"rowid\"", "table t has no column \"rowid\""),
     ] {
         let refusal = fixture.refusal(&upsert(key), "t").await;
