@@ -16,7 +16,7 @@ impl Operated for Kafka {
 
     fn of(sink: &SinkSection, group: &str, _: &str) -> Result<Self, Failure> {
         let kafka = sink.target.cluster().ok_or_else(|| Failure::fatal("its target is not Kafka"))?;
-        Self::new(&SinkSettings { group: group.into(), ..SinkSettings::new(kafka, sink) })
+        Self::new(&SinkSettings { group: group.into(), ..SinkSettings::for_store(kafka, sink) })
     }
 
     async fn preflight(&self) -> Result<Preflight, Failure> {

@@ -202,14 +202,7 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
         until_end: bool,
     ) -> Result<SinkTask, Failure> {
         let store = Arc::new(S::of(sink, &sink.group, who)?);
-        let mut settings = SinkSettings::new(kafka, sink);
-        settings.until_end = until_end;
-        let task = SinkTask::new::<S, K>(settings, store, config_of::<S, K>(sink));
-        let task = task.start_group(sink.start_group.clone()).mirror_offsets(sink.mirror_offsets);
-        Ok(task
-            .bad_records_max(sink.bad_records_max)
-            .dedupe(sink.dedupe.clone())
-            .schemas(sink.schemas.clone()))
+        Ok(SinkTask::from_section::<S, K>(kafka, sink, store).until_end(until_end))
     }
 
     async fn replay(
@@ -221,7 +214,7 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
         permissions: Permissions,
     ) -> Result<Report, VerbError> {
         let store = Arc::new(S::of(sink, &sink.group, who)?);
-        let (settings, config) = (SinkSettings::new(kafka, sink), config_of::<S, K>(sink));
+        let (settings, config) = (SinkSettings::for_store(kafka, sink), config_of::<S, K>(sink));
         let (kept, mut reading) = (store.letters()?, Reading::default());
         (reading.dedupe, reading.schemas) = (sink.dedupe.clone(), sink.schemas.clone());
         Ok(letters::replay::<S, K>(&settings, &reading, &store, &*kept, &config, selection, permissions)

@@ -105,13 +105,29 @@ pub(crate) async fn look(context: &Context) -> Result<Findings, Failed> {
         let promised = brokers.ok.then_some(ids);
         findings.checks.push(brokers);
         // Without an answer about patterns, what is named can be looked at nevertheless.
-        let topics = topics.unwrap_or_else(|_| {
+        let mut topics = topics.unwrap_or_else(|_| {
             let named = sink.topics.iter().filter(|topic| !topic.starts_with('^'));
             named.map(|topic| topic.as_str().into()).collect()
         });
+        // With a pattern, the rehearsal decides which topics `run` would read, so it has to come first.
+        let mut rehearsal = None;
+        if promised.is_some() && sink.topics.iter().any(|topic| topic.starts_with('^')) {
+            rehearsal = Some(rehearse(context, sink).await?);
+        }
+        if let Some(Ok(checked)) = &rehearsal {
+            topics.retain(|topic| !checked.left_out.contains_key(topic));
+            findings.checks.extend(checked.left_out.iter().map(|(topic, reason)| {
+                let says = format!("matches a pattern and is not read until this is fixed: {reason}");
+                Finding::warning("target", format!("topic {topic}"), says)
+            }));
+        }
         let promise = database(context, sink, &topics, promised, &mut findings).await?;
         if findings.checks.iter().skip(before).all(|finding| finding.ok) {
-            rehearse(context, sink, &mut findings).await?;
+            let rehearsal = match rehearsal {
+                Some(rehearsal) => rehearsal,
+                None => rehearse(context, sink).await?,
+            };
+            report_rehearsal(sink, rehearsal, &mut findings);
         }
         if findings.checks.iter().skip(before).all(|finding| finding.ok) {
             findings.promises.extend(promise);
@@ -144,10 +160,15 @@ fn schemas_used(sink: &SinkSection, records: &[Record<'_>]) -> Option<String> {
     (!used.is_empty()).then(|| used.join(", "))
 }
 
-/// Whatever else `run` would refuse: above all, to fill a table that has rows already.
-async fn rehearse(context: &Context, sink: &SinkSection, findings: &mut Findings) -> Result<(), Failed> {
-    let kind = context.registry.of(sink)?;
-    match kind.rehearse(&context.config.kafka, sink, &who()).await {
+type Rehearsal = Result<oncesink::Checked, oncesink::Failure>;
+
+/// Runs the startup checks of `run`, which refuse, for example, to fill a table that already has rows.
+async fn rehearse(context: &Context, sink: &SinkSection) -> Result<Rehearsal, Failed> {
+    Ok(context.registry.of(sink)?.rehearse(&context.config.kafka, sink, &who()).await)
+}
+
+fn report_rehearsal(sink: &SinkSection, rehearsal: Rehearsal, findings: &mut Findings) {
+    match rehearsal {
         Ok(checked) => {
             findings.checks.extend(checked.start.map(|says| Finding::new("start", &sink.name, Ok(says))));
             findings.checks.extend(checked.mirror.map(|verdict| match verdict {
@@ -157,7 +178,6 @@ async fn rehearse(context: &Context, sink: &SinkSection, findings: &mut Findings
         }
         Err(failure) => findings.checks.push(Finding::new("start", &sink.name, Err(failure.to_string()))),
     }
-    Ok(())
 }
 
 /// The stored offsets of a sink, as far as they can be seen.
@@ -353,9 +373,11 @@ async fn database(
 /// Whether the first records of a topic have the id that `dedupe` names; also for connectors that cannot show a mapping.
 async fn event_ids(context: &Context, sink: &SinkSection, topic: &str) -> Option<Finding> {
     let (dedupe, kafka) = (sink.dedupe.as_ref()?, &context.config.kafka);
-    // Why they cannot be read is said of the mapping.
-    let parts =
-        sample::first_records(&cluster::monitor(kafka).ok()?, kafka, sink, topic, SAMPLED).await.ok()??;
+    let parts = match sample::first_records(&cluster::monitor(kafka).ok()?, kafka, sink, topic, SAMPLED).await
+    {
+        Ok(parts) => parts?,
+        Err(failed) => return Some(Finding::new("dedupe", topic, Err(failed.message))),
+    };
     let records = sample::in_turn(&parts, SAMPLED);
     let bad: Vec<BadRecord> = records.iter().filter_map(|record| dedupe.refuses(record)).collect();
     let (all, good) = (records.len(), records.len() - bad.len());

@@ -96,9 +96,10 @@ pub(crate) async fn absent(monitor: &Monitor, topic: &str) -> String {
     format!("topic {topic} does not exist; run waits for it and then reads it from the beginning{meant}")
 }
 
-/// Why the group would refuse the sink, if it would.
+/// Returns why the group would refuse the sink, or why that could not be checked.
 pub(crate) async fn group(monitor: &Monitor, kafka: &KafkaSection, sink: &SinkSection) -> Option<String> {
-    monitor.refusal(&sink.group, kafka.protocol).await.ok().flatten()
+    let refusal = monitor.refusal(&sink.group, kafka.protocol).await;
+    refusal.unwrap_or_else(|error| Some(format!("group {} could not be checked: {error}", sink.group)))
 }
 
 async fn target(context: &Context, sink: &SinkSection, topics: &[Arc<str>]) -> Option<String> {

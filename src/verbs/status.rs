@@ -185,7 +185,11 @@ async fn logs(kafka: &KafkaSection, rows: &[StatusRow]) -> Logs {
             logs.ends = places
                 .into_iter()
                 .zip(answers)
-                .filter_map(|(place, ends)| Some((place, ends.ok()?)))
+                .filter_map(|(place, ends)| {
+                    let ends =
+                        ends.inspect_err(|reason| tracing::warn!("the lag of {place} is unknown: {reason}"));
+                    Some((place, ends.ok()?))
+                })
                 .collect();
         }
         Ok::<(), MonitorError>(())

@@ -9,7 +9,8 @@ use std::sync::Arc;
 use oncesink::config::{KafkaSection, OnBadRecord, SinkSection};
 use oncesink::kafka::producer::TRANSACTION_TIMEOUT;
 use oncesink::kafka::{
-    IdAnswer, Monitor, MonitorError, Output, Right, dead_letter_topic, target_topics, transactional_prefix,
+    IdAnswer, Monitor, MonitorError, Output, Right, Transactions, dead_letter_topic, target_topics,
+    transactional_prefix,
 };
 
 use super::check::Finding;
@@ -30,11 +31,12 @@ type Looked = Result<Verdict, MonitorError>;
 /// `id` is the transactional.id, or with `*` at its end what all of them begin with; `topics` are those that are written to.
 pub(crate) async fn checklist(
     kafka: &KafkaSection,
+    kind: Transactions,
     id: &str,
     group: &str,
     topics: &[String],
 ) -> Vec<Finding> {
-    let cluster = match Cluster::reach(kafka).await {
+    let cluster = match Cluster::reach(kafka, kind).await {
         Ok(cluster) => cluster,
         Err(why) => return vec![Finding::new(WHAT, kafka.brokers(), Err(why))],
     };
@@ -68,7 +70,7 @@ pub(crate) async fn of_sink(
         targets.iter().flat_map(|(_, target)| target_topics(target)).map(str::to_owned).collect();
     topics.extend((sink.on_bad_record == OnBadRecord::DeadLetter).then(|| dead_letter_topic(&sink.name)));
     let ids = format!("{}*", transactional_prefix(&sink.group));
-    checklist(kafka, &ids, &sink.group, &Vec::from_iter(topics)).await
+    checklist(kafka, Transactions::RecordsAndOffsets, &ids, &sink.group, &Vec::from_iter(topics)).await
 }
 
 struct Cluster {
@@ -78,12 +80,16 @@ struct Cluster {
 }
 
 impl Cluster {
-    async fn reach(kafka: &KafkaSection) -> Result<Self, String> {
+    /// Fails if the brokers do not answer or have no transactions, since no other check makes sense then.
+    async fn reach(kafka: &KafkaSection, kind: Transactions) -> Result<Self, String> {
         let properties = kafka.current()?;
         let monitor = Monitor::new(&properties).map_err(|error| error.to_string())?;
         let brokers =
             monitor.cluster().await.map_err(|error| monitor.explain(&error, kafka.brokers()))?.brokers;
-        Ok(Self { monitor, properties, brokers })
+        match monitor.unsupported_transactions(kind).await.map_err(|error| error.to_string())? {
+            Some(refusal) => Err(refusal),
+            None => Ok(Self { monitor, properties, brokers }),
+        }
     }
 
     async fn least(&self, key: &'static CStr) -> Result<Option<usize>, MonitorError> {

@@ -7,6 +7,7 @@ mod architecture;
 mod attack;
 mod basics;
 mod behaviour;
+mod brokers;
 mod capabilities;
 mod cases;
 mod command;

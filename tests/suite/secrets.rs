@@ -197,7 +197,7 @@ async fn c141_no_debug_and_no_chain_of_errors_tells_a_secret_on_postgres() {
     let config = Config::parse(text, "oncesink.toml", &environment, &known).expect("a configuration");
     let resolved = Resolved::parse(text, "oncesink.toml", &environment, &known).expect("a configuration");
     let sink = &config.sinks[0];
-    let settings = SinkSettings::new(&config.kafka, sink);
+    let settings = SinkSettings::for_store(&config.kafka, sink);
     let mut postgres = PostgresConfig::new(sink.target.url.clone());
     postgres.password = Some(Secret::literal("S3cr3t-p"));
     let mut consumer = kafka::ConsumerSettings::new("127.0.0.1:1", "g", vec!["t".into()]);

@@ -44,7 +44,16 @@ pub(crate) async fn check(
     if ledger.is_ok() {
         let topics: Vec<String> = [ledger_of(sink)].into_iter().chain(topics).collect();
         let id = transactional_id(&sink.group);
-        found.checks.extend(transactions::checklist(&context.config.kafka, &id, &sink.group, &topics).await);
+        found.checks.extend(
+            transactions::checklist(
+                &context.config.kafka,
+                oncesink::kafka::Transactions::Records,
+                &id,
+                &sink.group,
+                &topics,
+            )
+            .await,
+        );
     }
     if let (true, Ok(outbox)) = (found.ok(), outbox) {
         found.promises.push(promise(relay, &outbox.table));
@@ -76,7 +85,8 @@ async fn offsets(context: &Context, sink: &SinkSection) -> Result<String, String
     }
     let monitor = cluster::monitor(&context.config.kafka).map_err(|failed| failed.message)?;
     for row in store.status(&sink.group).await.map_err(|error| error.to_string())? {
-        let facts = monitor.topics(std::slice::from_ref(&row.place.topic)).await.unwrap_or_default();
+        let facts = monitor.topics(std::slice::from_ref(&row.place.topic)).await;
+        let facts = facts.map_err(|error| error.to_string())?;
         if facts.iter().any(|facts| TopicNow::of(&facts.state, Some(&row)) == TopicNow::Recreated) {
             return Err(TopicNow::Recreated.advice(&sink.name, &row.place.topic));
         }

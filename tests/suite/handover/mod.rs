@@ -31,7 +31,12 @@ async fn ends(launch: Launch, code: i32, says: &[&str]) {
 }
 
 /// Another program writes these records of a partition, and commits behind them.
-async fn written_by<P: Home>(rig: &Rig<P>, group: &str, partition: i32, seqs: std::ops::Range<i64>) {
+pub(crate) async fn written_by<P: Home>(
+    rig: &Rig<P>,
+    group: &str,
+    partition: i32,
+    seqs: std::ops::Range<i64>,
+) {
     let rows: Vec<String> = seqs.clone().map(|seq| format!("({partition}, {seq})")).collect();
     rig.schema
         .execute(&format!("INSERT INTO \"{}\" (partition_id, seq) VALUES {}", rig.topic, rows.join(",")))
@@ -40,7 +45,7 @@ async fn written_by<P: Home>(rig: &Rig<P>, group: &str, partition: i32, seqs: st
 }
 
 /// A member with partitions that commits nothing, named as Connect names them.
-async fn member(rig: &Rig, group: &str, protocol: &str) -> BaseConsumer {
+pub(crate) async fn member(rig: &Rig, group: &str, protocol: &str) -> BaseConsumer {
     let mut config = rig.kafka.client_config();
     config.set("group.id", group).set("group.protocol", protocol);
     config.set("enable.auto.commit", "false").set("client.id", "connector-consumer-old-0");

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use oncesink::inbox::{self, Dedupe};
 use oncesink::mysql::{Mysql, MysqlConfig, Tx};
 use oncesink::{Batch, Ended, Sink, SinkError, SinkSettings, SinkTask, Written, async_trait, sqlx};
+use serde::de::IgnoredAny;
 
 use super::event;
 use crate::harness::{self, Home, PATIENCE, Rig};
@@ -14,9 +15,9 @@ struct Offsets;
 #[async_trait]
 impl Sink<Mysql> for Offsets {
     const KIND: &'static str = "offsets";
-    type Config = ();
+    type Config = IgnoredAny;
 
-    async fn open((): (), _: &[String], _: &mut Tx) -> Result<Self, SinkError> {
+    async fn open(_: IgnoredAny, _: &[String], _: &mut Tx) -> Result<Self, SinkError> {
         Ok(Self)
     }
 
@@ -43,11 +44,42 @@ async fn each_of_two_groups_is_given_each_event_once() {
         (settings.until_end, settings.batch.rows) = (true, 2);
         let store = Mysql::new(MysqlConfig::new(rig.url.clone()), &settings.group).unwrap();
         inbox::of(&store).unwrap().migrate().await.unwrap();
-        let task = SinkTask::new::<Mysql, Offsets>(settings, Arc::new(store), Arc::new(|| Ok(())));
+        let task = SinkTask::new::<Mysql, Offsets>(settings, Arc::new(store), Arc::new(|| Ok(IgnoredAny)));
         tasks.push(task.dedupe(Dedupe::by("header:id").unwrap()));
     }
     let ended = oncesink::run(tasks, tokio::time::sleep(PATIENCE)).await;
     assert!(ended.iter().all(|(_, ended)| matches!(ended, Ended::Reached)), "{ended:?}");
     assert_eq!(rig.schema.texts("SELECT n FROM given ORDER BY n").await, ["0", "0", "3", "3"]);
     assert_eq!(rig.schema.count("oncesink_seen").await, 4);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_task_made_from_a_section_has_all_of_its_settings() {
+    use oncesink::config::{Config, Environment, Kind, Known, Librdkafka};
+
+    let mut rig = Rig::<harness::Mysql>::of("section", 1).await;
+    rig.schema.execute("CREATE TABLE given (n bigint)").await;
+    rig.kafka.produce(&rig.topic, [7, 1, 1, 2].map(|id| event(0, id, 1))).await;
+    let old = format!("old_{}", rig.topic);
+    rig.kafka.commit_offsets(&old, &rig.topic, &[(0, 1)]).await;
+    rig.sink_lines = format!("dedupe = 'header:id'\nstart = 'group:{old}'\nmirror_offsets = true");
+    let kinds = [Kind {
+        name: "mysql",
+        schemes: &["mysql"],
+        example: "mysql://app@localhost/shop",
+        check_url: |_| Ok(()),
+        one_writer: false,
+        refuses: |_| None,
+    }];
+    let known = Known { kafka: &Librdkafka, kinds: &kinds };
+    let config = Config::parse(&rig.config(), "oncesink.toml", &Environment::default(), &known).unwrap();
+
+    let store = Mysql::new(MysqlConfig::new(rig.url.clone()), &rig.topic).unwrap();
+    inbox::of(&store).unwrap().migrate().await.unwrap();
+    let task = SinkTask::from_section::<Mysql, Offsets>(&config.kafka, &config.sinks[0], Arc::new(store));
+    let ended = oncesink::run(vec![task.until_end(true)], tokio::time::sleep(PATIENCE)).await;
+    assert!(matches!(ended[..], [(_, Ended::Reached)]), "{ended:?}");
+    // The old group has read offset 0, and offset 2 is a duplicate.
+    assert_eq!(rig.schema.texts("SELECT n FROM given ORDER BY n").await, ["1", "3"]);
+    assert_eq!(rig.kafka.group_offsets(&rig.topic).of(&rig.topic, 1).await, Some(vec![4]));
 }

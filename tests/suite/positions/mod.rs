@@ -13,6 +13,7 @@ mod recreated;
 mod rewound;
 mod start;
 mod starved;
+mod stray_topics;
 mod unclean_election;
 mod undecided;
 mod unidentified;

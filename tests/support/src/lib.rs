@@ -41,6 +41,7 @@ mod workdir;
 
 pub use eventually::{eventually, eventually_within};
 pub use names::{topic, unique};
+pub use ports::free as free_port;
 pub use secured::Secured;
 pub use servers::{KAFKA_VARIABLE, MYSQL_VARIABLE, POSTGRES_VARIABLE, Servers};
 pub use sockets::tcp_ports;

@@ -20,7 +20,7 @@ const PROMISED: usize = 100;
 static GIVEN: Mutex<VecDeque<UdpSocket>> = Mutex::new(VecDeque::new());
 
 /// A port that nobody listens on now, and that nobody else was given a moment ago.
-pub(crate) fn free() -> u16 {
+pub fn free() -> u16 {
     for _ in 0..1_000 {
         let random = uuid::Uuid::new_v4().as_u128() % u128::from(COUNT);
         let port = FIRST + u16::try_from(random).expect("below COUNT");

@@ -42,6 +42,8 @@ mod monitor;
 #[doc(hidden)]
 pub mod offline;
 pub(crate) use login::http::proxy_for;
+#[doc(hidden)]
+pub use monitor::Transactions;
 pub use monitor::{
     ClusterFacts, Ends, Holder, IdAnswer, Monitor, MonitorError, Output, Oversized, PropertySource,
     TopicFacts, TopicState,

@@ -5,6 +5,7 @@
 //! isolation level. A client that keeps answering "unknown partition" for one of them is replaced: one was seen to do so for minutes after a broker had come back.
 
 mod advertised;
+mod api_versions;
 mod group;
 mod group_client;
 mod log_reader;
@@ -12,13 +13,15 @@ mod oversized;
 mod sample;
 mod writing;
 
+#[doc(hidden)]
+pub use api_versions::Transactions;
 pub use group::Holder;
 pub(crate) use group_client::GroupClient;
 pub(crate) use log_reader::LogReader;
 pub use oversized::Oversized;
 pub use writing::{IdAnswer, Output};
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -30,7 +33,7 @@ use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
 use rdkafka::error::KafkaError;
 
 use super::consumer::ClientError;
-use super::ffi::{self, AdminError, OffsetAnswer, OffsetQuery, Patience};
+use super::ffi::{self, AdminError, OffsetAnswer, OffsetQuery, Patience, Permissions};
 use super::login::{self, LoggedIn, NoToken};
 use super::silence::Silence;
 use super::{ErrorCode, Secrets, context, refusal, settings};
@@ -167,6 +170,8 @@ struct Inner {
     secrets: Mutex<Secrets>,
     client: Mutex<Arc<Client>>,
     unknown: Mutex<Unknown>,
+    /// The topics that we were not allowed to read when their permissions were last checked.
+    forbidden: Mutex<HashSet<String>>,
     /// That of a store, and when it was last looked at.
     silence: Option<(Silence, Mutex<Instant>)>,
 }
@@ -237,8 +242,8 @@ impl Monitor {
         let client = Mutex::new(Arc::new(create(&properties)?));
         let properties = Mutex::new(properties);
         let silence = silence.map(|silence| (silence.clone(), Mutex::new(Instant::now())));
-        let unknown = Mutex::default();
-        Ok(Self(Arc::new(Inner { source, properties, secrets, client, unknown, silence })))
+        let (unknown, forbidden) = (Mutex::default(), Mutex::default());
+        Ok(Self(Arc::new(Inner { source, properties, secrets, client, unknown, forbidden, silence })))
     }
 
     /// Describes the error of a first request together with its fix. If the client has no token to log in with,
@@ -268,11 +273,31 @@ impl Monitor {
         Ok(ClusterFacts { id, brokers: brokers.len() })
     }
 
-    /// What these topics are, in their order, in one request.
+    /// Describes these topics in one request, and checks that we may read them. The results are in the same
+    /// order.
     ///
     /// # Errors
     /// As [`MonitorError`] says, when there is no answer at all.
     pub async fn topics(&self, names: &[Arc<str>]) -> Result<Vec<TopicFacts>, MonitorError> {
+        self.describe_topics(names, Permissions::Check).await
+    }
+
+    /// Like [`topics`](Self::topics), for callers that poll. Permissions are checked only while one of the
+    /// topics is known to be forbidden. A revoked permission fails the next fetch, and the claim that follows
+    /// checks it.
+    pub(crate) async fn poll_topics(&self, names: &[Arc<str>]) -> Result<Vec<TopicFacts>, MonitorError> {
+        let any_forbidden = {
+            let forbidden = locked(&self.0.forbidden);
+            names.iter().any(|name| forbidden.contains(&**name))
+        };
+        self.describe_topics(names, if any_forbidden { Permissions::Check } else { Permissions::Skip }).await
+    }
+
+    async fn describe_topics(
+        &self,
+        names: &[Arc<str>],
+        permissions: Permissions,
+    ) -> Result<Vec<TopicFacts>, MonitorError> {
         if names.is_empty() {
             return Ok(Vec::new());
         }
@@ -280,9 +305,21 @@ impl Monitor {
         let answers = self
             .ask(move |client| {
                 let names: Vec<&str> = asked.iter().map(|name| &**name).collect();
-                ffi::describe_topics(client, &names, TIMEOUT)
+                ffi::describe_topics(client, &names, permissions, TIMEOUT)
             })
             .await?;
+        for answer in &answers {
+            let mut forbidden = locked(&self.0.forbidden);
+            match &answer.found {
+                Err(error) if error.code == ErrorCode::TopicAuthorizationFailed => {
+                    forbidden.insert(answer.name.clone());
+                }
+                _ if permissions == Permissions::Check => {
+                    forbidden.remove(&answer.name);
+                }
+                _ => {}
+            }
+        }
         let mut found: HashMap<String, Result<(Option<String>, i32), AdminError>> =
             answers.into_iter().map(|answer| (answer.name, answer.found)).collect();
         let properties = locked(&self.0.properties).clone();

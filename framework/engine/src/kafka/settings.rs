@@ -103,6 +103,9 @@ const FETCH_WAIT_MIN: usize = 50;
 const FETCH_WAIT_MAX: usize = 500;
 /// In milliseconds. A member learns only by its next heartbeat that the group has given up another one.
 const HEARTBEAT_MAX: u128 = 1000;
+/// librdkafka also waits this long for the reply to a join, so its default of five minutes would be the cost
+/// of one lost reply. The consumer thread never waits for a writer for longer than the revoke deadline.
+const POLL_INTERVAL_DEFAULT: Duration = Duration::from_secs(30);
 
 impl ConsumerSettings {
     /// Settings with the defaults, for these brokers, group and topics.
@@ -116,7 +119,7 @@ impl ConsumerSettings {
             queue_kilobytes: 8_192,
             partitions_per_writer: 8,
             session_timeout: Duration::from_secs(10),
-            max_poll_interval: Duration::from_secs(300),
+            max_poll_interval: POLL_INTERVAL_DEFAULT,
             revoke_deadline: Duration::from_secs(5),
         }
     }

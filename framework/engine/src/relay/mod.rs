@@ -90,7 +90,7 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
     pub fn new(kafka: &KafkaSection, sink: &SinkSection, store: S) -> Result<Self, Failure> {
         let section =
             sink.relay().ok_or_else(|| Failure::fatal(format!("{} is not a relay", sink.name)))?.clone();
-        let (settings, kafka) = (SinkSettings::new(kafka, sink), kafka.clone());
+        let (settings, kafka) = (SinkSettings::for_store(kafka, sink), kafka.clone());
         let monitor = Monitor::renewing(Arc::new(move || kafka.current()));
         Ok(Self {
             monitor: monitor.map_err(|error| Failure::fatal(error.to_string()))?,

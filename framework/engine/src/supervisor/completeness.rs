@@ -91,7 +91,7 @@ impl Completeness {
     /// The time, and then which partitions there are: one that comes later holds nothing from before.
     async fn without_ends(&self, topics: &[Arc<str>]) -> Result<Vec<Mark>, Failure> {
         let time = jiff::Timestamp::now().as_millisecond();
-        let topics = self.monitor.topics(topics).await.map_err(from_kafka)?;
+        let topics = self.monitor.poll_topics(topics).await.map_err(from_kafka)?;
         let marks = topics.into_iter().filter_map(|topic| {
             let TopicState::Exists { id, partitions: partitions @ 1.. } = topic.state else { return None };
             let ends = (0..partitions).map(|_| i64::MAX).collect();

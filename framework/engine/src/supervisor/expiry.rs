@@ -72,7 +72,7 @@ impl<S: Store> Expiry<S> {
 
     async fn piece(&self, is_ours: impl Fn(&TopicPartition) -> bool) -> Result<u64, Failure> {
         let Checked { monitor, subscription, .. } = &*self.checked;
-        let facts = monitor.topics(&subscription.topics()).await.map_err(from_kafka)?;
+        let facts = monitor.poll_topics(&subscription.topics()).await.map_err(from_kafka)?;
         // A topic that is not there holds no copies, and is never complete.
         let there = facts.iter().filter(|topic| !matches!(topic.state, TopicState::Unknown));
         let topics: Vec<&str> = there.map(|topic| &*topic.name).collect();

@@ -78,13 +78,16 @@ impl Handover {
 
     /// `Fatal` where another program has come.
     async fn still_alone<S: Store>(&self, store: &S) -> Result<(), Failure> {
+        // A check that gets no answer must not keep the other one from running.
+        let mut results = Vec::new();
         if let Some(own) = &self.own {
-            own.refuse_connect().await?;
+            results.push(own.refuse_connect().await);
         }
         if let Some(old) = &self.old {
-            old.at_rest(store).await?;
+            results.push(old.at_rest(store).await.map(drop));
         }
-        Ok(())
+        let mut failures = results.into_iter().filter_map(Result::err);
+        failures.find(|failure| failure.class == Class::Fatal).map_or(Ok(()), Err)
     }
 }
 
@@ -183,9 +186,12 @@ impl Group {
         Ok((rows.into_iter().map(|row| (row.place, row.offset)).collect(), committed))
     }
 
-    /// Members as far as they show: none under `group.protocol = consumer`, or while a broker is away. Their commits give those away.
-    async fn holders(&self) -> Vec<kafka::Holder> {
-        self.monitor.holders(&self.name).await.unwrap_or_default()
+    /// Returns the members that have partitions. Members that use `group.protocol = consumer` are not listed,
+    /// but their commits reveal them.
+    async fn holders(&self) -> Result<Vec<kafka::Holder>, Failure> {
+        let context = || format!("{}: cannot list the members of group {:?}", self.key, self.name);
+        let holders = self.monitor.holders(&self.name).await;
+        holders.map_err(|error| super::starts::from_kafka(error).context(&context()))
     }
 
     fn refusal(&self, what: &str) -> Failure {

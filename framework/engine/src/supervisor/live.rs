@@ -315,7 +315,10 @@ impl LiveSink {
         {
             return because(format!("group {}: {place} is not claimed yet", self.group));
         }
-        let topics = standstills.lasting(now).filter(|(scope, ..)| matches!(scope, Scope::Topic(_))).count();
+        // A topic that waits for its table is not subscribed to, so it says nothing about those that are.
+        let is_subscribed = |scope: &Scope, cause| matches!(scope, Scope::Topic(_)) && cause != Cause::Table;
+        let topics =
+            standstills.lasting(now).filter(|(scope, cause, _)| is_subscribed(scope, *cause)).count();
         let nothing_moves = match partitions.is_empty() {
             true => topics > 0 && topics >= self.topics.load(Ordering::Relaxed),
             false => stands.all(|(.., stands)| stands),

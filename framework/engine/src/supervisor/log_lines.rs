@@ -19,6 +19,8 @@ use crate::supervisor::watchers::open_transactions::OpenTransactions;
 
 /// After this long without an assignment we say what is waited for.
 const GROUP_SLOW: Duration = Duration::from_secs(2);
+/// After this long, the default session timeout of a killed member does not explain the wait.
+const JOIN_OVERDUE: Duration = Duration::from_secs(12);
 
 /// The counts between two lines.
 pub(crate) struct LogLines {
@@ -74,6 +76,14 @@ impl LogLines {
     }
 
     pub(crate) fn tick(&mut self) {
+        if !self.joined && self.started.elapsed() > JOIN_OVERDUE {
+            let reason = format!(
+                "group {}: the sink has not been able to join yet. The group may be waiting for another member, or its \
+                 coordinator is not answering. An unanswered join is retried after max.poll.interval.ms",
+                self.group
+            );
+            self.live.standstills().hints(Scope::Sink, Cause::Group, &reason, Instant::now());
+        }
         if !self.joined && !self.waited && self.started.elapsed() > GROUP_SLOW {
             self.waited = true;
             tracing::info!(

@@ -5,15 +5,17 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::UnboundedSender;
 
 use crate::error::{Class, Failure};
 use crate::sink::Sink;
 use crate::store::Store;
+use crate::supervisor::live::LiveSink;
 use crate::supervisor::preflight::{Checked, look_at_targets};
 use crate::supervisor::settings::SinkSettings;
+use crate::supervisor::standstill::{Cause, Scope};
 use crate::supervisor::watch::Observation;
 use crate::topics::Topics;
 use crate::writer::ConfigSource;
@@ -29,6 +31,11 @@ pub(crate) struct NewTopic {
     pub(crate) target: Arc<str>,
 }
 
+/// Logs why a topic that matches a pattern is not read.
+pub(super) fn warn_not_read(sink: &str, topic: &str, reason: &str) {
+    tracing::warn!("{sink}: topic {topic} matches but is not read yet: {reason}");
+}
+
 /// What the look works with.
 pub(crate) struct NewTopics<S: Store, K: Sink<S>> {
     pub(crate) settings: SinkSettings,
@@ -36,6 +43,7 @@ pub(crate) struct NewTopics<S: Store, K: Sink<S>> {
     pub(crate) store: Arc<S>,
     pub(crate) config: ConfigSource<K::Config>,
     pub(crate) checked: Arc<Checked>,
+    pub(crate) live: Arc<LiveSink>,
     pub(crate) seen: UnboundedSender<Observation>,
 }
 
@@ -44,7 +52,7 @@ impl<S: Store, K: Sink<S>> NewTopics<S, K> {
     pub(crate) async fn watch(self) {
         let every = self.settings.metadata_every();
         // Topics whose target is in trouble, each said once.
-        let mut said: BTreeMap<Arc<str>, String> = BTreeMap::new();
+        let mut said = self.checked.left_out.clone();
         let mut rest = every;
         while !self.seen.is_closed() {
             tokio::time::sleep(rest).await;
@@ -54,6 +62,18 @@ impl<S: Store, K: Sink<S>> NewTopics<S, K> {
                 .into_iter()
                 .filter(|(topic, _)| !self.checked.subscription.contains(topic))
                 .collect();
+            // A topic that is being read by now, or that was deleted, is not waiting any more.
+            said.retain(|topic, _| {
+                let is_waiting = new.iter().any(|(other, _)| other == topic);
+                if !is_waiting {
+                    self.live.standstills().moves(
+                        &Scope::Topic(Arc::clone(topic)),
+                        Cause::Table,
+                        Instant::now(),
+                    );
+                }
+                is_waiting
+            });
             if new.is_empty() {
                 continue;
             }
@@ -62,15 +82,13 @@ impl<S: Store, K: Sink<S>> NewTopics<S, K> {
                 rest = rest.max(AGAIN_AFTER.min(every.saturating_mul(10)));
                 let words = failure.to_string();
                 if said.get(&topic) != Some(&words) {
-                    tracing::warn!(
-                        "{}: topic {topic} matches but is not read yet: {words}",
-                        self.settings.name
-                    );
+                    warn_not_read(&self.settings.name, &topic, &words);
                     said.insert(topic, words);
                 }
             }
             for arrival in &arrived {
                 said.remove(&arrival.topic);
+                self.live.moves(&Scope::Topic(Arc::clone(&arrival.topic)), Cause::Table);
                 let pattern =
                     self.topics.pattern_of(&arrival.topic).map(|pattern| Arc::clone(pattern.text()));
                 tracing::info!(

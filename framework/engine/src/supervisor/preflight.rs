@@ -3,14 +3,17 @@
 //! What only another configuration can mend stops the start. What does not answer, and what is not yet as it must be in the database, is waited for, with one line at the
 //! begin of the wait and one at its end; a run until the end does not wait for somebody to mend a table.
 
+mod matches;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use self::matches::{Matches, Writable};
 use crate::config::{KafkaSection, Secret, SinkSection};
 use crate::error::{Class, Failure, SinkError};
 use crate::inbox;
-use crate::kafka::{Monitor, TopicFacts, TopicState};
+use crate::kafka::{Monitor, TopicFacts, TopicState, Transactions};
 use crate::position::StartPolicy;
 use crate::record::TopicPartition;
 use crate::sink::Sink;
@@ -53,6 +56,10 @@ pub struct Checked {
     /// For people: whether the mirrored offsets are the stored ones.
     #[doc(hidden)]
     pub mirror: Option<Result<String, String>>,
+    /// The topics that only a pattern matches and that cannot be written now, each with the reason. They are
+    /// not in `targets` or `partitions`, and a running sink reads them once they can be written.
+    #[doc(hidden)]
+    pub left_out: BTreeMap<Arc<str>, String>,
     pub(crate) handover: Handover,
     pub(crate) begun: TopicSet,
     pub(crate) unidentified: TopicSet,
@@ -84,9 +91,14 @@ pub async fn rehearse<S: Store, K: Sink<S>>(
     store: &Arc<S>,
     config: &ConfigSource<K::Config>,
 ) -> Result<Checked, Failure> {
-    let (start_group, mirror_offsets) = (sink.start_group.clone(), sink.mirror_offsets);
-    let options = Options { start_group, mirror_offsets, dedupe: sink.dedupe.clone(), ..Options::default() };
-    check_for::<S, K>(&SinkSettings::new(kafka, sink), &options, store, config, None).await
+    check_for::<S, K>(
+        &SinkSettings::for_store(kafka, sink),
+        &Options::from_section(sink),
+        store,
+        config,
+        None,
+    )
+    .await
 }
 
 /// The same; what is waited for is told there, and without it nothing is.
@@ -105,22 +117,47 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     let monitor = Monitor::renewing(Arc::new(move || source.properties()))
         .map_err(|error| Failure::fatal(error.to_string()))?;
     let cluster_id = patience.wait(Peer::Kafka, || cluster_id(&monitor, settings)).await?;
+    let transactions = match (store.seat(), live) {
+        (Some(_), _) => Some(Transactions::RecordsAndOffsets),
+        (None, Some(live)) if live.is_of_relay() => Some(Transactions::Records),
+        (None, _) => None,
+    };
+    patience.wait(Peer::Kafka, || refuse_unsupported(&monitor, settings, transactions)).await?;
     let Existing { mut partitions, unknown, ids } =
         patience.wait(Peer::Kafka, || existing(&monitor, topics.names())).await?;
     let matching = patience
         .wait(Peer::Kafka, || async { monitor.matching(&topics).await.map_err(starts::from_kafka) })
         .await?;
-    partitions.extend(matching.iter().cloned());
-    let named = topics.names().iter();
-    let names: BTreeSet<String> =
-        named.chain(matching.iter().map(|(name, _)| name)).map(|name| name.to_string()).collect();
-    let opened = patience.wait(Peer::Database, || opened::<S, K>(settings, store, config, &names)).await?;
+    let matches = Matches::<S, K> { settings, options, store, config, topics: &topics };
+    let mut is_retry = false;
+    let open = || {
+        let (is_retry, monitor, matches, listed) =
+            (std::mem::replace(&mut is_retry, true), &monitor, &matches, &matching);
+        async move {
+            // The topic that could not be written may have been deleted since, and others may have been
+            // created.
+            let relisted = if is_retry { monitor.matching(matches.topics).await.ok() } else { None };
+            matches.open(relisted.as_ref().unwrap_or(listed)).await
+        }
+    };
+    let mut writable = patience.wait(Peer::Database, open).await?;
     let offsets =
         patience.wait(Peer::Database, || async { store.verify().await.map_err(of_our_tables) }).await?;
     if let Some(ids) = &seen_ids {
         let sick = |problem| Err(Failure::new(Class::SickObject, problem));
         patience.wait(Peer::Database, || async { ids.problem().await?.map_or(Ok(()), sick) }).await?;
     }
+    let filled = patience.wait(Peer::Database, || matches.with_filled_tables(&writable, &partitions)).await?;
+    writable.leave_out(filled);
+    if let Some(live) = live {
+        patience.wait(Peer::Database, || matches.report(&writable.left_out, live)).await?;
+    }
+    let Writable { opened, mut matching, left_out } = writable;
+    // Another consumer group can move on in a topic that is left out, so the handover watches those topics
+    // too.
+    let watched = partitions.clone().into_iter().chain(matching.iter().cloned()).collect();
+    matching.retain(|(topic, _)| !left_out.contains_key(topic));
+    partitions.extend(matching.iter().cloned());
     patience.wait(Peer::Database, || tell_of_absent(settings, store, &monitor, &unknown, live)).await?;
     if wait {
         patience.wait(Peer::Database, || store.take_possession()).await?;
@@ -152,7 +189,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         }
     }
     let mirrored = patience.wait(Peer::Database, || was_mirrored(&**store)).await?;
-    let handover = Handover::new(settings, options, mirrored, &**store, &monitor, &partitions)?;
+    let handover = Handover::new(settings, options, mirrored, &**store, &monitor, &watched)?;
     // The note comes before the guard can refuse, so that removing the option cannot lift a refusal.
     if wait && options.mirror_offsets && !mirrored {
         patience.wait(Peer::Database, || note_mirrored(&**store, &identity)).await?;
@@ -200,6 +237,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         ends,
         start: handover.old.as_ref().map(|old| old.words(&heritage)),
         mirror: mirror.filter(|_| options.mirror_offsets),
+        left_out,
         handover,
         begun,
         unidentified: TopicSet::default(),
@@ -298,6 +336,19 @@ pub(crate) async fn cluster_id(monitor: &Monitor, settings: &SinkSettings) -> Re
         let message = monitor.explain(&error, brokers);
         Failure { message, ..starts::from_kafka(error) }
     })
+}
+
+/// Refuses brokers that lack the group protocol or the transactions that the sink needs.
+async fn refuse_unsupported(
+    monitor: &Monitor,
+    settings: &SinkSettings,
+    transactions: Option<Transactions>,
+) -> Result<(), Failure> {
+    let mut refusal = monitor.unsupported_protocol(settings.protocol).await.map_err(starts::from_kafka)?;
+    if let (None, Some(kind)) = (&refusal, transactions) {
+        refusal = monitor.unsupported_transactions(kind).await.map_err(starts::from_kafka)?;
+    }
+    refusal.map_or(Ok(()), |refusal| Err(Failure::fatal(refusal)))
 }
 
 /// The sink, none when there is no topic yet, and the target of each topic.

@@ -205,6 +205,8 @@ struct Supervisor<S: Store> {
     began: Instant,
     /// Ends still to be reached, with `until_end`.
     ends: BTreeMap<TopicPartition, i64>,
+    /// The matched topics that could not be written at the start. Their ends are not in `ends`.
+    left_out: Vec<Arc<str>>,
     /// With `until_end`: the claims under which something was stored, or the end of the log was seen. Until then a log could be another than the one that was read.
     confirmed: HashMap<TopicPartition, ClaimNumber>,
     reading_ends: bool,

@@ -37,6 +37,8 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
     partitions: &BTreeMap<Arc<str>, i32>,
 ) -> Result<(), Failure> {
     let mut patience = if options.schemas.has_registry() { SCHEMAS_MAX } else { Duration::ZERO };
+    // One lost reply must not skip the check. More retries would delay the start during an outage.
+    let mut may_retry = true;
     for (topic, count) in partitions {
         let names_places = sink
             .account(topic, &[])
@@ -44,42 +46,53 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
         if !names_places && settings.on_bad_record == OnBadRecord::Stop && sink.managed(topic).is_empty() {
             continue;
         }
-        let places = (0..*count).map(|partition| TopicPartition::new(Arc::clone(topic), partition)).collect();
-        let most = READ_MAX + patience;
-        let looked = async {
-            let next = next(settings, store, monitor, places).await?;
-            let first = records(settings, monitor, &next.logs).await?;
-            fetch::<S, K>(sink, options, topic, &first, &mut patience).await?;
-            let foreseen = sink.foresee(&Vec::from_iter(first.iter().flat_map(Part::records)))?;
-            let bad = judge::<S, K>(
-                foreseen.as_ref().map_or(sink, |foreseen| &foreseen.sink),
-                options,
-                topic,
-                &first,
-            );
-            let plain = without_schema::<S, K>(sink, topic, &first);
-            if !next.is_new || (bad.is_none() && plain.is_none()) {
-                return Ok(None);
+        let places: Vec<_> =
+            (0..*count).map(|partition| TopicPartition::new(Arc::clone(topic), partition)).collect();
+        loop {
+            let most = READ_MAX + patience;
+            let looked = async {
+                let next = next(settings, store, monitor, places.clone()).await?;
+                let first = records(settings, monitor, &next.logs).await?;
+                fetch::<S, K>(sink, options, topic, &first, &mut patience).await?;
+                let foreseen = sink.foresee(&Vec::from_iter(first.iter().flat_map(Part::records)))?;
+                let bad = judge::<S, K>(
+                    foreseen.as_ref().map_or(sink, |foreseen| &foreseen.sink),
+                    options,
+                    topic,
+                    &first,
+                );
+                let plain = without_schema::<S, K>(sink, topic, &first);
+                if !next.is_new || (bad.is_none() && plain.is_none()) {
+                    return Ok(None);
+                }
+                // An old topic may begin with records of another kind.
+                let last = records(settings, monitor, &next.tails()).await?;
+                fetch::<S, K>(sink, options, topic, &last, &mut patience).await?;
+                if let Some(why) = plain.and(without_schema::<S, K>(sink, topic, &last)) {
+                    return Ok(Some(Failure::fatal(format!(
+                        "sinks.{}: topic {topic}: {why}",
+                        settings.name
+                    ))));
+                }
+                let foreseen =
+                    sink.foresee(&Vec::from_iter(first.iter().chain(&last).flat_map(Part::records)))?;
+                let sink = foreseen.as_ref().map_or(sink, |foreseen| &foreseen.sink);
+                let bad = bad.filter(|_| {
+                    options.bad_records_max.is_some() && all_bad::<S, K>(sink, options, &last).is_some()
+                });
+                Ok::<_, Failure>(bad.and_then(|(count, bad)| refuse(settings, topic, count, &bad).err()))
+            };
+            let failure = match tokio::time::timeout(most, looked).await {
+                Ok(Ok(Some(refusal))) => return Err(refusal),
+                Ok(Ok(None)) => break,
+                Ok(Err(failure)) => failure,
+                Err(_) => Failure::new(Class::Timeout, "they did not arrive in time"),
+            };
+            tracing::debug!("{topic}: cannot check its first records: {failure}");
+            if !matches!(failure.class, Class::Transient | Class::Timeout) || !std::mem::take(&mut may_retry)
+            {
+                break;
             }
-            // An old topic may begin with records of another kind.
-            let last = records(settings, monitor, &next.tails()).await?;
-            fetch::<S, K>(sink, options, topic, &last, &mut patience).await?;
-            if let Some(why) = plain.and(without_schema::<S, K>(sink, topic, &last)) {
-                return Ok(Some(Failure::fatal(format!("sinks.{}: topic {topic}: {why}", settings.name))));
-            }
-            let foreseen =
-                sink.foresee(&Vec::from_iter(first.iter().chain(&last).flat_map(Part::records)))?;
-            let sink = foreseen.as_ref().map_or(sink, |foreseen| &foreseen.sink);
-            let bad = bad.filter(|_| {
-                options.bad_records_max.is_some() && all_bad::<S, K>(sink, options, &last).is_some()
-            });
-            Ok::<_, Failure>(bad.and_then(|(count, bad)| refuse(settings, topic, count, &bad).err()))
-        };
-        match tokio::time::timeout(most, looked).await {
-            Ok(Ok(Some(refusal))) => return Err(refusal),
-            Ok(Ok(None)) => {}
-            Ok(Err(failure)) => tracing::debug!("{topic}: could not sample its first records: {failure}"),
-            Err(_) => tracing::debug!("{topic}: sampling its first records timed out"),
         }
     }
     Ok(())
@@ -112,6 +125,9 @@ async fn next<S: Store>(
     let stored: BTreeMap<TopicPartition, i64> =
         store.rows(&places).await?.into_iter().map(|row| (row.place, row.offset)).collect();
     let ends = monitor.ends(&places).await.map_err(starts::from_kafka)?;
+    if let Some(Err(reason)) = ends.first().filter(|_| ends.iter().all(Result::is_err)) {
+        return Err(Failure::new(Class::Transient, reason.clone()));
+    }
     let logs = places.into_iter().zip(ends).filter_map(|(place, ends)| {
         let ends = ends.ok()?;
         let begin = match stored.get(&place) {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use tokio::sync::watch;
 
-use crate::config::BadRecordsMax;
+use crate::config::{BadRecordsMax, KafkaSection, SinkSection};
 use crate::error::Failure;
 use crate::inbox::Dedupe;
 use crate::record::TopicPartition;
@@ -55,10 +55,33 @@ impl SinkTask {
         let live = Arc::new(LiveSink::new(Arc::clone(&settings.name), Arc::clone(&settings.group)));
         let name = Arc::clone(&settings.name);
         let shared = Arc::clone(&live);
-        let start = Box::new(move |options, shutdown| -> Running {
+        let start = Box::new(move |options: Options, shutdown| -> Running {
+            let settings =
+                SinkSettings { until_end: options.until_end.unwrap_or(settings.until_end), ..settings };
             Box::pin(supervise::<S, K>(settings, options, store, config, shared, shutdown))
         });
         Self { name, live, options: Options::default(), start }
+    }
+
+    /// Creates the task for a sink of a configuration file, with every setting of its section. The
+    /// connector's own configuration is read from the section too.
+    pub fn from_section<S: Store, K: Sink<S>>(
+        kafka: &KafkaSection,
+        sink: &SinkSection,
+        store: Arc<S>,
+    ) -> Self {
+        let section = sink.clone();
+        let config: ConfigSource<K::Config> = Arc::new(move || {
+            section.sink_config::<K::Config>().map_err(|error| Failure::configuration(error.to_string()))
+        });
+        let task = Self::new::<S, K>(SinkSettings::for_store(kafka, sink), store, config);
+        Self { options: Options::from_section(sink), ..task }
+    }
+
+    /// Sets whether the sink ends once it has stored everything that its topics held when it started.
+    #[must_use]
+    pub fn until_end(self, until_end: bool) -> Self {
+        Self { options: Options { until_end: Some(until_end), ..self.options }, ..self }
     }
 
     /// From when on bad records are an outage and no data; none: never. Without this, the default of the file holds.

@@ -105,7 +105,7 @@ async fn look_at_topics(
     while !seen.is_closed() {
         tokio::time::sleep(EVERY).await;
         let look = looked.get();
-        let answer = tokio::time::timeout(LOOK_MAX, monitor.topics(&look.topics)).await;
+        let answer = tokio::time::timeout(LOOK_MAX, monitor.poll_topics(&look.topics)).await;
         match &answer {
             Ok(Ok(_)) => {
                 answered = Instant::now();

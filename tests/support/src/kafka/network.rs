@@ -1,7 +1,10 @@
 //! The network between clients and brokers, where it can break: a relay in front of each broker, whose address that broker tells those who come by it.
 //!
-//! Invariant: while nothing is done to a client every byte of it passes unchanged. Whose a connection is, its first request tells: it bears the `client.id`.
-//! The relays run on a thread and runtime of their own, so that a test may block.
+//! A network [in front of](Network::in_front_of) a broker that knows nothing of it puts its own address into
+//! the replies.
+//! Invariant: apart from that, while nothing is done to a client every byte of it passes unchanged. Whose a
+//! connection is, its first request tells: it bears the `client.id`. The relays run on a thread and runtime
+//! of their own, so that a test may block.
 
 use std::collections::HashMap;
 use std::io;
@@ -17,6 +20,7 @@ use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{oneshot, watch};
 
+use super::replies::{InFlight, Loss, LostReply, Replies, Reply};
 use super::snare::{Awaited, Cut, Harm, Late, Snare, Snares};
 use crate::ports;
 
@@ -57,6 +61,7 @@ struct Client {
     broken: AtomicU64,
     late: AtomicU64,
     snares: Snares,
+    replies: Replies,
     /// How many were passed on, by the key of their API.
     requests: Mutex<HashMap<i16, u64>>,
 }
@@ -86,7 +91,20 @@ pub struct Network {
 impl Network {
     /// Relays for so many brokers.
     pub(super) fn start(brokers: u16) -> Self {
-        let ways: Vec<Way> = (0..brokers).map(|_| Way { from: ports::free(), to: ports::free() }).collect();
+        Self::along((0..brokers).map(|_| Way { from: ports::free(), to: ports::free() }).collect())
+    }
+
+    /// Starts a relay in front of a running broker, such as the shared one.
+    ///
+    /// # Panics
+    /// Unless the address is that of a single broker on this machine.
+    pub fn in_front_of(address: &str) -> Self {
+        let port = address.strip_prefix("127.0.0.1:").or_else(|| address.strip_prefix("localhost:"));
+        let to = port.and_then(|port| port.parse().ok()).expect("the address of one local broker");
+        Self::along(vec![Way { from: ports::free(), to }])
+    }
+
+    fn along(ways: Vec<Way>) -> Self {
         let bind = |way: &Way| {
             let listener =
                 std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, way.from)).expect("binding a relay's port");
@@ -165,6 +183,28 @@ impl Network {
         known(&self.clients, client).snares.lay(api, Harm::Hold)
     }
 
+    /// The broker carries out one request of this client, but the reply is lost.
+    pub fn lose_reply(&self, client: &str, reply: Reply, loss: Loss) -> LostReply {
+        known(&self.clients, client).replies.lose(reply, loss)
+    }
+
+    /// The broker seems to implement this request only up to the `highest` version, or not at all.
+    pub fn limit_versions(&self, client: &str, api: ApiKey, highest: Option<i16>) {
+        known(&self.clients, client).replies.limit_versions(api, highest);
+    }
+
+    /// Returns how many of the client's Metadata requests asked for its permissions on topics.
+    pub fn permission_checks(&self, client: &str) -> u64 {
+        known(&self.clients, client).replies.permission_checks()
+    }
+
+    /// Returns the type of every request that the client has sent.
+    pub fn request_types(&self, client: &str) -> Vec<ApiKey> {
+        let client = known(&self.clients, client);
+        let requests = client.requests.lock().expect("the requests' lock");
+        requests.keys().map(|key| ApiKey::try_from(*key).expect("a known API key")).collect()
+    }
+
     /// How many requests of this kind have passed from the client to a broker.
     pub fn requests(&self, client: &str, api: ApiKey) -> u64 {
         let client = known(&self.clients, client);
@@ -218,10 +258,17 @@ async fn connection(mut near: TcpStream, broker: u16, clients: &Clients) -> io::
     far.set_nodelay(true)?;
     client.opened.fetch_add(1, Ordering::SeqCst);
 
+    let in_flight = InFlight::new(Way { from: near.local_addr()?.port(), to: broker });
     let ((from_near, to_near), (from_far, to_far)) = (near.split(), far.split());
     let awaited = Awaited::default();
-    let flow =
-        |from, to, read: &[u8]| Flow { from, to, read: read.into(), client: &client, cuts: begin.cuts };
+    let flow = |from, to, read: &[u8]| Flow {
+        from,
+        to,
+        read: read.into(),
+        client: &client,
+        in_flight: &in_flight,
+        cuts: begin.cuts,
+    };
     let there = flow(from_near, to_far, &first).requests(broker, &awaited);
     let back = flow(from_far, to_near, &[]).answers(&awaited);
     tokio::select! {
@@ -252,6 +299,7 @@ struct Flow<'a> {
     /// Not passed on yet.
     read: BytesMut,
     client: &'a Client,
+    in_flight: &'a InFlight,
     cuts: u64,
 }
 
@@ -261,6 +309,7 @@ impl Flow<'_> {
             if self.client.snares.pass(&frame, broker, awaited).await.is_err() {
                 return Err(self.broken());
             }
+            self.client.replies.sent(&frame, self.in_flight);
             self.to.write_all(&frame).await?;
             let api = i16::from_be_bytes([frame[4], frame[5]]);
             *self.client.requests.lock().expect("the requests' lock").entry(api).or_default() += 1;
@@ -269,9 +318,13 @@ impl Flow<'_> {
     }
 
     async fn answers(mut self, awaited: &Awaited) -> io::Result<()> {
-        while let Some(frame) = self.frame().await? {
+        while let Some(mut frame) = self.frame().await? {
             awaited.came(&frame);
-            self.to.write_all(&frame).await?;
+            match self.client.replies.received(&mut frame, self.in_flight) {
+                None => self.to.write_all(&frame).await?,
+                Some(Loss::Swallow) => {}
+                Some(Loss::Cut) => return Err(self.broken()),
+            }
         }
         Ok(())
     }

@@ -27,6 +27,22 @@ impl AdminError {
     pub(super) fn new(code: ErrorCode, reason: &str) -> Self {
         Self { code, reason: reason.into() }
     }
+
+    /// Returns whether the brokers will not answer this request however often it is sent, because they do not
+    /// implement it or do not allow it.
+    pub(in crate::kafka) fn is_permanent(&self) -> bool {
+        use ErrorCode::*;
+        matches!(
+            self.code,
+            UnsupportedFeature
+                | UnsupportedVersion
+                | InvalidRequest
+                | PolicyViolation
+                | ClusterAuthorizationFailed
+                | GroupAuthorizationFailed
+                | TopicAuthorizationFailed
+        )
+    }
 }
 
 /// What is known of one topic: its id, none where the brokers are older than topic ids, and its partition count. One that we may see and not read is refused, as the
@@ -165,10 +181,21 @@ impl<C: Patience> Asked<'_, C> {
     }
 }
 
+/// Whether a description of topics includes the operations that we may perform on them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::kafka) enum Permissions {
+    /// The broker evaluates every operation against its ACLs, and some services audit each one that is
+    /// denied.
+    Check,
+    /// A topic that we may describe is reported as readable and writable.
+    Skip,
+}
+
 /// Ids and partition counts of topics, in one request; each topic has its own outcome.
 pub(in crate::kafka) fn describe_topics<C: Patience>(
     client: &BaseConsumer<C>,
     names: &[&str],
+    permissions: Permissions,
     timeout: Duration,
 ) -> Result<Vec<TopicAnswer>, AdminError> {
     let names: Result<Vec<CString>, _> = names.iter().map(|name| CString::new(*name)).collect();
@@ -179,7 +206,8 @@ pub(in crate::kafka) fn describe_topics<C: Patience>(
     let asked = Asked { queue: queue(client), timeout, client, at: Instant::now() };
     // SAFETY: the names live beyond the call, which copies them; client, collection, options and queue are valid; the error object is ours to destroy, null is allowed.
     unsafe {
-        let error = native::rd_kafka_AdminOptions_set_include_authorized_operations(options.0, 1);
+        let include = i32::from(permissions == Permissions::Check);
+        let error = native::rd_kafka_AdminOptions_set_include_authorized_operations(options.0, include);
         native::rd_kafka_error_destroy(error);
         let topics =
             Topics(native::rd_kafka_TopicCollection_of_topic_names(pointers.as_mut_ptr(), pointers.len()));

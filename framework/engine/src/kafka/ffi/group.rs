@@ -26,8 +26,39 @@ pub(in crate::kafka) struct GroupAnswer {
     pub(in crate::kafka) members: usize,
 }
 
-/// Describes a group. One that is not there has no members. Only for a process that soon ends: librdkafka 2.12.1 ends it by an assertion when the answer is overdue.
+/// The longest timeout that librdkafka accepts for an admin request.
+const LIBRDKAFKA_TIMEOUT_MAX: Duration = Duration::from_secs(3600);
+
+/// How long a coordinator may take to load its groups, as it must after a broker has started.
+const COORDINATOR_LOADS: Duration = Duration::from_secs(15);
+
+/// Describes a group. A group that does not exist has no members. A coordinator that is not ready is asked
+/// again.
 pub(in crate::kafka) fn describe_group<C: Patience>(
+    client: &BaseConsumer<C>,
+    group: &str,
+    timeout: Duration,
+) -> Result<GroupAnswer, AdminError> {
+    use ErrorCode::{CoordinatorLoadInProgress, CoordinatorNotAvailable, NotCoordinator};
+    let began = Instant::now();
+    loop {
+        match describe_group_once(client, group, timeout) {
+            Err(AdminError {
+                code: CoordinatorLoadInProgress | CoordinatorNotAvailable | NotCoordinator,
+                ..
+            }) if began.elapsed() < COORDINATOR_LOADS => {
+                std::thread::sleep(Duration::from_millis(100));
+            }
+            described => return described,
+        }
+    }
+}
+
+/// librdkafka 2.12.1 aborts the process with an assertion if it finds the group's coordinator after the
+/// request has timed out. The request therefore gets the longest possible timeout, and only our wait ends
+/// after `timeout`. Do not call this periodically: during a long outage, abandoned requests would pile up and
+/// expire.
+fn describe_group_once<C: Patience>(
     client: &BaseConsumer<C>,
     group: &str,
     timeout: Duration,
@@ -35,7 +66,7 @@ pub(in crate::kafka) fn describe_group<C: Patience>(
     let group =
         CString::new(group).map_err(|_| AdminError::new(ErrorCode::InvalidGroupId, "a null character"))?;
     let operation = native::rd_kafka_admin_op_t::RD_KAFKA_ADMIN_OP_DESCRIBECONSUMERGROUPS;
-    let options = options(client, operation, timeout);
+    let options = options(client, operation, LIBRDKAFKA_TIMEOUT_MAX);
     let asked = Asked { queue: queue(client), timeout, client, at: Instant::now() };
     let mut groups = [group.as_ptr()];
     // SAFETY: the name lives beyond the call, which copies it; client, options and queue are valid; the error object is ours to destroy, null is allowed.
@@ -80,7 +111,8 @@ unsafe fn group_answer(
                 return Ok(GroupAnswer { readable: true, ..GroupAnswer::default() });
             }
             code => {
-                let reason = text(native::rd_kafka_error_string(error));
+                // Brokers often send no message with the code.
+                let reason = format!("group request failed: {}", ErrorCode::from(code));
                 return Err(AdminError { code: code.into(), reason });
             }
         }
@@ -188,6 +220,12 @@ fn setting<C: Patience>(
         };
         if found.is_null() || count == 0 {
             return Err(AdminError::new(ErrorCode::Fail, "unexpected response type"));
+        }
+        // The resource has an error of its own. One that is hidden or missing has no settings to show.
+        let code = ErrorCode::from(native::rd_kafka_ConfigResource_error(*found));
+        let error = AdminError::new(code, &code.to_string());
+        if !matches!(code, ErrorCode::NoError | ErrorCode::UnknownTopicOrPartition) && !error.is_permanent() {
+            return Err(error);
         }
         let mut entries = 0;
         let first = native::rd_kafka_ConfigResource_configs(*found, &raw mut entries);

@@ -29,6 +29,6 @@ mod group;
 pub(super) use group::{GroupAnswer, broker_setting, describe_group, member, topic_setting};
 mod admin;
 pub(super) use admin::{
-    AdminError, OffsetAnswer, OffsetQuery, Patience, describe_cluster, describe_topics, list_offsets, nudge,
-    serve,
+    AdminError, OffsetAnswer, OffsetQuery, Patience, Permissions, describe_cluster, describe_topics,
+    list_offsets, nudge, serve,
 };

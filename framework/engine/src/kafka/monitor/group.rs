@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::groups::GroupInfo;
 
-use super::{Monitor, MonitorError, TIMEOUT, all_topics, locked};
+use super::{Client, Monitor, MonitorError, TIMEOUT, all_topics, locked};
 use crate::config::nearest;
 use crate::kafka::ffi::{self, AdminError, GroupAnswer};
 use crate::kafka::{ErrorCode, GroupProtocol, refusal};
@@ -35,9 +35,16 @@ impl Monitor {
         group: &str,
         protocol: GroupProtocol,
     ) -> Result<Option<String>, MonitorError> {
+        if let Some(refusal) = self.unsupported_protocol(protocol).await? {
+            return Ok(Some(refusal));
+        }
         let properties = locked(&self.0.properties).clone();
         let asked = group.to_owned();
-        let described = self.ask(move |client| Ok(ffi::describe_group(client, &asked, TIMEOUT))).await?;
+        let described = self.ask(move |client| match ffi::describe_group(client, &asked, TIMEOUT) {
+            Err(error) if !error.is_permanent() => Err(error),
+            described => Ok(described),
+        });
+        let described = described.await?;
         let refused = |code| Ok(refusal::of_group(code, group, &properties));
         match described {
             Err(error) if error.code == ErrorCode::GroupAuthorizationFailed => return refused(error.code),
@@ -50,7 +57,7 @@ impl Monitor {
         }
         let session = properties.get("session.timeout.ms").and_then(|text| text.parse().ok());
         match session {
-            Some(session) if protocol == GroupProtocol::Cooperative && !self.takes(session).await => {
+            Some(session) if protocol == GroupProtocol::Cooperative && !self.takes(session).await? => {
                 refused(ErrorCode::InvalidSessionTimeout)
             }
             _ => Ok(None),
@@ -67,18 +74,21 @@ impl Monitor {
             .ok_or_else(|| MonitorError::Authorization(format!("group {group}")))
     }
 
-    /// Whether the brokers take this session timeout; brokers that do not say so are taken to.
-    async fn takes(&self, session: u64) -> bool {
+    /// Returns whether the brokers accept this session timeout. If they do not show their limits, it is
+    /// accepted.
+    async fn takes(&self, session: u64) -> Result<bool, MonitorError> {
         let limits = self.ask(|client| {
             let (_, brokers) = ffi::describe_cluster(client, TIMEOUT)?;
             let keys = [c"group.min.session.timeout.ms", c"group.max.session.timeout.ms"];
             let Some(broker) = brokers.first() else { return Ok(Vec::new()) };
-            // Who may join a group may be forbidden to see this.
-            Ok(ffi::broker_setting(client, *broker, &keys, TIMEOUT).unwrap_or_default())
+            match ffi::broker_setting(client, *broker, &keys, TIMEOUT) {
+                Err(error) if error.is_permanent() => Ok(Vec::new()),
+                limits => limits,
+            }
         });
-        let limits = limits.await.unwrap_or_default();
+        let limits = limits.await?;
         let limit = |index: usize| limits.get(index)?.as_ref()?.parse::<u64>().ok();
-        limit(0).is_none_or(|least| session >= least) && limit(1).is_none_or(|most| session <= most)
+        Ok(limit(0).is_none_or(|least| session >= least) && limit(1).is_none_or(|most| session <= most))
     }
 
     /// The topic that was meant by a name that no topic has, if one is near it.
@@ -91,31 +101,45 @@ impl Monitor {
         Ok(nearest(name, others).map(str::to_owned))
     }
 
-    /// The members of a group under the classic protocol that have partitions; brokers tell none of a group under the other one here.
+    /// Returns the members of a classic group that have partitions. The result is empty for a group that uses
+    /// the consumer protocol, and if the brokers do not let us list the group.
     ///
-    /// A running sink asks this again and again, and by the old request: librdkafka 2.12.1 ends the process by an assertion when the answer to
-    /// `DescribeConsumerGroups` is overdue, as behind a connection that is half open.
+    /// A running sink calls this periodically, so it uses `ListGroups`. librdkafka's `DescribeConsumerGroups`
+    /// is not safe to repeat during an outage.
     ///
     /// # Errors
     /// As [`MonitorError`] says.
     pub async fn holders(&self, group: &str) -> Result<Vec<Holder>, MonitorError> {
         let asked = group.to_owned();
         self.ask(move |client| {
-            let found = client.client().fetch_group_list(Some(&asked), TIMEOUT).map_err(|error| {
-                let code = error.rdkafka_error_code().unwrap_or(ErrorCode::Fail);
-                AdminError { code, reason: error.to_string() }
-            })?;
-            let members =
-                found.groups().iter().filter(|found| found.name() == asked).flat_map(GroupInfo::members);
-            let holders = members.map(|member| Holder {
-                client: member.client_id().to_owned(),
-                host: member.client_host().trim_start_matches('/').to_owned(),
-                places: member.assignment().and_then(assigned).unwrap_or_default(),
-            });
-            Ok(holders.filter(|holder| !holder.places.is_empty()).collect())
+            // librdkafka asks every broker and keeps the error of the last reply only. If the coordinator's
+            // reply is lost, the group seems not to exist, so that result has to be seen twice.
+            let found = match listed_holders(client, &asked) {
+                Ok(None) => listed_holders(client, &asked),
+                found => found,
+            };
+            match found {
+                Err(error) if error.is_permanent() => Ok(Vec::new()),
+                found => found.map(Option::unwrap_or_default),
+            }
         })
         .await
     }
+}
+
+/// Returns `None` if no broker lists the group.
+fn listed_holders(client: &Client, group: &str) -> Result<Option<Vec<Holder>>, AdminError> {
+    let list = client.client().fetch_group_list(Some(group), TIMEOUT).map_err(|error| {
+        let code = error.rdkafka_error_code().unwrap_or(ErrorCode::Fail);
+        AdminError { code, reason: error.to_string() }
+    })?;
+    let found: Vec<&GroupInfo> = list.groups().iter().filter(|found| found.name() == group).collect();
+    let holders = found.iter().flat_map(|found| found.members()).map(|member| Holder {
+        client: member.client_id().to_owned(),
+        host: member.client_host().trim_start_matches('/').to_owned(),
+        places: member.assignment().and_then(assigned).unwrap_or_default(),
+    });
+    Ok((!found.is_empty()).then(|| holders.filter(|holder| !holder.places.is_empty()).collect()))
 }
 
 /// The partitions of an assignment as consumers of the classic protocol write it: a version, then topics with their partitions. None for other bytes.

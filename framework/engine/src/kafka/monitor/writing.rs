@@ -51,7 +51,7 @@ impl Monitor {
     pub async fn output(&self, topic: &str) -> Result<Output, MonitorError> {
         let name = topic.to_owned();
         self.ask(move |client| {
-            let answer = ffi::describe_topics(client, &[&name], TIMEOUT)?.pop();
+            let answer = ffi::describe_topics(client, &[&name], ffi::Permissions::Check, TIMEOUT)?.pop();
             match answer.map_or_else(super::missing, |answer| answer.output) {
                 Err(AdminError {
                     code: ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopic,

@@ -17,7 +17,7 @@ impl Kafka {
     /// The partitions that these topics have now. The offsets of a topic go when it is deleted.
     pub(super) async fn places(&self, topics: &[Arc<str>]) -> Result<Vec<TopicPartition>, Failure> {
         let mut places = Vec::new();
-        for facts in self.0.monitor.topics(topics).await.map_err(from_kafka)? {
+        for facts in self.0.monitor.poll_topics(topics).await.map_err(from_kafka)? {
             match facts.state {
                 TopicState::Exists { partitions: count, .. } => {
                     places.extend(partitions(&facts.name, 0..count))

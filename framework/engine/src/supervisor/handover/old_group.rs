@@ -120,7 +120,9 @@ impl OldGroup {
 
     /// The group's offsets, unless somebody reads in it or has done so since they were taken.
     pub(super) async fn at_rest<S: Store>(&self, store: &S) -> Result<Vec<GroupOffset>, Failure> {
-        if let Some(holder) = self.0.holders().await.first() {
+        // If the members cannot be listed, the offsets may still show that the group has moved.
+        let holders = self.0.holders().await;
+        if let Some(holder) = holders.as_ref().ok().and_then(|holders| holders.first()) {
             return Err(self.0.refusal(&format!(
                 "has a member again ({} at {}), which reads records that this sink writes too. Stop it, and \
                  check for duplicate rows. If that group now writes elsewhere, remove start",
@@ -131,7 +133,7 @@ impl OldGroup {
         match at_odds(&stored, &committed, |theirs, ours| {
             !theirs.metadata.starts_with(TAKEN) && theirs.offset != ours
         }) {
-            None => Ok(committed),
+            None => holders.map(|_| committed),
             Some(moved) => Err(self.0.refusal(&format!(
                 "has offsets that differ from those this sink started at: {moved}. Records that both have \
                  read may be in the table twice. To continue from the stored offsets, remove start; to \
@@ -140,7 +142,7 @@ impl OldGroup {
         }
     }
 
-    /// Under either protocol. Not at every start, since an answer that is overdue ends the process.
+    /// Finds members under either protocol. It runs only while there are offsets to take over.
     async fn refuse_members(&self) -> Result<(), Failure> {
         match self.0.monitor.members(&self.0.name).await {
             Ok(0) => Ok(()),

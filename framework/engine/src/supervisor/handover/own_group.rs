@@ -73,7 +73,7 @@ impl OwnGroup {
 
     /// Partitions would pass between it and us, and each would go by its own offsets.
     pub(super) async fn refuse_connect(&self) -> Result<(), Failure> {
-        match self.0.holders().await.iter().find(|holder| holder.client.starts_with(CONNECT)) {
+        match self.0.holders().await?.iter().find(|holder| holder.client.starts_with(CONNECT)) {
             Some(holder) => Err(self.0.refusal(&format!(
                 "has Kafka Connect as a member ({} at {}): both would write the same records. Run only one of them",
                 holder.client, holder.host

@@ -112,6 +112,7 @@ impl<S: Store> Supervisor<S> {
                 store: Arc::clone(store),
                 config: Arc::clone(config),
                 checked: Arc::clone(checked),
+                live: Arc::clone(live),
                 seen: seen_tx.clone(),
             };
             watchers.push(tokio::spawn(arrivals.watch()).abort_handle());
@@ -158,6 +159,7 @@ impl<S: Store> Supervisor<S> {
             log_lines,
             began: Instant::now(),
             ends: checked.ends.clone(),
+            left_out: checked.left_out.keys().cloned().collect(),
             confirmed: HashMap::new(),
             reading_ends: false,
             noting: None,

@@ -219,8 +219,15 @@ impl<S: Store> Supervisor<S> {
     fn end_of_all(&self) -> Ended {
         let standstills = self.live.standstills();
         let absent = |name: &&Arc<str>| standstills.holds(&Scope::Topic(Arc::clone(name)), Cause::Topic);
-        let absent: Vec<&str> =
-            self.claimer.topics.names().iter().filter(absent).map(|name| &**name).collect();
+        let absent: Vec<&str> = self
+            .claimer
+            .topics
+            .names()
+            .iter()
+            .filter(absent)
+            .chain(&self.left_out)
+            .map(|name| &**name)
+            .collect();
         if absent.is_empty() {
             return Ended::Reached;
         }

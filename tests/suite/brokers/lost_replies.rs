@@ -1,0 +1,197 @@
+//! Loses one reply to each type of request. The command must retry, or fail with an error that names the lost
+//! reply. It must never take a wrong position, skip a refusal, or give advice that does not apply.
+
+use std::cell::OnceCell;
+use std::rc::Rc;
+
+use oncesink_test_support::eventually;
+use oncesink_test_support::kafka::{ApiKey, Loss, LostReply, Network, Reply};
+use oncesink_test_support::process::Launch;
+use tokio::sync::Semaphore;
+use tokio::task::{JoinSet, LocalSet};
+
+use self::Which::{ByTime, First};
+use super::scenarios::{START_MS, Scenario};
+use super::{CLIENT, outcome};
+use crate::harness::PATIENCE;
+
+/// Which replies of a row's type are lost. Each is lost in a run of its own.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Which {
+    /// The first so many, as far as the scenario sends that many.
+    First(u64),
+    /// The reply to the search by time.
+    ByTime,
+}
+
+type Row = (ApiKey, Scenario, Which);
+
+/// The rows that run for every commit, with the connection cut.
+const QUICK: &[Row] = &[
+    (ApiKey::ListOffsets, Scenario::StartByTime, ByTime),
+    (ApiKey::ListOffsets, Scenario::ResetToTime, ByTime),
+    (ApiKey::ListOffsets, Scenario::OutputWasWritten, First(2)),
+    (ApiKey::ListOffsets, Scenario::Status, First(1)),
+    (ApiKey::ListOffsets, Scenario::Takeover, First(1)),
+    (ApiKey::ListGroups, Scenario::ConnectInOwnGroup, First(1)),
+    (ApiKey::DescribeConfigs, Scenario::CheckSessionTimeout, First(1)),
+    (ApiKey::EndTxn, Scenario::CopyTopic, First(1)),
+];
+
+/// The other rows. Every run fails if the command sends a type of request that has no row.
+const SLOW: &[Row] = &[
+    (ApiKey::ApiVersions, Scenario::StartByTime, First(3)),
+    (ApiKey::ApiVersions, Scenario::CheckTransactions, First(4)),
+    (ApiKey::SaslHandshake, Scenario::Login, First(1)),
+    (ApiKey::SaslAuthenticate, Scenario::Login, First(1)),
+    (ApiKey::Metadata, Scenario::StartByTime, First(8)),
+    (ApiKey::Metadata, Scenario::OutputWasWritten, First(6)),
+    (ApiKey::Metadata, Scenario::Status, First(3)),
+    (ApiKey::ListOffsets, Scenario::StartByTime, First(16)),
+    (ApiKey::ListOffsets, Scenario::ResetToTime, First(3)),
+    (ApiKey::ListOffsets, Scenario::OnlyBadRecords, First(1)),
+    (ApiKey::ListOffsets, Scenario::Relay, First(6)),
+    (ApiKey::Fetch, Scenario::StartByTime, First(1)),
+    (ApiKey::Fetch, Scenario::OnlyBadRecords, First(1)),
+    (ApiKey::OffsetForLeaderEpoch, Scenario::Restart, First(1)),
+    (ApiKey::FindCoordinator, Scenario::Takeover, First(3)),
+    (ApiKey::FindCoordinator, Scenario::CheckSessionTimeout, First(1)),
+    (ApiKey::JoinGroup, Scenario::Restart, First(2)),
+    (ApiKey::SyncGroup, Scenario::Restart, First(1)),
+    (ApiKey::Heartbeat, Scenario::Restart, First(1)),
+    (ApiKey::LeaveGroup, Scenario::StartByTime, First(1)),
+    (ApiKey::ConsumerGroupHeartbeat, Scenario::RestartWithConsumerProtocol, First(2)),
+    (ApiKey::ConsumerGroupDescribe, Scenario::OldGroupHasMember, First(1)),
+    (ApiKey::ConsumerGroupDescribe, Scenario::CheckSessionTimeout, First(1)),
+    (ApiKey::DescribeGroups, Scenario::OldGroupHasMember, First(1)),
+    (ApiKey::DescribeGroups, Scenario::ConnectInOwnGroup, First(1)),
+    (ApiKey::DescribeConfigs, Scenario::CheckTransactions, First(2)),
+    (ApiKey::OffsetFetch, Scenario::Takeover, First(2)),
+    (ApiKey::OffsetFetch, Scenario::OutputWasWritten, First(2)),
+    (ApiKey::OffsetFetch, Scenario::CopyTopic, First(4)),
+    (ApiKey::OffsetCommit, Scenario::Takeover, First(1)),
+    (ApiKey::OffsetCommit, Scenario::Restart, First(1)),
+    (ApiKey::CreateTopics, Scenario::Relay, First(1)),
+    (ApiKey::InitProducerId, Scenario::CopyTopic, First(1)),
+    (ApiKey::InitProducerId, Scenario::CheckTransactions, First(1)),
+    (ApiKey::AddPartitionsToTxn, Scenario::CopyTopic, First(1)),
+    (ApiKey::AddOffsetsToTxn, Scenario::CopyTopic, First(1)),
+    (ApiKey::TxnOffsetCommit, Scenario::CopyTopic, First(3)),
+    (ApiKey::Produce, Scenario::CopyTopic, First(1)),
+    (ApiKey::Produce, Scenario::Relay, First(2)),
+    (ApiKey::EndTxn, Scenario::Relay, First(1)),
+];
+
+/// An error that reports a lost reply contains one of these.
+const LOST: [&str; 4] =
+    ["Kafka does not answer", "did not return an offset", "Timed out", "transport failure"];
+/// A lost reply never justifies one of these.
+const WRONG_ADVICE: [&str; 6] =
+    ["-1001", "oncesink reset", "kafka-acls", "Create it", "do not support", "sasl.password"];
+
+/// One run of a scenario, in which one reply is lost.
+pub(super) struct Run {
+    reply: Reply,
+    loss: Loss,
+    proxy: OnceCell<(Network, LostReply)>,
+}
+
+impl Run {
+    /// Starts the proxy in front of this broker, and returns the proxy's address.
+    pub(super) fn proxy(&self, broker: &str) -> String {
+        let (network, _) = self.proxy.get_or_init(|| {
+            let network = Network::in_front_of(broker);
+            let lost = network.lose_reply(CLIENT, self.reply.clone(), self.loss);
+            (network, lost)
+        });
+        network.bootstrap()
+    }
+
+    fn was_lost(&self) -> bool {
+        self.proxy.get().is_some_and(|(_, lost)| lost.has_happened())
+    }
+
+    pub(super) async fn wait_for_loss(&self) {
+        eventually(PATIENCE, || async { self.was_lost().then_some(()) }).await;
+    }
+
+    /// The command must end with this code and print this text. If it fails and names the lost reply, it gets
+    /// a second attempt.
+    pub(super) async fn expect(&self, launch: impl Fn() -> Launch, code: i32, prints: &str) {
+        let (mut found, mut text) = outcome(launch()).await;
+        let is_clear_error = (1..128).contains(&found) && LOST.iter().any(|part| text.contains(part));
+        if is_clear_error && self.was_lost() && !(found == code && text.contains(prints)) {
+            assert_no_wrong_advice(&text);
+            (found, text) = outcome(launch()).await;
+        }
+        assert!(
+            found == code && text.contains(prints),
+            "expected {code} and {prints:?}, got {found}:\n{text}"
+        );
+        if code == 0 {
+            assert_no_wrong_advice(&text);
+        }
+    }
+
+    async fn play(&self, scenario: Scenario) {
+        scenario.play(self).await;
+        assert!(self.was_lost() || self.reply.nth > 1, "the scenario never sent this request");
+        let (network, _) = self.proxy.get().expect("a scenario that uses the proxy");
+        for api in network.request_types(CLIENT) {
+            assert!(QUICK.iter().chain(SLOW).any(|row| row.0 == api), "the table has no row for {api:?}");
+        }
+    }
+}
+
+pub(super) fn assert_no_wrong_advice(text: &str) {
+    let advice = WRONG_ADVICE.iter().find(|advice| text.contains(**advice));
+    assert!(advice.is_none(), "{advice:?} does not apply:\n{text}");
+}
+
+async fn lose_each(rows: &[Row], loss: Loss) {
+    // Most of the time is spent waiting for timeouts, so several runs share the machine well.
+    let (slots, local, mut runs) = (Rc::new(Semaphore::new(8)), LocalSet::new(), JoinSet::new());
+    let mut names = std::collections::HashMap::new();
+    for &(api, scenario, which) in rows {
+        let (count, containing) = match which {
+            First(count) => (count, Vec::new()),
+            ByTime => (1, START_MS.to_be_bytes().to_vec()),
+        };
+        for nth in 1..=count {
+            let run = Run {
+                reply: Reply { api, containing: containing.clone(), nth },
+                loss,
+                proxy: OnceCell::new(),
+            };
+            let slots = Rc::clone(&slots);
+            let play = async move {
+                let _slot = slots.acquire().await.unwrap();
+                run.play(scenario).await;
+            };
+            names.insert(
+                runs.spawn_local_on(play, &local).id(),
+                format!("{scenario:?}, {api:?} {nth} of {which:?}"),
+            );
+        }
+    }
+    let mut failures = Vec::new();
+    while let Some(ended) = local.run_until(runs.join_next()).await {
+        failures.extend(ended.err().map(|error| format!("{}: {error}", names[&error.id()])));
+    }
+    assert!(failures.is_empty(), "{}", failures.join("\n\n"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lost_reply_never_becomes_a_position_or_skips_a_refusal() {
+    lose_each(QUICK, Loss::Cut).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_request_survives_a_cut_connection() {
+    lose_each(SLOW, Loss::Cut).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_request_survives_a_swallowed_reply() {
+    lose_each(&[QUICK, SLOW].concat(), Loss::Swallow).await;
+}

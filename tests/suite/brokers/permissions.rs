@@ -1,0 +1,43 @@
+//! When the command asks the brokers for its permissions. Some services audit every permission that is
+//! denied.
+
+use oncesink_test_support::eventually_within;
+use oncesink_test_support::kafka::{ApiKey, Network};
+
+use super::CLIENT;
+use crate::harness::{PATIENCE, Rig};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn permissions_are_checked_at_the_start_and_after_a_refusal_only() {
+    let mut rig = Rig::new("permissions", 1).await;
+    let network = Network::in_front_of(rig.kafka.bootstrap());
+    rig.brokers = network.bootstrap();
+    rig.produce(5).await;
+    let process = rig.run();
+    rig.all_once().await;
+
+    let idles_without_checks = async || {
+        let (checks, polls) = (network.permission_checks(CLIENT), network.requests(CLIENT, ApiKey::Metadata));
+        let requests = || async { network.requests(CLIENT, ApiKey::Metadata) };
+        eventually_within(PATIENCE, requests, |now| *now >= polls + 4).await;
+        network.permission_checks(CLIENT) == checks
+    };
+    assert!(network.permission_checks(CLIENT) > 0);
+    assert!(idles_without_checks().await);
+
+    // Once a topic has an ACL, only what ACLs grant is allowed. Write implies Describe, so the topic stays
+    // visible.
+    let topic = rig.topic.clone();
+    let kafka = rig.kafka;
+    let grant = async |operation: &str| {
+        kafka
+            .acls(&["--allow-principal", "User:ANONYMOUS", "--operation", operation, "--topic", &topic])
+            .await;
+    };
+    grant("Write").await;
+    process.wait_for_line(|line| line.text.contains("--operation Read"), PATIENCE).await;
+    grant("Read").await;
+    rig.produce(5).await;
+    rig.all_once().await;
+    assert!(idles_without_checks().await);
+}

@@ -1,0 +1,71 @@
+//! Brokers that lack a request, and a group that does not answer a join.
+
+use oncesink_test_support::kafka::{ApiKey, Loss, Network, Reply};
+use oncesink_test_support::process::Launch;
+
+use super::{CLIENT, copy, outcome, output_topic, relay};
+use crate::harness::{PATIENCE, Rig};
+
+fn behind_proxy(rig: &mut Rig) -> Network {
+    let network = Network::in_front_of(rig.kafka.bootstrap());
+    rig.brokers = network.bootstrap();
+    network
+}
+
+/// Both `check` and `run` must exit with 3 and print this text.
+async fn is_refused(launch: impl Fn(&[&str]) -> Launch, prints: &str) {
+    for command in ["check", "run"] {
+        let (code, text) = outcome(launch(&[command])).await;
+        assert!(code == 3 && text.contains(prints), "{command} exited with {code}:\n{text}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_consumer_protocol_is_refused_on_older_brokers() {
+    let mut rig = Rig::new("old_protocol", 1).await;
+    rig.kafka_lines = "group.protocol = 'consumer'".to_owned();
+    // Kafka 2.8 does not know the request, and Kafka 3.9 offers only its preview.
+    for highest in [None, Some(0)] {
+        let network = behind_proxy(&mut rig);
+        network.limit_versions(CLIENT, ApiKey::ConsumerGroupHeartbeat, highest);
+        is_refused(|args| rig.command(args), "do not support group.protocol = \"consumer\"").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn brokers_without_transactions_are_refused_where_they_are_written_to() {
+    let mut rig = Rig::new("no_transactions", 1).await;
+    rig.kafka.create_topic(&output_topic(&rig), 1, &[]).await;
+    assert_eq!(outcome(relay(&rig, &["migrate"])).await.0, 0);
+    let network = behind_proxy(&mut rig);
+    for api in [ApiKey::AddPartitionsToTxn, ApiKey::EndTxn, ApiKey::TxnOffsetCommit] {
+        network.limit_versions(CLIENT, api, None);
+    }
+    is_refused(|args| copy(&rig, args), "do not implement AddPartitionsToTxn, EndTxn, TxnOffsetCommit.")
+        .await;
+    is_refused(|args| relay(&rig, args), "do not implement AddPartitionsToTxn, EndTxn.").await;
+
+    // A sink into a database needs no transactions in Kafka.
+    let mut rig = Rig::new("no_transactions", 1).await;
+    rig.brokers = network.bootstrap();
+    rig.produce(5).await;
+    rig.run_until_end().await;
+    rig.each_once().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_unanswered_first_join_is_reported_and_retried_within_a_minute() {
+    let mut rig = Rig::new("silent_join", 1).await;
+    rig.produce(5).await;
+    let network = behind_proxy(&mut rig);
+    network.lose_reply(
+        CLIENT,
+        Reply { api: ApiKey::JoinGroup, containing: Vec::new(), nth: 1 },
+        Loss::Swallow,
+    );
+    let (process, began) = (rig.run(), std::time::Instant::now());
+    let is_warning = |text: &str| text.contains("WARN") && text.contains("has not been able to join yet");
+    process.wait_for_line(move |line| is_warning(&line.text), PATIENCE).await;
+    rig.all_once().await;
+    assert!(began.elapsed().as_secs() < 60, "{:?}", began.elapsed());
+}

@@ -1,0 +1,161 @@
+//! What the [`Network`](super::Network) does to a broker's replies: it loses one, hides request types in
+//! `ApiVersions`, and replaces the broker's address with its own.
+//!
+//! Replies are edited in place, so their length never changes.
+
+use std::collections::HashMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+
+use kafka_protocol::messages::ApiKey;
+
+use super::network::Way;
+
+/// How a reply is lost.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Loss {
+    /// The connection is closed in its place.
+    Cut,
+    /// It never arrives, and the connection stays open.
+    Swallow,
+}
+
+/// Selects a reply by its request.
+#[derive(Debug, Clone)]
+pub struct Reply {
+    /// The type of the request.
+    pub api: ApiKey,
+    /// Only requests that contain these bytes count. If it is empty, all do.
+    pub containing: Vec<u8>,
+    /// Which of their replies is meant, starting at 1.
+    pub nth: u64,
+}
+
+/// A reply that is going to be lost.
+#[derive(Debug, Clone, Default)]
+pub struct LostReply(Arc<AtomicBool>);
+
+impl LostReply {
+    /// Returns whether the reply has been lost by now.
+    pub fn has_happened(&self) -> bool {
+        self.0.load(Ordering::SeqCst)
+    }
+}
+
+/// The requests on one connection that have no reply yet, by correlation id.
+pub(super) struct InFlight {
+    way: Way,
+    requests: Mutex<HashMap<[u8; 4], Request>>,
+}
+
+struct Request {
+    api: ApiKey,
+    version: i16,
+    counts_for_loss: bool,
+}
+
+impl InFlight {
+    pub(super) fn new(way: Way) -> Self {
+        Self { way, requests: Mutex::default() }
+    }
+}
+
+/// What is done to the replies of one client.
+#[derive(Debug, Default)]
+pub(super) struct Replies(Mutex<State>);
+
+#[derive(Debug, Default)]
+struct State {
+    to_lose: Option<(Reply, Loss, LostReply)>,
+    limits: Vec<(ApiKey, Option<i16>)>,
+    permission_checks: u64,
+}
+
+impl Replies {
+    fn state(&self) -> std::sync::MutexGuard<'_, State> {
+        self.0.lock().expect("the replies' lock")
+    }
+
+    pub(super) fn lose(&self, reply: Reply, loss: Loss) -> LostReply {
+        let lost = LostReply::default();
+        self.state().to_lose = Some((reply, loss, lost.clone()));
+        lost
+    }
+
+    pub(super) fn limit_versions(&self, api: ApiKey, highest: Option<i16>) {
+        self.state().limits.push((api, highest));
+    }
+
+    pub(super) fn permission_checks(&self) -> u64 {
+        self.state().permission_checks
+    }
+
+    /// Notes a request. A frame starts with its size, API key, version and correlation id.
+    pub(super) fn sent(&self, frame: &[u8], in_flight: &InFlight) {
+        let Ok(api) = ApiKey::try_from(i16::from_be_bytes([frame[4], frame[5]])) else { return };
+        let version = i16::from_be_bytes([frame[6], frame[7]]);
+        let mut state = self.state();
+        // From version 9 on, the request ends with include_topic_authorized_operations and an empty list of
+        // tags.
+        if api == ApiKey::Metadata && version >= 9 && frame.ends_with(&[1, 0]) {
+            state.permission_checks += 1;
+        }
+        let counts_for_loss = state.to_lose.as_ref().is_some_and(|(reply, ..)| {
+            reply.api == api && (reply.containing.is_empty() || find(frame, &reply.containing).is_some())
+        });
+        let correlation = [frame[8], frame[9], frame[10], frame[11]];
+        let mut requests = in_flight.requests.lock().expect("the requests' lock");
+        requests.insert(correlation, Request { api, version, counts_for_loss });
+    }
+
+    /// Edits a reply, and returns how it is to be lost, if at all.
+    pub(super) fn received(&self, frame: &mut [u8], in_flight: &InFlight) -> Option<Loss> {
+        let correlation = [frame[4], frame[5], frame[6], frame[7]];
+        let request = in_flight.requests.lock().expect("the requests' lock").remove(&correlation)?;
+        let mut state = self.state();
+        match request.api {
+            ApiKey::Metadata | ApiKey::FindCoordinator => replace_address(frame, in_flight.way),
+            ApiKey::ApiVersions if request.version >= 3 => limit_versions(frame, &state.limits),
+            _ => {}
+        }
+        let (_, loss, lost) = state.to_lose.take_if(|(reply, ..)| {
+            reply.nth -= u64::from(request.counts_for_loss);
+            reply.nth == 0
+        })?;
+        lost.0.store(true, Ordering::SeqCst);
+        Some(loss)
+    }
+}
+
+fn find(bytes: &[u8], wanted: &[u8]) -> Option<usize> {
+    bytes.windows(wanted.len()).position(|window| window == wanted)
+}
+
+/// In every version of these replies, a broker's port follows its host name.
+fn replace_address(frame: &mut [u8], way: Way) {
+    for host in ["127.0.0.1", "localhost"] {
+        let address = |port: u16| [host.as_bytes(), &i32::from(port).to_be_bytes()].concat();
+        let (old, new) = (address(way.to), address(way.from));
+        while let Some(at) = find(frame, &old) {
+            frame[at..at + new.len()].copy_from_slice(&new);
+        }
+    }
+}
+
+/// After size, correlation id and error code comes a compact array of key, lowest version, highest version
+/// and tags.
+fn limit_versions(frame: &mut [u8], limits: &[(ApiKey, Option<i16>)]) {
+    if limits.is_empty() {
+        return;
+    }
+    assert!(frame[10] < 128, "the length of the array fits into one byte");
+    let count = usize::from(frame[10]).saturating_sub(1);
+    for entry in frame[11..].chunks_exact_mut(7).take(count) {
+        match limits.iter().find(|(api, _)| entry[..2] == (*api as i16).to_be_bytes()) {
+            Some((_, Some(highest))) => entry[4..6].copy_from_slice(&highest.to_be_bytes()),
+            // The entry gets a key that no client knows.
+            Some((_, None)) => entry[0] = 0x10,
+            None => {}
+        }
+    }
+}
