@@ -49,6 +49,9 @@ pub(crate) async fn checklist(
     ];
     for topic in topics {
         lines.push((format!("topic {topic}"), cluster.topic(topic).await));
+        lines.extend(
+            cluster.unreadable(group, topic).await.map(|warning| (format!("reading {topic}"), warning)),
+        );
     }
     lines.push(("readers".to_owned(), Ok(readers())));
     let finding =
@@ -173,6 +176,21 @@ impl Cluster {
         } else {
             Fix(Right::Group(group).missing(&self.properties))
         })
+    }
+
+    /// Warns if the records of a transaction cannot be read back from a topic that can be written.
+    async fn unreadable(&self, group: &str, topic: &str) -> Option<Looked> {
+        if !matches!(self.monitor.output(topic).await, Ok(Output::Writable { .. })) {
+            return None;
+        }
+        let why = match self.monitor.may_read(group, topic).await {
+            Ok(true) => return None,
+            Ok(false) => "the topic may not be read. Grant READ on it".to_owned(),
+            Err(error) => error.to_string(),
+        };
+        Some(Ok(Warn(format!(
+            "a transaction that the brokers commit only in part cannot be detected: {why}"
+        ))))
     }
 
     async fn topic(&self, topic: &str) -> Looked {

@@ -2,6 +2,7 @@
 //!
 //! The table is a ledger: each record says its partition and its place in it, so that missing, doubled and reordered rows all show.
 
+mod broker_restart;
 mod directions;
 mod mocked;
 mod mysql;
@@ -9,6 +10,7 @@ mod place;
 mod pooled;
 mod sqlite;
 
+pub(crate) use broker_restart::restart_during_transactions;
 pub(crate) use directions::Directions;
 pub(crate) use mocked::Mocked;
 pub(crate) use mysql::Mysql;

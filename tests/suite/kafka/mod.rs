@@ -1,6 +1,7 @@
 //! From Kafka to Kafka: what a `read_committed` reader finds in the output, whatever happens on the way.
 
 mod bad_input;
+mod broker_bugs;
 mod by_hand;
 mod checklist;
 mod client_replaced;

@@ -2,6 +2,7 @@
 
 mod altered;
 mod bad_events;
+mod broker_bugs;
 mod dead_events;
 mod delayed_end;
 mod failover;

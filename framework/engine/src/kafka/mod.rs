@@ -35,6 +35,7 @@ mod starts;
 pub use ffi::{DrainQueue, Item, RawHeaders, RawRecord, WriterWake};
 mod mock;
 pub mod producer;
+pub(crate) mod receipt;
 pub mod topics;
 pub use mock::MockCluster;
 mod monitor;
@@ -54,7 +55,7 @@ pub use producer::Outgoing;
 #[cfg(feature = "testing")]
 #[doc(hidden)]
 pub use store::trial::Trial;
-pub(crate) use store::{GROUP_OFFSETS, ONLY_EARLIEST};
+pub(crate) use store::{GROUP_OFFSETS, ONLY_EARLIEST, PARTIAL_COMMIT};
 pub use store::{
     Kafka, Session, TopicConfig, TopicSink, Tx, dead_letter_topic, target_topics, transactional_prefix,
 };

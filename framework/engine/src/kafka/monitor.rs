@@ -10,6 +10,7 @@ mod group;
 mod group_client;
 mod log_reader;
 mod oversized;
+mod read_back;
 mod sample;
 mod writing;
 

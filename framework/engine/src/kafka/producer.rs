@@ -10,7 +10,8 @@
 //! Must not: be kept waiting within a transaction. One that runs out of time is fenced.
 
 mod client;
-mod doubt;
+mod leftovers;
+mod unconfirmed;
 mod words;
 
 use std::collections::{BTreeMap, HashSet};
@@ -20,7 +21,8 @@ use rdkafka::producer::Producer as _;
 use rdkafka::{Offset, TopicPartitionList};
 
 use self::client::{Client, Native, Reports};
-use self::doubt::Doubt;
+pub(crate) use self::leftovers::Leftovers;
+use self::unconfirmed::UnconfirmedCommit;
 pub use self::words::{GroupOffset, Header, Member, Outgoing, Trouble, Verdict};
 use super::ffi::transaction as native;
 use super::{ErrorCode, PropertySource, Secrets};
@@ -159,15 +161,30 @@ impl Transaction {
         self.producer.client.reports().ends.iter().cloned().collect()
     }
 
+    /// Returns the offset of the first record that was flushed to each partition.
+    fn starts(&self) -> BTreeMap<TopicPartition, i64> {
+        let reports = self.producer.client.reports();
+        let mut starts = BTreeMap::new();
+        for ((place, _), start) in reports.ends.iter().zip(&reports.starts) {
+            starts.entry(place.clone()).or_insert(*start);
+        }
+        starts
+    }
+
+    /// Returns the partition of each flushed record, in the order in which the records were sent.
+    pub(crate) fn partitions(&self) -> Vec<i32> {
+        self.producer.client.reports().partitions.clone()
+    }
+
     /// Flushes and commits. Where no producer comes back, a new one must be opened.
     pub async fn commit(mut self) -> (Verdict, Option<Producer>) {
         if let Err(trouble) = self.flush().await {
             return (Verdict::Aborted(trouble), self.abort().await);
         }
-        let doubt = Doubt::of(self.ends());
+        let unconfirmed = UnconfirmedCommit::new(self.ends());
         match self.timed(|native| native::commit(native.client(), TRANSACTION_TIMEOUT)).await {
             Ok(()) => {
-                doubt.dispel();
+                unconfirmed.disarm();
                 (Verdict::Committed, self.survivor())
             }
             Err(trouble) => (Verdict::InDoubt(trouble), None),
@@ -175,11 +192,16 @@ impl Transaction {
     }
 
     /// Gives it up. Where no producer comes back, a new one must be opened.
-    pub async fn abort(mut self) -> Option<Producer> {
-        self.timed(|native| Ok(native.abort_transaction(TRANSACTION_TIMEOUT)?)).await.ok()?;
+    pub async fn abort(self) -> Option<Producer> {
+        self.try_abort().await.ok().flatten()
+    }
+
+    /// Aborts like [`abort`](Self::abort), and fails unless the brokers confirm it.
+    pub(crate) async fn try_abort(mut self) -> Result<Option<Producer>, Trouble> {
+        self.timed(|native| Ok(native.abort_transaction(TRANSACTION_TIMEOUT)?)).await?;
         // A topic that has gone may be the cause.
         self.producer.found.clear();
-        self.survivor()
+        Ok(self.survivor())
     }
 
     fn survivor(self) -> Option<Producer> {

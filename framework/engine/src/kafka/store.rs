@@ -10,6 +10,8 @@ mod claims;
 mod failures;
 mod operator;
 mod producers;
+mod recovery;
+mod repair;
 mod sink;
 mod stored;
 mod topics;
@@ -26,8 +28,10 @@ use uuid::Uuid;
 
 use self::producers::Producers;
 pub use self::producers::transactional_prefix;
+pub(crate) use self::repair::PARTIAL_COMMIT;
+use self::repair::Repairs;
 pub use self::sink::{TopicConfig, TopicSink};
-use self::stored::Offsets;
+use self::stored::{HELD_MAX, Offsets};
 pub use self::topics::{dead_letter_topic, target_topics};
 pub use self::tx::Tx;
 use super::monitor::locked;
@@ -65,6 +69,9 @@ struct Shared {
     noting: Turn<()>,
     /// Partition counts that were found recorded: offsets that expire under a running process are missing, and not new.
     recorded: Mutex<HashMap<Arc<str>, i32>>,
+    repairs: Mutex<Repairs>,
+    /// Why the outcome of a transaction cannot be looked up at present.
+    recovery_failure: Mutex<Option<Failure>>,
 }
 
 /// What a writer keeps between transactions. It has no producer, so that verbs that only look fence nobody.
@@ -91,6 +98,19 @@ impl Kafka {
         }
         held
     }
+
+    /// Takes the same locks, but fails with the reason if a recovery holds them and cannot make progress.
+    async fn lock_recovered(&self, places: &[TopicPartition]) -> Result<Vec<OwnedMutexGuard<()>>, Failure> {
+        let mut locking = std::pin::pin!(self.lock(places));
+        loop {
+            if let Ok(locks) = tokio::time::timeout(HELD_MAX / 2, &mut locking).await {
+                return Ok(locks);
+            }
+            if let Some(failure) = &*locked(&self.0.recovery_failure) {
+                return Err(failures::copy(failure));
+            }
+        }
+    }
 }
 
 impl Shared {
@@ -116,6 +136,8 @@ impl Shared {
             locks: Mutex::default(),
             noting: Turn::default(),
             recorded: Mutex::default(),
+            repairs: Mutex::default(),
+            recovery_failure: Mutex::default(),
         })
     }
 }
@@ -225,12 +247,15 @@ impl Store for Kafka {
         Ok(Vec::new())
     }
 
-    /// A commit is asked for only when its offsets are held, so they are not told before it is decided. Its producer is shut out by the one that replaces
-    /// it, and the fence can stay.
+    /// The recovery of the transaction has fenced its producer before the locks are free, so the fence of the offset
+    /// can stay. A partly committed transaction is reported as fenced, because the next claim repairs it.
     async fn settle(&self, steps: &[Step], _: Uuid) -> Result<Vec<Settled>, Failure> {
-        let found = self.0.offsets.decided(&places_of(steps)).await?.ok_or_else(failures::held)?;
+        let places = places_of(steps);
+        let _locks = self.lock_recovered(&places).await?;
+        let found = self.0.offsets.decided(&places).await?.ok_or_else(failures::held)?;
+        let repairs = locked(&self.0.repairs);
         let settled = |step: &Step| match found.get(&step.place) {
-            Some(stored) if stored.fence() == step.fence => {
+            Some(stored) if stored.fence() == step.fence && !repairs.is_due(&step.place) => {
                 Settled::Mine { offset: stored.offset, fence: step.fence }
             }
             _ => Settled::Fenced,

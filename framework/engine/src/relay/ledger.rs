@@ -124,12 +124,12 @@ impl<'l> Ledger<'l> {
     }
 }
 
-fn put_text(bytes: &mut Vec<u8>, text: &str) {
+pub(super) fn put_text(bytes: &mut Vec<u8>, text: &str) {
     bytes.put_uint(text.len() as u64, 4);
     bytes.put_slice(text.as_bytes());
 }
 
-fn text<'l>(bytes: &mut &'l [u8]) -> Option<&'l str> {
+pub(super) fn text<'l>(bytes: &mut &'l [u8]) -> Option<&'l str> {
     let length = bytes.try_get_u32().ok()? as usize;
     std::str::from_utf8(bytes.split_off(..length)?).ok()
 }

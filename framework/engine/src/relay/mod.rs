@@ -11,12 +11,15 @@ mod deletions;
 mod event;
 mod floor;
 mod ledger;
+mod ledger_writer;
 mod outbox;
 mod page;
 mod publisher;
+mod receipt;
 mod run;
 mod survey;
 mod trouble;
+mod verified;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

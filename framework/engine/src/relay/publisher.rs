@@ -1,7 +1,8 @@
 //! Looks at the outbox and publishes what is there, for as long as the ledger's partition runs here.
 //!
-//! It keeps no list of what it has published. Whatever goes wrong, the way back is the same: a new producer, which decides the old one's transaction; the
-//! ledger's end; the wait until the database has applied that. Must not: wait for the database within a Kafka transaction.
+//! After any failure it recovers in the same way. It opens a new producer, which decides the old transaction, checks
+//! the end of the ledger, and waits until the database has applied the ledger that far. It must not wait for the
+//! database within a Kafka transaction.
 
 use std::collections::HashMap;
 use std::convert::Infallible;
@@ -10,19 +11,24 @@ use std::time::{Duration, Instant};
 use tokio::time::{sleep, timeout};
 
 use super::floor::Floor;
+use super::ledger_writer::LedgerWriter;
 use super::page::NAMES_MAX;
+use super::receipt::LedgerReceipt;
 use super::run::Running;
 use super::trouble::{self, passing};
 use super::{Address, Entry, Event, Ledger, Link, Outbox, Page, transactional_id};
 use crate::Failure;
 use crate::back_off::back_off;
 use crate::config::OnBadRecord;
-use crate::kafka::ErrorCode;
-use crate::kafka::producer::{Outgoing, Producer, TRANSACTION_TIMEOUT, Transaction, Trouble, Verdict};
+use crate::kafka::producer::{
+    Leftovers, Outgoing, Producer, TRANSACTION_TIMEOUT, Transaction, Trouble, Verdict,
+};
+use crate::kafka::receipt::Receipt;
 use crate::position::after;
 use crate::store::{Fence, Store};
 use crate::supervisor::AGAIN_AFTER;
 use crate::supervisor::standstill::{Cause, Scope};
+use crate::supervisor::starts::from_kafka;
 
 /// Between two looks at an empty outbox, at first and at most.
 const IDLE: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(200)];
@@ -68,8 +74,17 @@ enum Turn {
     Published {
         more: bool,
     },
-    /// The brokers refused an event; the next turn knows better which.
-    Refused,
+    /// The transaction was aborted, and the next turn follows at once.
+    Aborted,
+}
+
+/// How a transaction ended that did not fail.
+enum Sent {
+    Committed,
+    /// The brokers refused one of its events.
+    Refused(Trouble),
+    /// It was aborted to remove leftover records of an earlier transaction.
+    ClearedLeftovers,
 }
 
 struct Publisher<'r, S: Store, K> {
@@ -77,6 +92,8 @@ struct Publisher<'r, S: Store, K> {
     fence: Fence,
     id: String,
     lead: Option<Lead>,
+    ledger: LedgerWriter<'r, S, K>,
+    leftovers: Leftovers,
     link: Link<S, K>,
     /// Rows of the next look.
     limit: usize,
@@ -89,7 +106,18 @@ struct Publisher<'r, S: Store, K> {
 impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
     fn new(running: &'r Running<S, K>, fence: Fence) -> Self {
         let (id, limit) = (transactional_id(&running.relay.settings.group), running.relay.section.batch.rows);
-        Self { running, fence, id, lead: None, link: None, limit, refused: None, floor_due: Instant::now() }
+        Self {
+            running,
+            fence,
+            id,
+            lead: None,
+            ledger: LedgerWriter::new(running),
+            leftovers: Leftovers::unknown(),
+            link: None,
+            limit,
+            refused: None,
+            floor_due: Instant::now(),
+        }
     }
 
     async fn run(mut self) -> Infallible {
@@ -103,7 +131,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         loop {
             let began = Instant::now();
             let pause = match self.watched_turn().await {
-                Ok(Turn::Refused) => continue,
+                Ok(Turn::Aborted) => continue,
                 Ok(Turn::Empty) => {
                     idle = (idle * 2).clamp(IDLE[0], IDLE[1]);
                     idle
@@ -152,34 +180,44 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         let judged = match judged {
             Ok(judged) if !judged.is_empty() => judged,
             nothing => {
-                self.lead = Some(lead);
+                // If our last ledger record never received its marker, only a new takeover resolves that.
+                let is_blocked = nothing.is_err()
+                    && relay.ledger_ends().await.is_ok_and(|ends| ends.last_stable < lead.applied);
+                self.lead = (!is_blocked).then_some(lead);
                 return nothing.map(|_| Turn::Empty);
             }
         };
         // Stays so where the transaction fails: it may have been too long for this machine.
         self.limit = judged.len().div_ceil(2);
-        if let Some(refusal) = self.publish(lead, &judged).await? {
-            self.narrow(&refusal, &judged);
-            return Ok(Turn::Refused);
+        let mut events = Receipt::new();
+        let sent = self.publish(lead, &judged, &mut events).await;
+        match sent {
+            Ok(Sent::Committed | Sent::ClearedLeftovers) => self.leftovers.marked(&events),
+            Ok(Sent::Refused(_)) | Err(_) => self.leftovers.failed(&events),
+        }
+        match sent? {
+            Sent::Committed => {}
+            Sent::Refused(refusal) => {
+                self.narrow(&refusal, &judged);
+                return Ok(Turn::Aborted);
+            }
+            Sent::ClearedLeftovers => {
+                self.limit = page.limit();
+                return Ok(Turn::Aborted);
+            }
         }
         self.limit = page.next_limit(relay.section.batch.rows);
         Ok(Turn::Published { more: page.is_full() })
     }
 
-    async fn take_lead(&self) -> Result<Lead, Failure> {
+    async fn take_lead(&mut self) -> Result<Lead, Failure> {
         let relay = &self.running.relay;
         // Two that open producers whoever holds the claim would fence each other for ever.
         let rows = relay.timed(relay.store.rows(std::slice::from_ref(&relay.ledger))).await?;
         if !rows.iter().any(|row| row.fence == self.fence) {
             return Err(passing("the ledger was claimed anew; waiting for the group"));
         }
-        let properties = relay.settings.properties().map_err(passing)?;
-        let opened = Producer::open(&properties, &self.id).await;
-        let mut producer = opened.map_err(|trouble| trouble::of_producer(&trouble, &self.id))?;
-        self.running.meter.producers.increment(1);
-        producer.look_up(&relay.ledger.topic).await.map_err(|trouble| self.of_ledger(&trouble, 0))?;
-        // Only now is it final. And not the last stable offset: committed records may stand behind a stranger's open transaction.
-        let end = relay.ledger_ends().await?.high_watermark;
+        let (producer, end) = self.ledger.take_over().await?;
         *self.running.ledger_end.lock().await = end;
         Ok(Lead { producer, applied: end, end })
     }
@@ -196,10 +234,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         // Asked of the very server that is read: after a failover deleted rows are back before the sink knows.
         let stored = outbox.applied(&mut tx, &relay.settings.group, &relay.ledger).await?;
         let Some(stored) = stored.filter(|stored| *stored >= lead.applied) else {
-            return Err(passing(format!(
-                "waiting until the database has applied the ledger up to offset {}; an open transaction of another program there would hold that up",
-                lead.applied
-            )));
+            return Err(passing(trouble::not_applied(lead.applied)));
         };
         lead.end = lead.end.max(stored);
         if running.notes().floor.lags() && began >= self.floor_due {
@@ -276,67 +311,76 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         Ok(format!("{why}; skipped: {reason}"))
     }
 
-    /// The transaction. Answers a refusal of one of its events; then nothing is published.
-    async fn publish(&mut self, lead: Lead, judged: &[Judged<'_>]) -> Result<Option<Trouble>, Failure> {
-        let mut ledger_end = self.running.ledger_end.lock().await;
-        let failed = |trouble: Trouble| trouble::of_producer(&trouble, &self.id);
-        let mut tx = lead.producer.begin().map_err(failed)?;
+    /// Runs the transaction. `events` receives the end of the events in each partition, even if it fails.
+    async fn publish(
+        &mut self,
+        lead: Lead,
+        judged: &[Judged<'_>],
+        events: &mut Receipt,
+    ) -> Result<Sent, Failure> {
+        let (running, id) = (self.running, self.id.clone());
+        let mut ledger_end = running.ledger_end.lock().await;
+        let failed = |trouble: Trouble| trouble::of_producer(&trouble, &id);
+        let Lead { producer, applied, end } = lead;
+        let mut tx = producer.begin().map_err(failed)?;
         send(&mut tx, judged);
-        if let Err(trouble) = tx.flush().await {
+        let flushed = tx.flush().await;
+        *events = tx.ends();
+        if let Err(trouble) = flushed {
             // The next producer aborts it.
-            return if trouble.is_refusal() { Ok(Some(trouble)) } else { Err(failed(trouble)) };
+            return if trouble.is_refusal() { Ok(Sent::Refused(trouble)) } else { Err(failed(trouble)) };
         }
-        let written = tx.ends();
-        let applied = match self.record(&mut tx, judged, lead.end).await {
+        let earlier: Receipt =
+            running.notes().written.iter().map(|(place, (end, _))| (place.clone(), *end)).collect();
+        let checking =
+            self.leftovers.need_abort(&running.relay.monitor, &tx, |place| earlier.get(place).copied());
+        if checking.await.map_err(from_kafka)? {
+            self.lead = tx.try_abort().await.map_err(failed)?.map(|producer| Lead { producer, applied, end });
+            return Ok(Sent::ClearedLeftovers);
+        }
+
+        let (value, receipt) = self.ledger_record(&tx, judged, earlier);
+        let applied = match self.ledger.append(&mut tx, &value, &receipt, end).await {
             Ok(applied) => applied,
             Err(failure) => {
                 tx.abort().await;
                 return Err(failure);
             }
         };
-        // Behind the record will stand the marker of its transaction.
+        // The marker of the transaction will follow the record.
         *ledger_end = after(applied);
+        let commit = running.verifier.committing().await;
         let producer = match tx.commit().await {
             (Verdict::Committed, producer) => producer,
             (Verdict::Aborted(trouble) | Verdict::InDoubt(trouble), _) => return Err(failed(trouble)),
         };
+        // The producer survives only a commit without a retry.
+        if producer.is_some() {
+            commit.trust(events);
+        }
         self.lead = producer.map(|producer| Lead { producer, applied, end: *ledger_end });
         let now = Instant::now();
-        self.running.notes().written.extend(written.into_iter().map(|(place, end)| (place, (end, now))));
+        running.notes().written.extend(events.iter().map(|(place, end)| (place.clone(), (*end, now))));
         self.count(judged);
-        Ok(None)
+        Ok(Sent::Committed)
     }
 
-    /// Writes the ledger record, which must land at `end`; answers the offset behind it.
-    async fn record(&self, tx: &mut Transaction, judged: &[Judged<'_>], end: i64) -> Result<i64, Failure> {
-        let place = &self.running.relay.ledger;
+    /// Returns the value and the receipt of the ledger record for the events that `tx` has flushed.
+    fn ledger_record(
+        &self,
+        tx: &Transaction,
+        judged: &[Judged<'_>],
+        earlier: Receipt,
+    ) -> (Vec<u8>, LedgerReceipt) {
         let entries = judged
             .iter()
             .map(|(event, address)| Entry::of(event, address.as_ref().err().map(String::as_str)));
-        let value = Ledger { source: self.running.source, entries: entries.collect() }.encode();
-        let (topic, partition) = (&*place.topic, Some(place.partition));
-        tx.send(&Outgoing { topic, partition, value: Some(&value), ..Outgoing::default() });
-        tx.flush().await.map_err(|trouble| self.of_ledger(&trouble, value.len()))?;
-        // Elsewhere the look may have missed a record: the end was told by a deposed leader, or the topic was made anew.
-        let landed = tx.ends().remove(place).filter(|behind| *behind == after(end));
-        landed.ok_or_else(|| passing("the ledger does not end where it did; reading it again"))
-    }
-
-    fn of_ledger(&self, trouble: &Trouble, bytes: usize) -> Failure {
-        let relay = &self.running.relay;
-        let topic = &relay.ledger.topic;
-        match trouble.code {
-            ErrorCode::UnknownTopic | ErrorCode::UnknownPartition | ErrorCode::UnknownTopicOrPartition => {
-                passing(trouble::no_ledger(&relay.settings.name, topic))
-            }
-            ErrorCode::InvalidRecord => {
-                passing(format!("the ledger {topic} must have cleanup.policy = delete"))
-            }
-            _ if trouble.is_refusal() => {
-                passing(format!("the ledger record: {}", trouble::refused(trouble, topic, bytes)))
-            }
-            _ => trouble::of_producer(trouble, &self.id),
-        }
+        let ledger = Ledger { source: self.running.source, entries: entries.collect() };
+        let mut partitions = tx.partitions().into_iter();
+        let rows = judged
+            .iter()
+            .map(|(_, address)| Some((address.as_ref().ok()?.topic.as_str(), partitions.next()?)));
+        (ledger.encode(), LedgerReceipt::new(tx.ends(), earlier, rows))
     }
 
     /// Brokers refuse records in bundles, so only an event that was refused by itself is bad.

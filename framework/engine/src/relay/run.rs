@@ -9,6 +9,7 @@ use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::floor::Floor;
+use super::verified::{EventVerifier, VerifiedConfig, VerifiedOutbox};
 use super::{Outbox, Relay, promise, publisher, survey, trouble};
 use crate::metrics::relays::RelayMeter;
 use crate::store::Store;
@@ -24,6 +25,7 @@ pub(super) struct Running<S, K> {
     pub(super) held: watch::Receiver<Option<Held>>,
     pub(super) meter: RelayMeter,
     pub(super) source: Uuid,
+    pub(super) verifier: Arc<EventVerifier>,
     /// The ledger's end behind our last transaction; locked during one.
     pub(super) ledger_end: tokio::sync::Mutex<i64>,
     notes: Mutex<Notes>,
@@ -34,7 +36,7 @@ pub(super) struct Notes {
     pub(super) floor: Floor,
     /// The event before which the publisher stands.
     pub(super) stopped: Option<i64>,
-    /// Up to where, and when, each partition was last written.
+    /// The end and the time of the last committed events in each partition, until they are seen to be readable.
     pub(super) written: BTreeMap<TopicPartition, (i64, Instant)>,
 }
 
@@ -42,8 +44,12 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
     /// The relay, to [run](crate::run) beside sinks. With `until_end` it ends when the events of now are published.
     pub fn task(self, until_end: bool) -> SinkTask {
         let keys = self.section.outbox.clone();
-        let config = Arc::new(move || Ok(keys.clone()));
-        let task = SinkTask::new::<S, K>(self.settings.clone(), Arc::clone(&self.store), config);
+        let verifier = Arc::new(EventVerifier::new(self.monitor.clone(), Arc::clone(&self.settings.group)));
+        let shared = Arc::clone(&verifier);
+        let config =
+            Arc::new(move || Ok(VerifiedConfig { keys: keys.clone(), verifier: Some(Arc::clone(&shared)) }));
+        let task =
+            SinkTask::new::<S, VerifiedOutbox<K>>(self.settings.clone(), Arc::clone(&self.store), config);
         let live = task.live();
         task.within(move |mut sink, stop, mut shutdown| async move {
             let source = tokio::select! {
@@ -60,6 +66,7 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
                 held,
                 meter,
                 source,
+                verifier,
                 ledger_end: 0.into(),
                 notes: Mutex::default(),
             };

@@ -15,6 +15,8 @@ use crate::supervisor::standstill::{Cause, Scope};
 use crate::{Ended, Failure};
 
 const EVERY: Duration = Duration::from_secs(1);
+/// When committed events are first checked for being readable. Each ledger record lists those that are unchecked.
+const READABLE_AFTER: Duration = Duration::from_secs(5);
 const EVERY_UNTIL_END: Duration = Duration::from_millis(100);
 /// Longer than a takeover, and than a transaction of most other producers.
 const OVERDUE: Duration = Duration::from_secs(60);
@@ -174,13 +176,16 @@ impl<S: Store, K: Outbox<S>> Survey<'_, S, K> {
     async fn mind_readers(&self) {
         let Running { relay, live, .. } = self.running;
         let mut due = self.running.notes().written.clone();
-        due.retain(|_, (_, at)| at.elapsed() >= OVERDUE);
+        due.retain(|_, (_, at)| at.elapsed() >= READABLE_AFTER);
         let places: Vec<_> = due.keys().cloned().collect();
         let Ok(ends) = relay.monitor.ends(&places).await else { return };
         for ((place, written), ends) in due.into_iter().zip(ends) {
             if let Some(ends) =
                 ends.ok().filter(|ends| (ends.last_stable..ends.high_watermark).contains(&(written.0 - 1)))
             {
+                if written.1.elapsed() < OVERDUE {
+                    continue;
+                }
                 let why = format!(
                     "events that were committed to {place} cannot be read: a transaction is open there at \
                      offset {}. Use kafka-transactions.sh describe-producers to find its producer. If that \

@@ -18,6 +18,13 @@ pub(crate) fn no_ledger(relay: &str, topic: &str) -> String {
     )
 }
 
+pub(super) fn not_applied(offset: i64) -> String {
+    format!(
+        "waiting until the database has applied the ledger up to offset {offset}. An open transaction of another \
+         program in the ledger topic would delay that"
+    )
+}
+
 pub(super) fn stopped(relay: &str, position: i64, why: &str) -> String {
     format!(
         "stopped before the event at position {position}: {why}. No later event is published. The event is \

@@ -32,12 +32,31 @@ pub(crate) struct LogReader {
 impl Monitor {
     /// The group's name is shown to brokers that check it; the group is not joined.
     pub(crate) fn log_reader(&self, group: &str, place: &TopicPartition) -> Result<LogReader, ClientError> {
+        self.isolated_log_reader(group, place, "read_committed")
+    }
+
+    /// Returns a reader that also receives the records of aborted and open transactions.
+    pub(crate) fn uncommitted_log_reader(
+        &self,
+        group: &str,
+        place: &TopicPartition,
+    ) -> Result<LogReader, ClientError> {
+        self.isolated_log_reader(group, place, "read_uncommitted")
+    }
+
+    fn isolated_log_reader(
+        &self,
+        group: &str,
+        place: &TopicPartition,
+        isolation: &str,
+    ) -> Result<LogReader, ClientError> {
         let mut config = config(&locked(&self.0.properties));
         // By default a queue that was full is left alone for a second.
         config.set("group.id", group).set("fetch.queue.backoff.ms", "5");
         for (key, value) in READING {
             config.set(key, value);
         }
+        config.set("isolation.level", isolation);
         Ok(LogReader { client: Arc::new(client_of(&config)?), place: place.clone() })
     }
 }
@@ -96,7 +115,7 @@ fn piece(client: &Client, place: TopicPartition, within: Interval) -> Result<Par
     Ok(Part::whole(Arc::new(slice.build())))
 }
 
-fn is_of_a_connection(error: &KafkaError) -> bool {
+pub(super) fn is_of_a_connection(error: &KafkaError) -> bool {
     use ErrorCode::{AllBrokersDown, BrokerTransportFailure, Resolve};
     matches!(error.rdkafka_error_code(), Some(AllBrokersDown | BrokerTransportFailure | Resolve))
 }

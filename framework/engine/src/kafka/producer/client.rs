@@ -64,6 +64,10 @@ pub(super) struct Reports {
     pub(super) delivered: usize,
     /// The offset behind each run of records of one partition.
     pub(super) ends: Vec<(TopicPartition, i64)>,
+    /// The first offset of each of these runs.
+    pub(super) starts: Vec<i64>,
+    /// The partition of each record, by its number in the transaction.
+    pub(super) partitions: Vec<i32>,
     pub(super) trouble: Option<Trouble>,
 }
 
@@ -106,11 +110,20 @@ impl ProducerContext for Context {
             Ok(record) => {
                 let (topic, partition, end) = (record.topic(), record.partition(), after(record.offset()));
                 reports.delivered += 1;
+                if reports.partitions.len() <= number {
+                    reports.partitions.resize(number + 1, -1);
+                }
+                if let Some(known) = reports.partitions.get_mut(number) {
+                    *known = partition;
+                }
                 match reports.ends.last_mut() {
                     Some((place, known)) if place.partition == partition && &*place.topic == topic => {
                         *known = end
                     }
-                    _ => reports.ends.push((TopicPartition::new(topic, partition), end)),
+                    _ => {
+                        reports.ends.push((TopicPartition::new(topic, partition), end));
+                        reports.starts.push(record.offset());
+                    }
                 }
             }
             Err((error, _)) => {

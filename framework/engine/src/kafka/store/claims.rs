@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::slice;
 use std::sync::Arc;
 
+use super::repair::Repaired;
 use super::stored::{Found, HELD_MAX, Stored, count};
 use super::topics::{from_kafka, partitions};
 use super::tx::{Change, Tx};
@@ -74,14 +75,18 @@ impl Kafka {
     ) -> Result<Vec<Claim>, Failure> {
         let places: Vec<TopicPartition> = wanted.iter().map(|want| want.place.clone()).collect();
         let busy = || Ok(vec![Claim::Busy; wanted.len()]);
-        let Ok(_locks) = tokio::time::timeout(HELD_MAX, self.lock(&places)).await else { return busy() };
+        let Ok(locks) = tokio::time::timeout(HELD_MAX, self.lock_recovered(&places)).await else {
+            return busy();
+        };
+        let _locks = locks?;
         let tenancy = self.0.seat.with(&places, HELD_MAX).await.ok_or_else(failures::no_member)?;
         let Some(old) = self.0.offsets.decided(&places).await? else { return busy() };
-        let rows = old.iter().map(|(place, stored)| (place.clone(), stored.locked())).collect();
+        let Some(Repaired { offsets, mut warnings }) = self.repaired(&old).await? else { return busy() };
+        let rows = offsets.iter().map(|(place, stored)| (place.clone(), stored.locked())).collect();
         let (claims, raises) = claim_rules::claims(identity, wanted, self.absent(wanted, &old).await?, rows);
         let mut new = Found::new();
         for (want, fence) in raises {
-            let Some(mut stored) = old.get(&want.place).cloned() else { continue };
+            let Some(mut stored) = offsets.get(&want.place).cloned() else { continue };
             stored.set_fence(fence);
             stored.set_identity(&identity.cluster_id, &want.topic);
             stored.owner = Some(identity.owner.to_string());
@@ -90,8 +95,15 @@ impl Kafka {
             }
             new.insert(want.place.clone(), stored);
         }
+        let claimed: Vec<TopicPartition> = new.keys().cloned().collect();
         if !new.is_empty() {
             self.write(Change { tenancy, old, new }).await?;
+        }
+        for place in claimed {
+            locked(&self.0.repairs).claimed(&place);
+            if let Some(warning) = warnings.remove(&place) {
+                tracing::warn!("{place}: {warning}");
+            }
         }
         Ok(claims)
     }
@@ -131,7 +143,7 @@ impl Kafka {
         at: Option<i64>,
         change: impl FnOnce(&mut Stored),
     ) -> Result<bool, Failure> {
-        let _locks = self.lock(slice::from_ref(place)).await;
+        let _locks = self.lock_recovered(slice::from_ref(place)).await?;
         let tenancy = self.0.seat.now().filter(|tenancy| tenancy.places.contains(place));
         let tenancy = tenancy.ok_or_else(failures::no_member)?;
         let old = self.0.offsets.decided(slice::from_ref(place)).await?.ok_or_else(failures::held)?;

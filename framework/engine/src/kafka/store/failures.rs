@@ -18,6 +18,11 @@ pub(super) fn no_member() -> Failure {
     Failure::new(Class::Transient, "the consumer group has rebalanced")
 }
 
+/// Copies the parts of a failure that a writer acts on.
+pub(super) fn copy(failure: &Failure) -> Failure {
+    Failure { refused: failure.refused, ..Failure::new(failure.class, failure.message.clone()) }
+}
+
 impl Producers {
     /// Of the producer `id`, whose transaction has been open for `age`.
     pub(super) fn failure(&self, trouble: &Trouble, id: &str, age: Duration) -> Failure {

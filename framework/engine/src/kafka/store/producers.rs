@@ -1,18 +1,21 @@
-//! The producers of a store, lent for a transaction at a time.
+//! The producers of a store, which are lent for one transaction at a time.
 //!
-//! Invariants: an id has one holder; a producer that does not come back is replaced at once, which ends its transaction, so that no reader waits for a timeout.
+//! Invariant: a transactional.id has one holder. The holder keeps it until the outcome of its transaction is known.
 
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use uuid::Uuid;
 
-use crate::kafka::PropertySource;
 use crate::kafka::monitor::locked;
-use crate::kafka::producer::{Producer, Transaction, Trouble};
+use crate::kafka::producer::{
+    GroupOffset, Leftovers, Member, Producer, TRANSACTION_TIMEOUT, Transaction, Trouble,
+};
+use crate::kafka::receipt::Receipt;
 use crate::kafka::silence::Silence;
-use crate::{Class, Failure};
+use crate::kafka::{Monitor, MonitorError, PropertySource};
+use crate::{Class, Failure, TopicPartition};
 
 /// What every transactional.id of a sink in this group begins with.
 pub fn transactional_prefix(group: &str) -> String {
@@ -23,17 +26,31 @@ pub(super) struct Producers {
     pub(super) properties: PropertySource,
     pub(super) group: Arc<str>,
     process: String,
-    shelf: Mutex<Shelf>,
+    idle: Mutex<IdleProducers>,
     silence: Silence,
 }
 
 #[derive(Default)]
-struct Shelf {
+struct IdleProducers {
     /// With their numbers and since when they rest, the longest first.
     open: VecDeque<(usize, Producer, Instant)>,
     /// Numbers without a producer.
     free: Vec<usize>,
     numbers: usize,
+    /// The history of each id that is not lent.
+    histories: HashMap<usize, IdHistory>,
+    /// When the producers of another process were last fenced.
+    fenced: HashMap<String, Instant>,
+}
+
+/// What earlier transactions of one transactional.id may have left open.
+#[derive(Default)]
+struct IdHistory {
+    committed: Receipt,
+    leftovers: Leftovers,
+    /// The input partitions of the last failed transaction. Their retry gets the same id, so that it writes to the
+    /// same output partitions and ends what is open there.
+    retry: Vec<TopicPartition>,
 }
 
 /// The hold on one transactional.id.
@@ -46,6 +63,7 @@ pub(super) struct Lease {
     pub(super) rests_since: Option<Instant>,
     /// The producer, once it has come back.
     back: Option<Producer>,
+    history: IdHistory,
 }
 
 impl Producers {
@@ -55,29 +73,39 @@ impl Producers {
             properties: Arc::clone(properties),
             group: Arc::clone(group),
             process,
-            shelf: Mutex::default(),
+            idle: Mutex::default(),
             silence,
         }
     }
 
     /// What another process needs to [end](Self::end) our transactions.
     pub(super) fn signature(&self) -> (String, usize) {
-        (self.process.clone(), locked(&self.shelf).numbers)
+        (self.process.clone(), locked(&self.idle).numbers)
     }
 
     /// Ends the transactions of another process of the group.
     pub(super) async fn end(&self, (process, numbers): &(String, usize)) -> Result<(), Failure> {
-        if *process != self.process {
-            // He may have opened one more since he signed.
-            for number in 0..=*numbers {
-                self.open(process, number).await?;
-            }
+        // A process that is alive must not be fenced again by each claim that waits for it.
+        let is_recent = |at: &Instant| at.elapsed() < TRANSACTION_TIMEOUT;
+        if *process == self.process || locked(&self.idle).fenced.get(process).is_some_and(is_recent) {
+            return Ok(());
         }
+        // The process may have opened one more producer since it wrote its signature.
+        for number in 0..=*numbers {
+            self.open(process, number).await?;
+        }
+        let mut idle = locked(&self.idle);
+        idle.fenced.retain(|_, at| is_recent(at));
+        idle.fenced.insert(process.clone(), Instant::now());
         Ok(())
     }
 
-    pub(super) async fn begin(self: &Arc<Self>) -> Result<(Transaction, Lease), Failure> {
-        let mut lease = self.lease();
+    /// Begins a transaction for these input partitions.
+    pub(super) async fn begin(
+        self: &Arc<Self>,
+        places: &[TopicPartition],
+    ) -> Result<(Transaction, Lease), Failure> {
+        let mut lease = self.lease(places);
         let producer = match lease.back.take().filter(|producer| !producer.is_outdated(&self.properties)) {
             Some(producer) => producer,
             None => self.open(&self.process, lease.number).await?,
@@ -87,23 +115,20 @@ impl Producers {
         Ok((transaction, lease))
     }
 
-    fn lease(self: &Arc<Self>) -> Lease {
-        let mut shelf = locked(&self.shelf);
-        let (number, back, rests_since) = match shelf.open.pop_front() {
+    fn lease(self: &Arc<Self>, places: &[TopicPartition]) -> Lease {
+        let mut idle = locked(&self.idle);
+        let is_retry = |number: &usize| {
+            idle.histories.get(number).is_some_and(|of| of.retry.iter().any(|place| places.contains(place)))
+        };
+        let index = idle.open.iter().position(|(number, ..)| is_retry(number)).unwrap_or(0);
+        let (number, back, rests_since) = match idle.open.remove(index) {
             Some((number, _, since)) if self.silence.came_after(since) => (number, None, None),
             Some((number, producer, since)) => (number, Some(producer), Some(since)),
-            None => (shelf.free.pop().unwrap_or(shelf.numbers), None, None),
+            None => (idle.free.pop().unwrap_or(idle.numbers), None, None),
         };
-        shelf.numbers = shelf.numbers.max(number + 1);
-        Lease { from: Arc::clone(self), number, began: None, rests_since, back }
-    }
-
-    fn shelve(&self, number: usize, producer: Option<Producer>) {
-        let mut shelf = locked(&self.shelf);
-        match producer {
-            Some(producer) => shelf.open.push_back((number, producer, Instant::now())),
-            None => shelf.free.push(number),
-        }
+        idle.numbers = idle.numbers.max(number + 1);
+        let history = idle.histories.remove(&number).unwrap_or_default();
+        Lease { from: Arc::clone(self), number, began: None, rests_since, back, history }
     }
 
     fn id(&self, process: &str, number: usize) -> String {
@@ -123,21 +148,75 @@ impl Lease {
         self.from.failure(trouble, &self.from.id(&self.from.process, self.number), age)
     }
 
+    /// Gives the id back, with its producer if that can be used again.
     pub(super) fn end(mut self, survivor: Option<Producer>) {
         self.back = survivor;
+    }
+
+    /// Lets the other clients of the store know if the transaction failed for lack of an answer.
+    pub(super) fn note_failure(&self) {
+        if let Some(began) = self.began {
+            self.from.silence.failed(began);
+        }
+    }
+
+    /// Opens a new producer, which ends the transaction of the previous one.
+    pub(super) async fn reopen(&mut self) -> Result<(), Failure> {
+        self.back = None;
+        self.back = Some(self.from.open(&self.from.process, self.number).await?);
+        Ok(())
+    }
+
+    /// Writes an abort marker into the consumer group's partition of `__consumer_offsets`. That releases offsets
+    /// of this id that the brokers left without a marker (KAFKA-20734), which would stay locked forever.
+    pub(super) async fn abort_offsets(&mut self, places: &[TopicPartition]) -> Result<(), Failure> {
+        let (Some(producer), Some(place)) = (self.back.take(), places.first()) else { return Ok(()) };
+        let mut transaction = producer.begin().map_err(|trouble| self.failure(&trouble))?;
+        // The group rejects this member, but only after its partition has joined the transaction.
+        let group = self.from.group.to_string();
+        let nobody = Member { group, generation: 0, id: "oncesink-recovery".to_owned(), instance: None };
+        let offset = GroupOffset { place: place.clone(), offset: 0, metadata: String::new() };
+        let _ = transaction.offsets(&[offset], &nobody).await;
+        transaction.abort().await;
+        Ok(())
+    }
+
+    /// See [`Leftovers::need_abort`].
+    pub(super) async fn needs_abort(
+        &self,
+        monitor: &Monitor,
+        transaction: &Transaction,
+    ) -> Result<bool, MonitorError> {
+        let IdHistory { committed, leftovers, .. } = &self.history;
+        leftovers.need_abort(monitor, transaction, |place| committed.get(place).copied()).await
+    }
+
+    pub(super) fn committed(&mut self, receipt: &Receipt) {
+        self.history.committed.extend(receipt.clone());
+        self.history.leftovers.marked(receipt);
+        if !receipt.is_empty() {
+            self.history.retry.clear();
+        }
+    }
+
+    /// Records that the transaction was aborted because [`Self::needs_abort`] asked for it.
+    pub(super) fn cleared(&mut self, receipt: &Receipt) {
+        self.history.leftovers.marked(receipt);
+    }
+
+    pub(super) fn failed(&mut self, receipt: &Receipt, places: &[TopicPartition]) {
+        self.history.leftovers.failed(receipt);
+        self.history.retry = places.to_vec();
     }
 }
 
 impl Drop for Lease {
     fn drop(&mut self) {
-        let (from, number) = (Arc::clone(&self.from), self.number);
-        match (self.back.take(), self.began, tokio::runtime::Handle::try_current()) {
-            (None, Some(began), Ok(runtime)) => {
-                from.silence.failed(began);
-                runtime
-                    .spawn(async move { from.shelve(number, from.open(&from.process, number).await.ok()) });
-            }
-            (producer, ..) => from.shelve(number, producer),
+        let mut idle = locked(&self.from.idle);
+        idle.histories.insert(self.number, std::mem::take(&mut self.history));
+        match self.back.take() {
+            Some(producer) => idle.open.push_back((self.number, producer, Instant::now())),
+            None => idle.free.push(self.number),
         }
     }
 }

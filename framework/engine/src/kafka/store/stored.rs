@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::repair::StoredReceipt;
 use crate::kafka::monitor::GroupClient;
 use crate::kafka::producer::{GroupOffset, Trouble};
 use crate::kafka::silence::Silence;
@@ -44,6 +45,9 @@ pub(super) struct Stored {
     pub(super) reason: Option<String>,
     pub(super) since: Option<i64>,
     pub(super) updated_at: Option<i64>,
+    /// Where the transaction that moved the offset wrote its records, until a claim has checked them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) receipt: Option<StoredReceipt>,
 }
 
 impl Stored {

@@ -7,10 +7,14 @@ use std::time::Duration;
 
 use tokio::sync::OwnedMutexGuard;
 
-use super::producers::Lease;
+use super::recovery::{Progress, RecoveryGuard, Stage};
+use super::repair::StoredReceipt;
 use super::stored::{Found, Stored};
+use super::topics::from_kafka;
 use super::{Kafka, Session, failures, places_of};
+use crate::kafka::monitor::locked;
 use crate::kafka::producer::{Header, Outgoing, Transaction, Verdict};
+use crate::kafka::receipt::Receipt;
 use crate::kafka::seat::Tenancy;
 use crate::store::Step;
 use crate::{Class, CommitFailure, DeadLetter, Failure, TopicPartition};
@@ -35,9 +39,10 @@ pub struct Tx {
 
 struct Open {
     transaction: Transaction,
-    lease: Lease,
-    change: Change,
+    recovery: RecoveryGuard,
     has_offsets: bool,
+    /// The transaction must be aborted to remove leftover records of an earlier one.
+    clears_leftovers: bool,
 }
 
 /// Offsets as they were read, what is to stand in their place, and the tenancy from before they were read.
@@ -48,8 +53,17 @@ pub(super) struct Change {
 }
 
 impl Change {
-    fn places(&self) -> Vec<TopicPartition> {
+    pub(super) fn places(&self) -> Vec<TopicPartition> {
         self.new.keys().cloned().collect()
+    }
+
+    /// Returns whether these offsets, read after the transaction ended, show that its offsets were committed.
+    pub(super) fn is_applied(&self, found: &Found) -> bool {
+        self.new.iter().any(|(place, new)| match (self.old.get(place), found.get(place)) {
+            // The claim of another process changes the metadata too, so the offset is the better evidence.
+            (Some(old), Some(found)) if old.offset != new.offset => found.offset != old.offset,
+            (old, found) => old != found,
+        })
     }
 }
 
@@ -85,7 +99,7 @@ impl Tx {
         if trouble.is_refusal() {
             self.store.output(topic).await?;
         }
-        Err(open.lease.failure(&trouble))
+        Err(open.recovery.progress()?.lease.failure(&trouble))
     }
 
     pub(super) fn new(store: Kafka, session: Session) -> Self {
@@ -103,10 +117,11 @@ impl Tx {
 
     pub(super) async fn advance(&mut self, steps: &[Step]) -> Result<Vec<bool>, Failure> {
         let places = places_of(steps);
-        self.locks = self.store.lock(&places).await;
+        self.locks = self.store.lock_recovered(&places).await?;
         let Some(tenancy) = self.store.0.seat.now() else { return Ok(vec![false; steps.len()]) };
         let old = self.store.0.offsets.decided(&places).await?.ok_or_else(failures::held)?;
         let ours = steps.iter().filter(|step| tenancy.places.contains(&step.place));
+        let ours = ours.filter(|step| !locked(&self.store.0.repairs).is_due(&step.place));
         let new: Found =
             ours.filter_map(|step| Some((step.place.clone(), moved(old.get(&step.place)?, step)?))).collect();
         let matched: Vec<bool> = places.iter().map(|place| new.contains_key(place)).collect();
@@ -117,8 +132,11 @@ impl Tx {
     }
 
     pub(super) async fn begin(&mut self, change: Change) -> Result<(), Failure> {
-        let (transaction, lease) = self.store.0.producers.begin().await?;
-        self.open = Some(Open { transaction, lease, change, has_offsets: false });
+        let (transaction, lease) = self.store.0.producers.begin(&change.places()).await?;
+        let _locks = std::mem::take(&mut self.locks);
+        let progress = Progress { lease, change, receipt: Receipt::new(), stage: Stage::Writing, _locks };
+        let recovery = RecoveryGuard::new(self.store.clone(), progress);
+        self.open = Some(Open { transaction, recovery, has_offsets: false, clears_leftovers: false });
         Ok(())
     }
 
@@ -147,8 +165,11 @@ impl Tx {
             return Err(Failure::new(*class, message));
         }
         let open = self.open.as_mut().ok_or_else(not_open)?;
-        if let Err(trouble) = open.transaction.flush().await {
-            let failure = open.lease.failure(&trouble);
+        let flushed = open.transaction.flush().await;
+        let Progress { lease, receipt, .. } = open.recovery.progress()?;
+        *receipt = open.transaction.ends();
+        if let Err(trouble) = flushed {
+            let failure = lease.failure(&trouble);
             let is_of_a_letter =
                 trouble.record.zip(self.letters_from).is_some_and(|(record, first)| record >= first);
             // That must not be held against a good record.
@@ -156,50 +177,98 @@ impl Tx {
                 |failure| Failure::new(Class::SickObject, format!("a dead letter cannot be kept: {failure}"));
             return Err(if is_of_a_letter { of_letter(failure) } else { failure });
         }
-        if let (0, Some(since)) = (self.sent, open.lease.rests_since) {
+        open.clears_leftovers =
+            lease.needs_abort(&self.store.0.monitor, &open.transaction).await.map_err(from_kafka)?;
+        if open.clears_leftovers {
+            let why = "an earlier transaction is still open in an output partition. This one is aborted once, so that \
+                       records of a failed transaction cannot be committed with it";
+            return Err(Failure::new(Class::Transient, why));
+        }
+        if let (0, Some(since)) = (self.sent, lease.rests_since) {
             tokio::time::sleep_until((since + REST).into()).await;
         }
         open.send_offsets(&self.store).await
     }
 
     pub(super) async fn commit(self) -> Result<(), CommitFailure> {
-        let Some(Open { transaction, lease, change, has_offsets: true }) = self.open else {
-            return Err(CommitFailure::RolledBack(Failure::fatal(
-                "a commit without its offsets: guard comes first",
-            )));
+        let Some(Open { transaction, mut recovery, has_offsets: true, .. }) = self.open else {
+            return Err(CommitFailure::RolledBack(Failure::fatal("commit was called before guard")));
         };
-        let (verdict, survivor) = transaction.commit().await;
-        let committed = match verdict {
-            Verdict::Committed => Ok(()),
-            Verdict::Aborted(trouble) => Err(CommitFailure::RolledBack(lease.failure(&trouble))),
-            Verdict::InDoubt(trouble) => Err(CommitFailure::InDoubt(lease.failure(&trouble))),
+        let progress = recovery.progress().map_err(CommitFailure::RolledBack)?;
+        progress.stage = Stage::CommitSent;
+        let survivor = match transaction.commit().await {
+            (Verdict::Committed, survivor) => survivor,
+            (Verdict::Aborted(trouble), _) => {
+                return Err(CommitFailure::RolledBack(progress.lease.failure(&trouble)));
+            }
+            (Verdict::InDoubt(trouble), _) => {
+                return Err(CommitFailure::InDoubt(progress.lease.failure(&trouble)));
+            }
         };
-        lease.end(survivor);
-        committed?;
-        // It shows a moment after its answer, and until then a look at the offsets would take them for rewound.
-        let _ = self.store.0.offsets.decided(&change.places()).await;
-        Ok(())
+        progress.stage = Stage::CommitConfirmed;
+        // The offsets become visible a moment after the answer. Until then, the supervisor would take them for
+        // rewound.
+        let found = self.store.0.offsets.decided(&progress.change.places()).await;
+        let is_applied = found.ok().flatten().is_some_and(|found| progress.change.is_applied(&found));
+        // The producer survives only a commit without a retry, which rules out a change of the coordinator.
+        if is_applied && survivor.is_some() {
+            if let Some(Progress { mut lease, receipt, .. }) = recovery.finish() {
+                lease.committed(&receipt);
+                lease.end(survivor);
+            }
+            return Ok(());
+        }
+        drop(survivor);
+        if recovery.recover().await {
+            return Ok(());
+        }
+        let why = "Kafka confirmed the commit, but did not commit every part of the transaction";
+        Err(CommitFailure::InDoubt(Failure::new(Class::Transient, why)))
     }
 
     pub(super) async fn abort(self) {
-        if let Some(Open { transaction, lease, .. }) = self.open {
-            lease.end(transaction.abort().await);
+        let Some(Open { transaction, mut recovery, clears_leftovers, .. }) = self.open else { return };
+        let receipt = transaction.ends();
+        let aborted = transaction.try_abort().await;
+        let Ok(progress) = recovery.progress() else { return };
+        match aborted {
+            // Offsets may have been left without their marker, which the recovery checks.
+            Ok(survivor) if progress.stage == Stage::Writing && (clears_leftovers || survivor.is_some()) => {
+                let Some(Progress { mut lease, change, .. }) = recovery.finish() else { return };
+                if clears_leftovers {
+                    lease.cleared(&receipt);
+                } else {
+                    lease.failed(&receipt, &change.places());
+                }
+                match survivor {
+                    Some(_) => lease.end(survivor),
+                    // If this fails, the next holder of the id opens a producer.
+                    None => drop(lease.reopen().await),
+                }
+            }
+            _ => progress.receipt = receipt,
         }
     }
 }
 
 impl Open {
     async fn send_offsets(&mut self, store: &Kafka) -> Result<(), Failure> {
-        let Change { tenancy, old, new } = &self.change;
+        let Progress { lease, change, receipt, stage, .. } = self.recovery.progress()?;
+        let places = change.places();
+        let Change { tenancy, old, new } = change;
         let mut offsets = Vec::new();
-        for (place, mut stored) in new.clone() {
+        for (place, stored) in new.iter_mut() {
             stored.producers = Some(store.0.producers.signature());
-            offsets.push(stored.written(place));
+            if let Some(old) = old.get(place).filter(|_| !receipt.is_empty()) {
+                stored.receipt = Some(StoredReceipt::new(old.offset, stored.offset, receipt));
+            }
+            offsets.push(stored.clone().written(place.clone()));
         }
+        *stage = Stage::OffsetsSent;
         let sent = self.transaction.offsets(&offsets, &tenancy.member).await;
-        sent.map_err(|trouble| self.lease.failure(&trouble))?;
+        sent.map_err(|trouble| lease.failure(&trouble))?;
         // Now that they are held, one more look: first offsets are written for the partitions of other members too, which no generation protects.
-        let now = store.0.offsets.latest(&self.change.places()).await?;
+        let now = store.0.offsets.latest(&places).await?;
         if new.keys().any(|place| now.get(place) != old.get(place)) {
             return Err(Failure::new(Class::Transient, "another process has written an offset meanwhile"));
         }
@@ -214,11 +283,12 @@ fn moved(stored: &Stored, step: &Step) -> Option<Stored> {
         let mut moved = stored.clone();
         moved.offset = step.interval.to;
         moved.leader_epoch = step.end.leader_epoch;
+        moved.receipt = None;
         moved.record_timestamp = step.end.timestamp.or(stored.record_timestamp);
         moved
     })
 }
 
 fn not_open() -> Failure {
-    Failure::fatal("records can be sent in write only, behind the advance of the offsets")
+    Failure::fatal("records can only be sent from Sink::write, after the offsets have been advanced")
 }

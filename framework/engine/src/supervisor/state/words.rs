@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::command_hints;
 use crate::error::BadRecord;
-use crate::kafka::{ClaimNumber, Tenure};
+use crate::kafka::{ClaimNumber, PARTIAL_COMMIT, Tenure};
 use crate::position::Interval;
 use crate::record::TopicPartition;
 use crate::store::Fence;
@@ -131,7 +131,10 @@ impl Halt {
     /// Its row says so, and why. What a flood of bad records stopped before a restart is told as it was then; anything else is a person's order.
     pub(crate) fn paused(reason: Option<String>) -> Self {
         let (state, reason) = match reason {
-            Some(reason) if reason.starts_with(FLOODED) => (HaltState::Flooded, reason),
+            // The sink wrote these pauses itself, so they count as a fault and not as an operator's order.
+            Some(reason) if reason.starts_with(FLOODED) || reason.starts_with(PARTIAL_COMMIT) => {
+                (HaltState::Flooded, reason)
+            }
             Some(reason) if !reason.is_empty() => {
                 (HaltState::Paused, format!("set in the offsets table ({reason})"))
             }
