@@ -23,6 +23,7 @@ fn every_command_of_the_documents_is_one() {
         "completions",
         "config",
         "dead-letters",
+        "dedupe",
         "demo",
         "import",
         "init",
