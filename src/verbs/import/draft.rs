@@ -22,7 +22,7 @@ pub(super) struct Draft {
     pub(super) name: String,
     pub(super) kind: &'static str,
     pub(super) kafka: Lines,
-    pub(super) registry: BTreeMap<&'static str, String>,
+    pub(super) registry: BTreeMap<String, String>,
     pub(super) sink: Lines,
     pub(super) target: Lines,
     /// The table of each topic, or of all.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::draft::Draft;
+use super::draft::{self, Draft};
 use super::settings::Settings;
 
 const CONVERTERS: [&str; 3] = [
@@ -28,7 +28,7 @@ const NEEDLESS: [&str; 12] = [
 ];
 
 /// The keys of `[schema_registry]`.
-type Keys = BTreeMap<&'static str, String>;
+type Keys = BTreeMap<String, String>;
 
 pub(super) fn is_converter(class: &str) -> bool {
     CONVERTERS.contains(&class)
@@ -55,6 +55,12 @@ pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, converter: &
 
 fn setting(settings: &mut Settings, keys: &mut Keys, key: &str, name: &str) {
     let Some(value) = settings.get(key) else { return };
+    if let Some(header) = header(name) {
+        let variable = header.to_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+        let ours = format!("headers.{}", draft::key(header));
+        keys.insert(ours.clone(), settings.secret(key, &value, &format!("REGISTRY_HEADER_{variable}")));
+        return settings.take(key, format!("{ours} in [schema_registry]"));
+    }
     let is_pem = settings.get(&key.replace(".location", ".type")).is_some_and(|kind| kind == "PEM");
     let taken: Vec<(&'static str, &str)> = match (name, value.as_str()) {
         ("url", url) => vec![("url", url)],
@@ -94,10 +100,22 @@ fn setting(settings: &mut Settings, keys: &mut Keys, key: &str, name: &str) {
         _ => return settings.refuse(key, "is not supported in [schema_registry]"),
     };
     for (ours, value) in &taken {
-        keys.insert(ours, settings.secret(key, value, &format!("REGISTRY_{}", ours.to_uppercase())));
+        keys.insert(
+            (*ours).to_owned(),
+            settings.secret(key, value, &format!("REGISTRY_{}", ours.to_uppercase())),
+        );
     }
     let names: Vec<&str> = taken.iter().map(|(ours, _)| *ours).collect();
     settings.take(key, format!("{} in [schema_registry]", names.join(" and ")));
+}
+
+/// Returns the HTTP header that Confluent's client sends for a setting.
+fn header(name: &str) -> Option<&str> {
+    match name {
+        "bearer.auth.logical.cluster" => Some("target-sr-cluster"),
+        "bearer.auth.identity.pool.id" => Some("Confluent-Identity-Pool-Id"),
+        _ => name.strip_prefix("request.header."),
+    }
 }
 
 /// A reference has colons of its own.

@@ -160,6 +160,12 @@ fn converters_with_a_registry_become_its_section() {
         ),
         ("~.bearer.auth.token=hunter2", "token = \"hunter2\""),
         (
+            "~.bearer.auth.logical.cluster=lsrc-1\n~.bearer.auth.identity.pool.id=pool-1",
+            "headers.Confluent-Identity-Pool-Id = \"pool-1\"\nheaders.target-sr-cluster = \"lsrc-1\"",
+        ),
+        ("~.request.header.X-Api.Key=hunter2", "headers.\"X-Api.Key\" = \"hunter2\""),
+        ("~.request.header.X-Key=${file:/s:key}", "headers.X-Key = \"${env:REGISTRY_HEADER_X_KEY}\""),
+        (
             "~.schema.registry.ssl.truststore.type=PEM\n~.schema.registry.ssl.truststore.location=/ca",
             "ca = \"/ca\"",
         ),

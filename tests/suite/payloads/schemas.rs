@@ -51,5 +51,8 @@ pub(super) async fn section(cases: &[&Case]) -> String {
     if cases.iter().all(|case| case.schemas.is_empty()) {
         return String::new();
     }
-    format!("[schema_registry]\nurl = {:?}\n", Front::of(Registry::shared().await).url())
+    format!(
+        "[schema_registry]\nurl = {:?}\nunknown_schema_wait = \"2 s\"\n",
+        Front::of(Registry::shared().await).url()
+    )
 }

@@ -1,5 +1,6 @@
 //! Records in Avro, and a real registry behind a front that fails in every way.
 
+mod contexts;
 mod outages;
 mod verbs;
 
@@ -55,7 +56,12 @@ impl Stage {
     }
 }
 
+/// With a short wait for unknown schemas.
 fn section(url: &str) -> String {
+    format!("{}unknown_schema_wait = \"2 s\"\n", section_with_defaults(url))
+}
+
+fn section_with_defaults(url: &str) -> String {
     format!("[schema_registry]\nurl = {url:?}\nusername = \"sink\"\npassword = {PASSWORD:?}\n")
 }
 

@@ -7,7 +7,7 @@ use oncesink_test_support::process::Process;
 use oncesink_test_support::registry::{Mood, Registry};
 use oncesink_test_support::scrape::Http;
 
-use super::{PASSWORD, Stage, new_schema, records, schema_named, section};
+use super::{PASSWORD, Stage, new_schema, records, schema_named, section, section_with_defaults};
 use crate::harness::{Home, PATIENCE};
 
 impl Stage {
@@ -74,16 +74,20 @@ async fn a_standstill_is_told_in_four_places() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_follower_that_lacks_a_schema_for_three_seconds_makes_no_bad_record() {
+async fn a_follower_that_lacks_a_schema_for_eight_seconds_makes_no_bad_record() {
     let registry = Registry::shared().await;
     let mut stage = Stage::new(registry, 1).await;
+    stage.rig.kafka_lines = section_with_defaults(stage.front.url());
     stage.send(new_schema(registry).await).await;
     let process = stage.rig.run();
     stage.all_are_rows().await;
     let schema = new_schema(registry).await;
     stage.front.play(Mood::Lacks(schema));
     stage.send(schema).await;
-    tokio::join!(tokio::time::sleep(Duration::from_secs(3)), stage.logged(&process, "to catch up"));
+    tokio::join!(
+        tokio::time::sleep(Duration::from_secs(8)),
+        stage.logged(&process, "up to 1 min for it to catch up")
+    );
     stage.front.play(Mood::Well);
     stage.all_are_rows().await;
 }
@@ -144,7 +148,7 @@ async fn a_hundred_unknown_ids_do_not_cost_seconds_each() {
     let unknown = (1_000_000..1_000_100).flat_map(|schema| records(schema, 0, 0..1));
     stage.rig.kafka.produce(&stage.rig.topic, Vec::from_iter(unknown)).await;
     stage.send(new_schema(registry).await).await;
-    // At 5 s each it would not end within its deadline.
+    // At 2 s each it would not end within its deadline.
     stage.rig.run_until_end().await;
     stage.rig.each_once().await;
     assert_eq!(

@@ -21,7 +21,7 @@ async fn check_and_preview_read_by_the_schema_or_say_why_not() {
     stage.says("check", true, "WARN  is not available").await;
     for wrong in [registry.url().replace("/apis/ccompat/v7", ""), registry.url().replace("v7", "v0")] {
         stage.rig.kafka_lines = section(&wrong);
-        stage.says("check", false, "mend schema_registry.url").await;
+        stage.says("check", false, "Check schema_registry.url").await;
     }
     stage.rig.kafka_lines.clear();
     stage.says("check", false, "[schema_registry]").await;

@@ -11,7 +11,7 @@ use oncesink_engine::{Reason, Record};
 use super::arena::Arena;
 use super::foreign;
 use super::json::{self, Members, Refusal};
-use super::registered::Decoders;
+use super::registered::{Decoders, Side};
 use super::schema::Schema;
 
 /// Schemas that are remembered: a topic may carry the events of several tables in turn.
@@ -117,10 +117,13 @@ impl<'b> Envelopes<'b> {
     /// Like [`Envelopes::value_of`], but a string stays a string.
     #[inline]
     pub(crate) fn decoded_value_of(&mut self, record: &Record<'b>) -> Option<Result<Document<'b>, Refusal>> {
+        if let Err(refusal) = foreign::refuse_apicurio_header(record, Side::Value) {
+            return Some(Err(refusal));
+        }
         Some(match record.framed_value() {
             Ok(None) => self.value(record.value()?),
             _ if !self.decoders.has_registry(record) => self.value(record.value()?),
-            Ok(Some(framed)) => self.decoders.node(record, framed, record.value_indexes()).map(Document::new),
+            Ok(Some(framed)) => self.decoders.node(record, framed, Side::Value).map(Document::new),
             Err(why) => Err(invalid(why)),
         })
     }

@@ -4,7 +4,9 @@ use oncesink_engine::Record;
 use oncesink_engine::schemas::invalid;
 
 use super::document::{Document, Envelopes, Node};
+use super::foreign;
 use super::json::{self, Members, Refusal};
+use super::registered::Side;
 
 /// A record's key.
 #[derive(Debug)]
@@ -22,17 +24,15 @@ pub(crate) enum Key<'b> {
 impl<'b> Key<'b> {
     /// A record's key, whatever it is written in.
     pub(crate) fn of(record: &Record<'b>, envelopes: &mut Envelopes<'b>) -> Result<Self, Refusal> {
+        // The code of a message stays in front.
+        let refused = |(reason, message): Refusal| (reason, format!("{message} (in the key)"));
+        foreign::refuse_apicurio_header(record, Side::Key).map_err(refused)?;
         let Some(framed) =
             record.framed_key().transpose().filter(|_| envelopes.decoders.has_registry(record))
         else {
             return record.key().map_or(Ok(Self::None), |bytes| Self::read(bytes, envelopes));
         };
-        // The code of a message stays in front.
-        let refused = |(reason, message): Refusal| (reason, format!("{message} (in the key)"));
-        let node = envelopes
-            .decoders
-            .node(record, framed.map_err(invalid)?, record.key_indexes())
-            .map_err(refused)?;
+        let node = envelopes.decoders.node(record, framed.map_err(invalid)?, Side::Key).map_err(refused)?;
         if !node.raw.starts_with('{') {
             return Ok(Self::Scalar(node));
         }

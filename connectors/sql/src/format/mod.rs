@@ -8,7 +8,7 @@ pub(crate) mod csv;
 pub(crate) mod debezium;
 pub(crate) mod decoder;
 pub(crate) mod document;
-mod foreign;
+pub(crate) mod foreign;
 pub(crate) mod json;
 mod json_schema;
 pub(crate) mod key;

@@ -1,6 +1,7 @@
 //! Keys and values that name a schema of a registry.
 //!
-//! Invariant: a schema is compiled once in a process, and finding it again takes neither a lock nor a count. That one is lacking is never remembered.
+//! Invariants: a schema is compiled once for each topic, and finding it again takes neither a lock nor a reference
+//! count. An id is only reused for the same side of the same topic. A missing schema is never remembered.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,6 +14,13 @@ use super::decoder::{Compiled, Decoder};
 use super::document::Node;
 use super::json::Refusal;
 use super::output::Output;
+
+/// The part of a record that names a schema.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Side {
+    Key,
+    Value,
+}
 
 /// What was made of a schema.
 pub(super) struct Prepared {
@@ -49,13 +57,15 @@ pub(super) fn with_references(schema: &Registered) -> Vec<&Registered> {
 /// Decodes one record after the other.
 pub(crate) struct Decoders<'b> {
     pub(crate) arena: &'b Arena,
-    known: BTreeMap<Id, &'b Prepared>,
+    /// The topic that `known` is about.
+    topic: &'b str,
+    known: BTreeMap<(Side, Id), &'b Prepared>,
     pub(crate) out: Output,
 }
 
 impl<'b> Decoders<'b> {
     pub(crate) fn new(arena: &'b Arena) -> Self {
-        Self { arena, known: BTreeMap::new(), out: Output::default() }
+        Self { arena, topic: "", known: BTreeMap::new(), out: Output::default() }
     }
 
     /// Without one nothing names a schema: a key may well begin with a zero.
@@ -69,11 +79,19 @@ impl<'b> Decoders<'b> {
         &mut self,
         record: &Record<'b>,
         (id, bytes): Framed<'b>,
-        indexes: Option<&[u8]>,
+        side: Side,
     ) -> Result<(&'b dyn Decoder, &'b [u8]), Refusal> {
-        let prepared = match self.known.get(&id) {
+        if record.topic() != self.topic {
+            self.topic = record.topic();
+            self.known.clear();
+        }
+        let prepared = match self.known.get(&(side, id)) {
             Some(prepared) => *prepared,
-            None => self.learn(record, id)?,
+            None => self.learn(record, id, side)?,
+        };
+        let indexes = match side {
+            Side::Key => record.key_indexes(),
+            Side::Value => record.value_indexes(),
         };
         self.out.begin(bytes.len(), prepared.size);
         prepared
@@ -84,10 +102,13 @@ impl<'b> Decoders<'b> {
     }
 
     #[cold]
-    fn learn(&mut self, record: &Record<'b>, id: Id) -> Result<&'b Prepared, Refusal> {
-        let prepared =
-            self.arena.hold(record.schema(id).map_err(|lack| lack.refusal())?.compiled(Prepared::of));
-        self.known.insert(id, prepared);
+    fn learn(&mut self, record: &Record<'b>, id: Id, side: Side) -> Result<&'b Prepared, Refusal> {
+        let schema = match side {
+            Side::Key => record.key_schema(id),
+            Side::Value => record.schema(id),
+        };
+        let prepared = self.arena.hold(schema.map_err(|lack| lack.refusal())?.compiled(Prepared::of));
+        self.known.insert((side, id), prepared);
         Ok(prepared)
     }
 
@@ -96,14 +117,14 @@ impl<'b> Decoders<'b> {
         &mut self,
         record: &Record<'b>,
         framed: Framed<'b>,
-        indexes: Option<&[u8]>,
+        side: Side,
     ) -> Result<Node<'b>, Refusal> {
-        let node = self.select(record, framed, indexes).and_then(|(decoder, bytes)| {
+        let node = self.select(record, framed, side).and_then(|(decoder, bytes)| {
             decoder.json(bytes, &mut self.out)?;
             let raw = self.arena.keep(self.out.between(0, self.out.len())?);
             Ok(Node { raw, schema: Some(Arc::clone(decoder.schema())) })
         });
-        node.map_err(|(reason, message)| match self.known.contains_key(&framed.0) {
+        node.map_err(|(reason, message)| match self.known.contains_key(&(side, framed.0)) {
             true => (reason, format!("{message} (schema {})", framed.0)),
             false => (reason, message),
         })

@@ -1,6 +1,11 @@
 //! `[schema_registry]`.
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::Secret;
 use super::section::{self, Section};
+use super::tree::{Node, Value};
 use crate::schemas::{RegistrySettings, Schemas};
 
 const LOGIN: [&str; 3] = ["username", "password", "token"];
@@ -11,16 +16,35 @@ pub(crate) fn read(mut section: Section<'_>) -> Option<Schemas> {
         .required("url", "\"http://localhost:8081\"", |node| RegistrySettings::new(section::text(node)?));
     let login = LOGIN.map(|key| section.optional(key, |node| section::secret(node).cloned()));
     let files = FILES.map(|key| section.optional(key, |node| section::filled(node).map(str::to_owned)));
+    let headers = section.optional("headers", headers).unwrap_or_default();
+    let wait = section.optional("unknown_schema_wait", |node| {
+        section::duration(node, Duration::ZERO, RegistrySettings::WAIT_MAX)
+    });
+    let ignored = section.optional("ignore_rules", section::strings).unwrap_or_default();
     // A key that could not be read is not also missing.
     let is_flawed =
         LOGIN.iter().chain(&FILES).any(|key| section.problems.is_invalid(&format!("schema_registry.{key}")));
     let schemas = settings.filter(|_| !is_flawed).and_then(|mut settings| {
         [settings.username, settings.password, settings.token] = login;
         [settings.ca, settings.certificate, settings.key] = files;
+        settings.headers = headers;
+        settings.unknown_schema_wait = wait.unwrap_or(settings.unknown_schema_wait);
+        settings.ignore_rules = ignored.into_iter().map(|(_, name)| name).collect();
         Schemas::registry(settings)
             .map_err(|why| section.problems.add(&section.at, format!("schema_registry: {why}")))
             .ok()
     });
     section.finish();
     schemas
+}
+
+fn headers(node: &Node) -> Result<BTreeMap<String, Secret>, String> {
+    let Value::Table(table) = &node.value else {
+        return Err(format!("expected a table of header names and values, found {}", node.value.kind()));
+    };
+    let header = |(name, value): (&String, &Node)| match section::secret(value) {
+        Ok(secret) => Ok((name.clone(), secret.clone())),
+        Err(why) => Err(format!("header {name:?}: {why}")),
+    };
+    table.iter().map(header).collect()
 }

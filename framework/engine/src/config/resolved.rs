@@ -136,6 +136,10 @@ fn table_in<'t>(root: &'t Table, path: &[&str]) -> &'t Table {
 /// What holds for this configuration where it says nothing: the reference, its example in the place of each sink, and defaults that depend on other keys.
 fn defaults(mut reference: Dict, config: &Config) -> Dict {
     reference.remove("kafka");
+    if let Some(wait) = config.sinks.iter().find_map(|sink| sink.schemas.unknown_schema_wait()) {
+        let keys = Dict::from([("unknown_schema_wait".to_owned(), super::show_duration(wait).into())]);
+        reference.insert("schema_registry".to_owned(), keys.into());
+    }
     let sinks = reference.remove("sinks").and_then(figment::value::Value::into_dict).unwrap_or_default();
     let example = sinks.get("example").and_then(figment::value::Value::as_dict).cloned().unwrap_or_default();
     let of_sink = |sink: &SinkSection| {
@@ -228,11 +232,13 @@ impl Printer<'_> {
             at if at.is_variable() => (at.to_string(), format!("from {at}")),
             at => (at.to_string(), String::new()),
         };
+        // Any header may carry a credential, whatever its name is.
+        let shown_as = if path == ["schema_registry", "headers"] { "secret" } else { key };
         self.keys.push(ResolvedKey {
             path: path.iter().copied().chain([key]).map(str::to_owned).collect(),
-            value: json(key, &value, self.kinds),
+            value: json(shown_as, &value, self.kinds),
             from,
-            toml: toml_value(key, &value, self.kinds),
+            toml: toml_value(shown_as, &value, self.kinds),
             remark,
         });
     }
@@ -252,11 +258,12 @@ impl Printer<'_> {
     /// A variable holds text; in a file the same stands as a number, a boolean or a list.
     fn typed(&self, path: &[&str], key: &str, node: &Node) -> Value {
         let Value::Text(text) = &node.value else { return node.value.clone() };
-        if !node.at.is_variable() || path == ["kafka"] || path == ["schema_registry"] {
+        let is_registry = path.first() == Some(&"schema_registry");
+        if !node.at.is_variable() || path == ["kafka"] || (is_registry && key != "ignore_rules") {
             return node.value.clone();
         }
         let written = text.expose().trim();
-        let is_list = matches!(key, "topics" | "key") || written.starts_with('[');
+        let is_list = matches!(key, "topics" | "key" | "ignore_rules") || written.starts_with('[');
         match self.example(path, key).map(|known| &known.value) {
             Some(Value::Text(_)) => node.value.clone(),
             Some(Value::Integer(_)) => integer(written).unwrap_or_else(|| node.value.clone()),

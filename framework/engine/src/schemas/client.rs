@@ -1,42 +1,65 @@
-//! A schema from one of the registry's URLs, or the certainty that it has none of this id.
+//! Fetches a schema from one of the registry's URLs, or establishes that the registry does not have it.
 //!
-//! Invariant: a 404 is believed only in a registry's own words, from every URL, and from a registry that still has other schemas. Anything else is trouble.
+//! Invariant: a schema counts as missing only if every URL says so in a registry's own format, and only if the
+//! registry still returns other schemas. Any other answer is an error, for which records wait.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde::de::IgnoredAny;
 
-use super::http::{Http, TIMEOUT};
+use super::http::{FORBIDDEN, Http, Reply, TIMEOUT, escaped};
 use super::references::{Resolver, Stored};
-use super::{Id, Registered, RegistrySettings};
+use super::rules::Rule;
+use super::{Id, Lookup, Registered, RegistrySettings, contexts};
 
-/// For a few questions in a row.
+/// An id that no registry has assigned.
+const UNUSED: Lookup = Lookup { id: Id::Number(i32::MAX.unsigned_abs()), subject: None };
+
+/// A schema as the registry returned it.
+#[derive(Clone, Debug)]
+pub(super) struct Fetched {
+    pub(super) schema: Arc<Registered>,
+    /// The first rule that a reader would have to apply, and that the configuration does not ignore.
+    pub(super) rule: Option<Rule>,
+}
+
+/// Sends a few requests in a row.
 pub(super) struct Client<'c> {
     http: Http,
-    urls: &'c [String],
-    /// Which of them is asked first.
+    settings: &'c RegistrySettings,
+    /// The index of the URL that is asked first.
     pub(super) preferred: usize,
-    /// Schemas that the registry gave before.
-    witnesses: Vec<Id>,
+    /// Schemas that the registry returned earlier.
+    witnesses: Vec<Lookup>,
     /// The URLs that have shown that they are not empty.
     believed: BTreeSet<&'c str>,
 }
 
 impl<'c> Client<'c> {
-    pub(super) fn new(http: Http, urls: &'c [String], preferred: usize, witnesses: Vec<Id>) -> Self {
-        Self { http, urls, preferred, witnesses, believed: BTreeSet::new() }
+    pub(super) fn new(
+        http: Http,
+        settings: &'c RegistrySettings,
+        preferred: usize,
+        witnesses: Vec<Lookup>,
+    ) -> Self {
+        Self { http, settings, preferred, witnesses, believed: BTreeSet::new() }
     }
 
-    /// Asks for an id that nobody has, which needs no right but the one that a sink needs.
+    /// Asks for an unused id, which needs only the permission that a sink needs anyway.
     pub(super) fn probe(settings: &RegistrySettings, url: &str) -> Result<(), String> {
-        Http::new(settings, TIMEOUT)?.get::<Stored>(url, &path(Id::Number(i32::MAX.unsigned_abs()))).map(drop)
+        let client = Client::new(Http::new(settings, TIMEOUT)?, settings, 0, Vec::new());
+        match client.stored(url, &UNUSED)? {
+            // Redpanda answers 403 for an id that does not exist. The list of subjects shows if the login works.
+            Reply::Forbidden => client.subjects(url).map(drop),
+            Reply::Found(_) | Reply::NotFound => Ok(()),
+        }
     }
 
-    pub(super) fn schema(&mut self, id: Id) -> Result<Option<Arc<Registered>>, String> {
-        let mut troubles = Vec::new();
-        for (nth, url) in self.urls.iter().enumerate().cycle().skip(self.preferred).take(self.urls.len()) {
-            match self.schema_at(url, id) {
+    pub(super) fn schema(&mut self, lookup: &Lookup) -> Result<Option<Fetched>, String> {
+        let (urls, mut troubles) = (&self.settings.urls, Vec::new());
+        for (nth, url) in urls.iter().enumerate().cycle().skip(self.preferred).take(urls.len()) {
+            match self.schema_at(url, lookup) {
                 Ok(None) => {}
                 Ok(found) => {
                     self.preferred = nth;
@@ -48,9 +71,11 @@ impl<'c> Client<'c> {
         if troubles.is_empty() { Ok(None) } else { Err(troubles.join("; ")) }
     }
 
-    fn schema_at(&mut self, url: &'c str, id: Id) -> Result<Option<Arc<Registered>>, String> {
-        if let Some(stored) = self.http.get(url, &path(id))? {
-            return Resolver::new(&self.http, url).resolve(stored).map(Some);
+    fn schema_at(&mut self, url: &'c str, lookup: &Lookup) -> Result<Option<Fetched>, String> {
+        match self.stored(url, lookup)? {
+            Reply::Found(stored) => return self.complete(url, lookup, stored).map(Some),
+            Reply::Forbidden if !self.hides_unknown_ids(url)? => return Err(FORBIDDEN.to_owned()),
+            Reply::Forbidden | Reply::NotFound => {}
         }
         if !self.believed.contains(url) {
             self.has_others(url)?;
@@ -59,26 +84,75 @@ impl<'c> Client<'c> {
         Ok(None)
     }
 
-    fn has_others(&self, url: &str) -> Result<(), String> {
-        for id in &self.witnesses {
-            if self.http.get::<Stored>(url, &path(*id))?.is_some() {
-                return Ok(());
-            }
-        }
-        if !self.witnesses.is_empty() {
-            return Err("has lost schemas that it gave before; restore them under their ids, or restart oncesink if they are gone for good".to_owned());
-        }
-        let subjects = self.http.get::<Vec<IgnoredAny>>(url, "/subjects?limit=1");
-        match subjects.map_err(|why| format!("does not have it, and asked for its subjects, {why}"))? {
-            Some(subjects) if !subjects.is_empty() => Ok(()),
-            _ => Err("is empty; restore its schemas under their ids, or mend schema_registry.url".to_owned()),
+    /// Asks with the subject, by which the registry chooses the context, and then without it, because producers
+    /// with another subject name strategy register their schemas under other subjects.
+    fn stored(&self, url: &str, Lookup { id, subject }: &Lookup) -> Result<Reply<Stored>, String> {
+        let path = match id {
+            Id::Number(number) => format!("/schemas/ids/{number}"),
+            Id::Guid(guid) => return self.http.get(url, &format!("/schemas/guids/{guid}")),
+        };
+        let Some(subject) = subject else { return self.http.get(url, &path) };
+        match self.http.get(url, &format!("{path}?subject={}", escaped(subject)))? {
+            Reply::Found(stored) => Ok(Reply::Found(stored)),
+            Reply::NotFound => self.http.get(url, &path),
+            // The schema may be in a context that we must not read, and then the one of the same number in the
+            // default context is another schema.
+            Reply::Forbidden if !self.hides_unknown_ids(url)? => Ok(Reply::Forbidden),
+            Reply::Forbidden => self.http.get(url, &path),
         }
     }
-}
 
-fn path(id: Id) -> String {
-    match id {
-        Id::Number(number) => format!("/schemas/ids/{number}"),
-        Id::Guid(guid) => format!("/schemas/guids/{guid}"),
+    /// Whether this registry answers 403 for an id that does not exist. If not, 403 means a missing permission.
+    fn hides_unknown_ids(&self, url: &str) -> Result<bool, String> {
+        Ok(matches!(self.stored(url, &UNUSED)?, Reply::Forbidden))
+    }
+
+    fn complete(&self, url: &str, lookup: &Lookup, stored: Stored) -> Result<Fetched, String> {
+        let rule = stored.rule_set.as_ref().and_then(|rules| rules.needed(&self.settings.ignore_rules));
+        let context = match &stored.subject {
+            _ if !stored.has_references() => String::new(),
+            Some(subject) => contexts::prefix(subject).to_owned(),
+            None => contexts::find(&self.http, url, lookup)?,
+        };
+        Ok(Fetched { schema: Resolver::new(&self.http, url).resolve(stored, &context)?, rule })
+    }
+
+    fn has_others(&self, url: &str) -> Result<(), String> {
+        let mut is_forbidden = false;
+        for witness in &self.witnesses {
+            match self.stored(url, witness)? {
+                Reply::Found(_) => return Ok(()),
+                Reply::NotFound => {}
+                Reply::Forbidden => is_forbidden = true,
+            }
+        }
+        if is_forbidden {
+            return Err(FORBIDDEN.to_owned());
+        }
+        if !self.witnesses.is_empty() {
+            return Err(
+                "has lost schemas that it returned earlier. Restore them under their old ids, or restart \
+                        oncesink if they were deleted on purpose"
+                    .to_owned(),
+            );
+        }
+        match self.subjects(url) {
+            Ok(0) => {
+                Err("is empty, or shows no subject to this login. Restore its schemas under their old ids, \
+                          grant read permission, or correct schema_registry.url"
+                    .to_owned())
+            }
+            Ok(_) => Ok(()),
+            Err(why) => Err(format!("did not return the schema. When asked for its subjects, it {why}")),
+        }
+    }
+
+    /// Returns the number of subjects on the first page of their list.
+    fn subjects(&self, url: &str) -> Result<usize, String> {
+        match self.http.get::<Vec<IgnoredAny>>(url, "/subjects?limit=1")? {
+            Reply::Found(subjects) => Ok(subjects.len()),
+            Reply::NotFound => Ok(0),
+            Reply::Forbidden => Err(FORBIDDEN.to_owned()),
+        }
     }
 }

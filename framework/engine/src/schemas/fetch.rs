@@ -1,5 +1,5 @@
-//! Fetching what slices want. Whoever waits looks again and again; the asking is done by a thread that nobody joins, so that a silent registry holds up
-//! neither a revoke nor the end of the process.
+//! Fetches the schemas that slices want. Callers poll. The requests run in a detached thread, so that a registry
+//! that does not answer delays neither a revocation nor the end of the process.
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -9,8 +9,9 @@ use std::time::{Duration, Instant};
 use super::client::Client;
 use super::http::{Http, TIMEOUT, TIMEOUT_AGAIN};
 use super::lookups::Open;
-use super::questions::{LAG, Questions, State};
-use super::{Id, Lookups, RegistrySettings, Schemas, locked};
+use super::questions::{Questions, State};
+use super::{Lookup, Lookups, RegistrySettings, Schemas, locked};
+use crate::config::show_duration;
 
 pub(crate) const POLL_EVERY: Duration = Duration::from_millis(10);
 /// After this time the thread ends, and the ids of other slices get their turn.
@@ -18,29 +19,35 @@ const TURN: Duration = Duration::from_secs(1);
 /// Known schemas by which a registry can show that it has lost nothing; several, since one may have been deleted.
 const WITNESSES: usize = 3;
 
-/// How far the schemas of some slices are; the texts are for people.
+/// The state of the schemas that some slices want. The texts are messages for the operator.
 pub(crate) enum Progress {
-    /// Each is at hand or unknown.
+    /// Each schema is fetched or unknown.
     Done,
     Pending(String),
     Trouble(String),
 }
 
 impl Schemas {
-    /// Takes in what was answered, and has asked what is due. Never waits.
+    /// Applies the answers that have arrived, and starts the requests that are due. Never blocks.
     pub(crate) fn poll(&self, slices: &[&Lookups]) -> Progress {
+        self.poll_within(slices, Duration::MAX)
+    }
+
+    /// Like [`Schemas::poll`], but waits for a missing schema no longer than `wait`.
+    pub(super) fn poll_within(&self, slices: &[&Lookups], wait: Duration) -> Progress {
         let Some(settings) = &self.0.registry else { return Progress::Done };
+        let wait = wait.min(settings.unknown_schema_wait);
         let (mut questions, now) = (locked(&self.0.questions), Instant::now());
-        let open = self.still_open(slices, &questions);
+        let open = self.still_open(slices, &questions, wait);
         let Some((first, state)) = open.first_key_value() else { return Progress::Done };
-        let mut progress = Progress::Pending(pending(settings, *first, state));
+        let mut progress = Progress::Pending(pending(settings, first, state, wait));
         let (mut due, mut timeout) = (Vec::new(), TIMEOUT);
         for (id, state) in open {
             match state {
                 // The others would fail alike.
                 State::Trouble(again, why) => {
-                    (due, timeout) = (vec![(Some(again), id)], TIMEOUT_AGAIN);
                     progress = Progress::Trouble(format!("schema {id} cannot be fetched: {why}"));
+                    (due, timeout) = (vec![(Some(again), id)], TIMEOUT_AGAIN);
                     break;
                 }
                 State::Missing(again) => due.push((Some(again), id)),
@@ -54,27 +61,34 @@ impl Schemas {
             match self.begin_turn(due.into_iter().map(|(_, id)| id).collect(), timeout) {
                 Ok(()) => questions.is_asking = true,
                 Err(error) => {
-                    return Progress::Trouble(format!("no thread to ask the schema registry: {error}"));
+                    return Progress::Trouble(format!(
+                        "cannot start a thread for the schema registry: {error}"
+                    ));
                 }
             }
         }
         progress
     }
 
-    /// Strikes from what the slices want all that is at hand or unknown by now.
-    fn still_open<'q>(&self, slices: &[&Lookups], questions: &'q Questions) -> BTreeMap<Id, State<'q>> {
+    /// Removes the schemas that are fetched or unknown by now from what the slices want, and returns the rest.
+    fn still_open<'q>(
+        &self,
+        slices: &[&Lookups],
+        questions: &'q Questions,
+        wait: Duration,
+    ) -> BTreeMap<Lookup, State<'q>> {
         let mut open = BTreeMap::new();
         for slice in slices {
             let Some((_, read)) = slice.served.get() else { continue };
             let Open { wanted, unknown } = &mut *locked(&slice.open);
-            wanted.retain(|id| match questions.state(*id, *read) {
-                _ if self.known(*id).is_some() => false,
+            wanted.retain(|id| match questions.state(id, *read, wait) {
+                _ if self.fetched(id).is_some() => false,
                 State::Unknown => {
-                    unknown.insert(*id);
+                    unknown.insert(id.clone());
                     false
                 }
                 state => {
-                    open.insert(*id, state);
+                    open.insert(id.clone(), state);
                     true
                 }
             });
@@ -82,48 +96,48 @@ impl Schemas {
         open
     }
 
-    fn begin_turn(&self, ids: Vec<Id>, timeout: Duration) -> std::io::Result<()> {
+    fn begin_turn(&self, ids: Vec<Lookup>, timeout: Duration) -> std::io::Result<()> {
         let schemas = self.clone();
         let turn = move || {
             let ended = catch_unwind(AssertUnwindSafe(|| schemas.ask(&ids, timeout)));
             let mut questions = locked(&schemas.0.questions);
             if let Err((id, why)) =
-                ended.unwrap_or_else(|_| Err((ids[0], "the HTTP client panicked".to_owned())))
+                ended.unwrap_or_else(|_| Err((ids[0].clone(), "the HTTP client panicked".to_owned())))
             {
-                questions.trouble(id, why, Instant::now());
+                questions.trouble(&id, why, Instant::now());
             }
             questions.is_asking = false;
         };
         std::thread::Builder::new().name("registry".into()).spawn(turn).map(drop)
     }
 
-    /// Asks for at least one id, up to the first trouble.
-    fn ask(&self, ids: &[Id], timeout: Duration) -> Result<(), (Id, String)> {
+    /// Asks for at least one schema, and stops at the first error.
+    fn ask(&self, ids: &[Lookup], timeout: Duration) -> Result<(), (Lookup, String)> {
         let Some(settings) = &self.0.registry else { return Ok(()) };
-        let http = Http::new(settings, timeout).map_err(|why| (ids[0], why))?;
-        let witnesses = self.all_known().keys().rev().take(WITNESSES).copied().collect();
+        let http = Http::new(settings, timeout).map_err(|why| (ids[0].clone(), why))?;
+        let witnesses = self.all_known().keys().rev().take(WITNESSES).cloned().collect();
         let preferred = locked(&self.0.questions).preferred;
-        let (mut client, began) = (Client::new(http, &settings.urls, preferred, witnesses), Instant::now());
-        for &id in ids.iter().take_while(|_| began.elapsed() < TURN) {
+        let (mut client, began) = (Client::new(http, settings, preferred, witnesses), Instant::now());
+        for id in ids.iter().take_while(|_| began.elapsed() < TURN) {
             let asked = Instant::now();
-            let Some(schema) = client.schema(id).map_err(|why| (id, why))? else {
-                locked(&self.0.questions).missing(id, asked);
+            let Some(fetched) = client.schema(id).map_err(|why| (id.clone(), why))? else {
+                locked(&self.0.questions).missing(id, asked, settings.unknown_schema_wait);
                 continue;
             };
-            tracing::debug!("fetched schema {id} ({})", schema.language);
-            self.0.known.write().unwrap_or_else(PoisonError::into_inner).insert(id, schema);
+            tracing::debug!("fetched schema {id} ({})", fetched.schema.language);
+            self.0.known.write().unwrap_or_else(PoisonError::into_inner).insert(id.clone(), fetched);
             locked(&self.0.questions).preferred = client.preferred;
         }
         Ok(())
     }
 }
 
-fn pending(settings: &RegistrySettings, id: Id, state: &State<'_>) -> String {
-    let (urls, lag) = (settings.urls.join(", "), LAG.as_secs());
+fn pending(settings: &RegistrySettings, id: &Lookup, state: &State<'_>, wait: Duration) -> String {
+    let (urls, wait) = (settings.urls.join(", "), show_duration(wait));
     match state {
-        State::Missing(_) => {
-            format!("the schema registry {urls} does not have schema {id}, and gets {lag} s to catch up")
-        }
+        State::Missing(_) => format!(
+            "the schema registry {urls} does not have schema {id} yet; waiting up to {wait} for it to catch up"
+        ),
         _ => format!("the schema registry {urls} is slow to answer for schema {id}"),
     }
 }

@@ -66,7 +66,7 @@ impl<'a> Record<'a> {
         match number_or_guid(header) {
             Some((id, _)) => Ok(Some((id, bytes))),
             None => Err(format!(
-                "the header {name} is neither byte 0 and a schema's number nor byte 1 and a GUID"
+                "the header {name} is invalid: expected the byte 0 and a schema id, or the byte 1 and a GUID"
             )),
         }
     }

@@ -1,42 +1,78 @@
-//! What the records of one slice have asked for and not got.
+//! The schemas that the records of one slice have asked for and did not get.
 //!
-//! Invariant: that a schema is unknown holds for one slice. By the time that later records are read it may be registered.
+//! Invariant: a schema is unknown only for one slice. It may be registered before later records are read.
 
 use std::collections::BTreeSet;
+use std::fmt;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Instant;
 
-use super::{Id, Registered, Schemas, locked};
+use super::client::Fetched;
+use super::{Id, Registered, Schemas, invalid, locked};
 use crate::{BadRecord, Part, Reason, Record};
 
-/// Why a record has no schema. It holds for this record in this call: a sink must not remember it.
+/// Identifies a schema. The id alone is not enough, because each context of a registry has its own numbers.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub(super) struct Lookup {
+    pub(super) id: Id,
+    /// `TOPIC-key` or `TOPIC-value`. Fixed schemas have no subject.
+    pub(super) subject: Option<String>,
+}
+
+impl fmt::Display for Lookup {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.id.fmt(f)
+    }
+}
+
+/// Why a record has no usable schema. It holds for this record in this call: a sink must not remember it.
 #[derive(Clone, Debug)]
 pub struct Lack {
     id: Id,
-    why: &'static str,
+    cause: Cause,
+}
+
+#[derive(Clone, Debug)]
+enum Cause {
+    NoRegistry,
+    NotFetched,
+    Unknown,
+    /// The schema has a rule that we cannot run. Holds the explanation.
+    Rule(String),
 }
 
 impl Lack {
-    /// Reason and message of the bad record. The message begins with the code `unknown_schema`; put nothing in front of it.
+    /// Returns the reason and the message of the bad record. The message begins with the code `unknown_schema`,
+    /// or with `invalid_record` for a schema that encrypts or transforms its records. Put nothing in front of it.
     pub fn refusal(&self) -> (Reason, String) {
+        let why = match &self.cause {
+            Cause::NoRegistry => "but no schema registry is configured. Set url in [schema_registry]",
+            Cause::NotFetched => "which has not been fetched yet",
+            // Karapace and Redpanda give the same answer for a missing schema as for a missing permission.
+            Cause::Unknown => {
+                "which the schema registry does not have or does not show to this login. Check that \
+                 schema_registry.url is the producer's registry, and that the login may read the schema's subject"
+            }
+            Cause::Rule(why) => return invalid(format_args!("schema {} {why}", self.id)),
+        };
         (
             Reason::InvalidJson,
-            format!("{}: it names schema {}, {}", BadRecord::UNKNOWN_SCHEMA, self.id, self.why),
+            format!("{}: the record uses schema {}, {why}", BadRecord::UNKNOWN_SCHEMA, self.id),
         )
     }
 }
 
-#[derive(Default)]
+#[derive(Debug, Default)]
 pub(crate) struct Lookups {
-    /// With a time by which all records of the slice were read.
+    /// The source of the schemas, and a time by which all records of the slice had been read.
     pub(super) served: OnceLock<(Schemas, Instant)>,
     pub(super) open: Mutex<Open>,
 }
 
-#[derive(Default)]
+#[derive(Debug, Default)]
 pub(super) struct Open {
-    pub(super) wanted: BTreeSet<Id>,
-    pub(super) unknown: BTreeSet<Id>,
+    pub(super) wanted: BTreeSet<Lookup>,
+    pub(super) unknown: BTreeSet<Lookup>,
 }
 
 impl Lookups {
@@ -48,20 +84,27 @@ impl Lookups {
         !locked(&self.open).wanted.is_empty()
     }
 
-    fn lacks(&self, id: Id) -> &'static str {
-        if !self.served.get().is_some_and(|(schemas, _)| schemas.has_registry()) {
-            return "and no schema registry is configured; write its url in [schema_registry]";
+    fn schema(&self, id: Id, subject: String) -> Result<Arc<Registered>, Cause> {
+        let (schemas, _) = self.served.get().ok_or(Cause::NoRegistry)?;
+        if !schemas.has_registry() {
+            return schemas.known(id).ok_or(Cause::NoRegistry);
+        }
+        let lookup = Lookup { id, subject: Some(subject) };
+        match schemas.fetched(&lookup) {
+            Some(Fetched { rule: Some(rule), .. }) => return Err(Cause::Rule(rule.refusal())),
+            Some(Fetched { schema, rule: None }) => return Ok(schema),
+            None => {}
         }
         let mut open = locked(&self.open);
-        if open.unknown.contains(&id) {
-            return "which the schema registry does not have; is schema_registry.url that of its producer?";
+        if open.unknown.contains(&lookup) {
+            return Err(Cause::Unknown);
         }
-        open.wanted.insert(id);
-        "which is not fetched yet"
+        open.wanted.insert(lookup);
+        Err(Cause::NotFetched)
     }
 }
 
-/// Whether what a sink has said of these parts is void, for lack of a schema that is still to be fetched.
+/// Whether a sink's result for these parts must be discarded, because a schema still has to be fetched.
 pub(crate) fn are_unfetched(parts: &[Part]) -> bool {
     parts.iter().any(|part| part.lookups().wants())
 }
@@ -73,12 +116,26 @@ impl Record<'_> {
         served.is_some_and(|(schemas, _)| schemas.has_registry() || !schemas.all_known().is_empty())
     }
 
-    /// The schema that this record names. It takes a lock: a sink that counts nanoseconds keeps the last one.
+    /// Returns the schema that this record's value names, or its key if only the key names this id.
+    ///
+    /// The call takes a lock, so a fast sink keeps the result for the following records of the same topic. In
+    /// another topic, the same id can mean another schema.
     ///
     /// # Errors
-    /// What to report as a bad record.
+    /// The cause to report as a bad record.
     pub fn schema(&self, id: Id) -> Result<Arc<Registered>, Lack> {
-        let known = self.lookups.served.get().and_then(|(schemas, _)| schemas.known(id));
-        known.ok_or_else(|| Lack { id, why: self.lookups.lacks(id) })
+        let names = |framed| matches!(framed, Ok(Some((named, _))) if named == id);
+        if names(self.framed_key()) && !names(self.framed_value()) {
+            return self.key_schema(id);
+        }
+        self.lookups.schema(id, format!("{}-value", self.topic())).map_err(|cause| Lack { id, cause })
+    }
+
+    /// Returns the schema that this record's key names.
+    ///
+    /// # Errors
+    /// As [`Record::schema`].
+    pub fn key_schema(&self, id: Id) -> Result<Arc<Registered>, Lack> {
+        self.lookups.schema(id, format!("{}-key", self.topic())).map_err(|cause| Lack { id, cause })
     }
 }

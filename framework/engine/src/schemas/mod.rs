@@ -1,9 +1,11 @@
 //! The schemas that records name by a number or a GUID.
 //!
-//! A sink asks [`Record::schema`], which never waits, and reports a [`Lack`] as a bad record. Where the schema was only not fetched yet, the question itself
-//! is noted: the framework throws away whatever that call of the sink answered, fetches, and calls again.
+//! A sink calls [`Record::schema`], which never waits, and reports a [`Lack`] as a bad record. If the schema has
+//! only not been fetched yet, the framework discards the sink's result, fetches it, and calls the sink again.
 
+mod awaited;
 mod client;
+mod contexts;
 mod fetch;
 mod frame;
 mod http;
@@ -11,6 +13,7 @@ mod lookups;
 mod questions;
 mod references;
 mod registered;
+mod rules;
 mod settings;
 #[cfg(test)]
 mod tests;
@@ -18,7 +21,9 @@ mod tests;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
+use std::time::Duration;
 
+pub(crate) use awaited::Awaited;
 pub(crate) use fetch::{POLL_EVERY, Progress};
 pub use frame::{Framed, Id};
 pub use lookups::Lack;
@@ -26,9 +31,14 @@ pub(crate) use lookups::{Lookups, are_unfetched};
 pub use registered::{Language, Registered};
 pub use settings::RegistrySettings;
 
-use self::client::Client;
+use self::client::{Client, Fetched};
+use self::lookups::Lookup;
 use self::questions::Questions;
 use crate::{BadRecord, Class, Failure, Part, Reason, Record};
+
+/// The longest time that [`Schemas::answer`] waits for a missing schema. Its callers pass over no record, and an
+/// operator is often waiting for them.
+const BRIEF_WAIT: Duration = Duration::from_secs(5);
 
 /// Where records get their schemas from. Clones share what is known; the default has none.
 #[derive(Clone, Default)]
@@ -36,17 +46,17 @@ pub struct Schemas(Arc<Shared>);
 
 #[derive(Default)]
 struct Shared {
-    /// A schema never changes under its id, so none is ever dropped.
-    known: RwLock<BTreeMap<Id, Arc<Registered>>>,
+    /// A schema never changes under its subject and id, so none is ever dropped.
+    known: RwLock<BTreeMap<Lookup, Fetched>>,
     registry: Option<RegistrySettings>,
     questions: Mutex<Questions>,
 }
 
 impl Schemas {
-    /// Those of a registry, which is not contacted before a record needs it.
+    /// The schemas of a registry, which is not contacted before a record needs it.
     ///
     /// # Errors
-    /// Settings that do not go together, for people.
+    /// A message about settings that are invalid or conflict with each other.
     pub fn registry(settings: RegistrySettings) -> Result<Self, String> {
         settings.check()?;
         Ok(Self(Arc::new(Shared { registry: Some(settings), ..Shared::default() })))
@@ -54,7 +64,10 @@ impl Schemas {
 
     /// These and no others, without a registry.
     pub fn fixed(schemas: impl IntoIterator<Item = (Id, impl Into<Arc<Registered>>)>) -> Self {
-        let known = RwLock::new(schemas.into_iter().map(|(id, schema)| (id, schema.into())).collect());
+        let known = schemas.into_iter().map(|(id, schema)| {
+            (Lookup { id, subject: None }, Fetched { schema: schema.into(), rule: None })
+        });
+        let known = RwLock::new(known.collect());
         Self(Arc::new(Shared { known, ..Shared::default() }))
     }
 
@@ -63,7 +76,8 @@ impl Schemas {
         parts.iter().for_each(|part| part.lookups().serve(self));
     }
 
-    /// What `ask` says of some records once they have the schemas that it looks up. It is called again after each fetch.
+    /// Returns the result of `ask` once the records have the schemas that it looks up. It is called again after
+    /// each fetch. A schema that the registry does not have counts as unknown after at most five seconds.
     ///
     /// # Errors
     /// `Transient`: the registry cannot be asked.
@@ -72,7 +86,7 @@ impl Schemas {
         slices.dedup_by(|one, other| std::ptr::eq(*one, *other));
         slices.iter().for_each(|slice| slice.serve(self));
         loop {
-            match self.poll(&slices) {
+            match self.poll_within(&slices, BRIEF_WAIT) {
                 Progress::Done => {
                     let answer = ask();
                     if !slices.iter().any(|slice| slice.wants()) {
@@ -85,12 +99,24 @@ impl Schemas {
         }
     }
 
-    /// A schema that is at hand.
+    /// Returns a schema that has been fetched under this id. If several contexts of the registry use the id, it
+    /// is any one of them; [`Record::schema`] returns the right one for a record.
     pub fn known(&self, id: Id) -> Option<Arc<Registered>> {
-        self.all_known().get(&id).cloned()
+        let known = self.all_known();
+        let (lookup, fetched) = known.range(Lookup { id, subject: None }..).next()?;
+        (lookup.id == id).then(|| Arc::clone(&fetched.schema))
     }
 
-    /// Each URL of the registry, and whether a registry answers us there.
+    /// How long a sink waits for a schema that the registry does not have. `None` without a registry.
+    pub(crate) fn unknown_schema_wait(&self) -> Option<Duration> {
+        self.0.registry.as_ref().map(|settings| settings.unknown_schema_wait)
+    }
+
+    fn fetched(&self, lookup: &Lookup) -> Option<Fetched> {
+        self.all_known().get(lookup).cloned()
+    }
+
+    /// Returns each URL of the registry, and whether a registry accepts our requests there.
     pub async fn probe(&self) -> Vec<(String, Result<(), String>)> {
         let Some(settings) = &self.0.registry else { return Vec::new() };
         let mut verdicts = Vec::new();
@@ -107,7 +133,7 @@ impl Schemas {
         self.0.registry.is_some()
     }
 
-    fn all_known(&self) -> RwLockReadGuard<'_, BTreeMap<Id, Arc<Registered>>> {
+    fn all_known(&self) -> RwLockReadGuard<'_, BTreeMap<Lookup, Fetched>> {
         self.0.known.read().unwrap_or_else(PoisonError::into_inner)
     }
 }

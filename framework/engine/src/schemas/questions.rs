@@ -1,14 +1,13 @@
-//! The ids for which the registry gave no schema: when each is asked for again, and when it counts as unknown. Pure.
+//! Decides when a schema that the registry did not return is requested again, and when it counts as unknown. Pure.
 //!
-//! Invariant: a schema is unknown to a record only by an answer that is newer than the record, and only after a follower has had time to catch up.
+//! Invariant: a schema is unknown to a record only after an answer that is newer than the record, and only after
+//! a lagging registry has had time to catch up.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-use super::Id;
+use super::Lookup;
 
-/// How far a follower of the registry may be behind its leader.
-pub(super) const LAG: Duration = Duration::from_secs(5);
 const AGAIN_MIN: Duration = Duration::from_millis(250);
 const AGAIN_MAX: Duration = Duration::from_secs(5);
 /// An answer that nobody has asked for again says nothing after this time.
@@ -16,9 +15,9 @@ const KEPT: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
 pub(super) struct Questions {
-    answers: HashMap<Id, Answer>,
-    /// When an id was last found missing for all of [`LAG`].
-    confirmed: Option<Instant>,
+    answers: HashMap<Lookup, Answer>,
+    /// The longest time for which any schema has recently been missing, and when that was last confirmed.
+    confirmed: Option<(Duration, Instant)>,
     /// A thread is asking. There is one at a time, so that nothing is fetched twice.
     pub(super) is_asking: bool,
     /// The URL that gave the last schema.
@@ -43,45 +42,47 @@ pub(super) enum State<'q> {
 }
 
 impl Questions {
-    /// What holds of an id for records that were `read` by then.
-    pub(super) fn state(&self, id: Id, read: Instant) -> State<'_> {
-        let Some(Answer { trouble, since, at }) = self.answers.get(&id).filter(|answer| answer.at >= read)
+    /// The state of a schema for records that had been `read` by then, if a lagging registry gets `wait`.
+    pub(super) fn state(&self, id: &Lookup, read: Instant, wait: Duration) -> State<'_> {
+        let Some(Answer { trouble, since, at }) = self.answers.get(id).filter(|answer| answer.at >= read)
         else {
             return State::Unasked;
         };
         let lasted = *at - *since;
         let again = *at + (lasted / 2).clamp(AGAIN_MIN, AGAIN_MAX);
-        // Among ids that are unknown indeed, the time that records have waited behind others counts: or each would cost seconds.
-        let has_waited = self.confirmed.is_some() && *at >= read + LAG;
+        // Once one schema has proved to be unknown, the time that other records spent waiting for it counts for
+        // them too. Otherwise each unknown id would cost a full wait.
+        let has_waited = self.confirmed.is_some_and(|(longest, _)| longest >= wait) && *at >= read + wait;
         match trouble {
             Some(why) => State::Trouble(again, why),
-            None if lasted >= LAG || has_waited => State::Unknown,
-            None => State::Missing(again.min(*since + LAG)),
+            None if lasted >= wait || has_waited => State::Unknown,
+            None => State::Missing(again.min(*since + wait)),
         }
     }
 
-    /// The registry, asked at this time, does not have it.
-    pub(super) fn missing(&mut self, id: Id, asked: Instant) {
-        if self.note(id, None, asked) >= LAG {
-            self.confirmed = Some(asked);
+    /// Notes that the registry did not have the schema at this time. `wait` is the longest that any record waits.
+    pub(super) fn missing(&mut self, id: &Lookup, asked: Instant, wait: Duration) {
+        let lasted = self.note(id, None, asked).min(wait);
+        if self.confirmed.is_none_or(|(longest, _)| lasted >= longest) {
+            self.confirmed = Some((lasted, asked));
         }
     }
 
-    pub(super) fn trouble(&mut self, id: Id, why: String, now: Instant) {
+    pub(super) fn trouble(&mut self, id: &Lookup, why: String, now: Instant) {
         self.confirmed = None;
         self.note(id, Some(why), now);
     }
 
     pub(super) fn forget_old(&mut self, now: Instant) {
         self.answers.retain(|_, answer| now < answer.at + KEPT);
-        self.confirmed = self.confirmed.filter(|at| now < *at + KEPT);
+        self.confirmed = self.confirmed.filter(|(_, at)| now < *at + KEPT);
     }
 
-    /// Gives how long the answers have been of this kind.
-    fn note(&mut self, id: Id, trouble: Option<String>, at: Instant) -> Duration {
-        let alike = self.answers.get(&id).filter(|last| last.trouble.is_some() == trouble.is_some());
+    /// Returns how long the answers have been of this kind.
+    fn note(&mut self, id: &Lookup, trouble: Option<String>, at: Instant) -> Duration {
+        let alike = self.answers.get(id).filter(|last| last.trouble.is_some() == trouble.is_some());
         let since = alike.map_or(at, |last| last.since);
-        self.answers.insert(id, Answer { trouble, since, at });
+        self.answers.insert(id.clone(), Answer { trouble, since, at });
         at - since
     }
 }
@@ -91,9 +92,11 @@ mod tests {
     use std::sync::LazyLock;
 
     use super::*;
+    use crate::schemas::Id;
 
-    const ONE: Id = Id::Number(1);
-    const OTHER: Id = Id::Number(2);
+    const ONE: &Lookup = &Lookup { id: Id::Number(1), subject: None };
+    const OTHER: &Lookup = &Lookup { id: Id::Number(2), subject: None };
+    const WAIT: Duration = Duration::from_secs(5);
 
     fn at(second: u64) -> Instant {
         static BEGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
@@ -101,10 +104,10 @@ mod tests {
     }
 
     /// Whether a 404 at this second settles it for a record that was read at that one.
-    fn settles(questions: &mut Questions, id: Id, asked: u64, read: u64) -> bool {
+    fn settles(questions: &mut Questions, id: &Lookup, asked: u64, read: u64) -> bool {
         questions.forget_old(at(asked));
-        questions.missing(id, at(asked));
-        questions.state(id, at(read)) == State::Unknown
+        questions.missing(id, at(asked), WAIT);
+        questions.state(id, at(read), WAIT) == State::Unknown
     }
 
     #[test]
@@ -113,16 +116,28 @@ mod tests {
         assert!(!settles(questions, ONE, 10, 0) && !settles(questions, ONE, 14, 0));
         for second in [15, 25] {
             questions.trouble(ONE, "away".into(), at(second));
-            assert!(matches!(questions.state(ONE, at(0)), State::Trouble(_, "away")));
+            assert!(matches!(questions.state(ONE, at(0), WAIT), State::Trouble(_, "away")));
         }
         assert!(!settles(questions, ONE, 30, 0) && settles(questions, ONE, 35, 0));
+    }
+
+    #[test]
+    fn a_brief_wait_of_a_command_does_not_shorten_the_wait_of_a_sink() {
+        let (questions, minute) = (&mut Questions::default(), Duration::from_secs(60));
+        for second in (0..60).step_by(5) {
+            questions.missing(ONE, at(second), minute);
+            assert_eq!(questions.state(ONE, at(0), WAIT) == State::Unknown, second >= 5);
+            assert!(matches!(questions.state(ONE, at(0), minute), State::Missing(_)), "{second}");
+        }
+        questions.missing(ONE, at(60), minute);
+        assert_eq!(questions.state(ONE, at(0), minute), State::Unknown);
     }
 
     #[test]
     fn a_later_record_needs_a_later_answer() {
         let questions = &mut Questions::default();
         assert!(!settles(questions, ONE, 0, 0) && settles(questions, ONE, 5, 0));
-        assert_eq!(questions.state(ONE, at(6)), State::Unasked);
+        assert_eq!(questions.state(ONE, at(6), WAIT), State::Unasked);
         assert!(settles(questions, ONE, 6, 6), "without another wait");
         assert!(!settles(questions, ONE, 100, 100), "unless that was long ago");
     }

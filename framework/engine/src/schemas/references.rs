@@ -3,16 +3,15 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 
-use super::http::{BYTES_MAX, Http};
-use super::{Language, Registered};
+use super::http::{BYTES_MAX, FORBIDDEN, Http, Reply, escaped};
+use super::rules::RuleSet;
+use super::{Language, Registered, contexts};
 
 /// A cycle ends here too.
 const DEPTH_MAX: usize = 32;
 const SCHEMAS_MAX: usize = 1_000;
-const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -20,6 +19,9 @@ pub(super) struct Stored {
     schema: String,
     schema_type: Option<String>,
     references: Option<Vec<Reference>>,
+    /// Older registries leave it out of the answer for an id.
+    pub(super) subject: Option<String>,
+    pub(super) rule_set: Option<RuleSet>,
 }
 
 #[derive(Deserialize)]
@@ -29,7 +31,7 @@ struct Reference {
     version: i32,
 }
 
-/// For one schema. Errors go on behind the registry's name.
+/// Resolves the references of one schema. Errors complete the sentence "the schema registry ...".
 pub(super) struct Resolver<'r> {
     http: &'r Http,
     url: &'r str,
@@ -43,7 +45,8 @@ impl<'r> Resolver<'r> {
         Self { http, url, fetched: HashMap::new(), depth: 0, bytes: 0 }
     }
 
-    pub(super) fn resolve(&mut self, stored: Stored) -> Result<Arc<Registered>, String> {
+    /// `context` is the prefix of the context that the schema is in.
+    pub(super) fn resolve(&mut self, stored: Stored, context: &str) -> Result<Arc<Registered>, String> {
         let language = stored.language()?;
         let named = stored.references.unwrap_or_default();
         self.bytes += stored.schema.len();
@@ -53,47 +56,64 @@ impl<'r> Resolver<'r> {
             .sum::<usize>();
         if self.bytes > BYTES_MAX || self.fetched.len() >= SCHEMAS_MAX {
             return Err(format!(
-                "gives references to more than {SCHEMAS_MAX} schemas or {} MiB",
+                "returns a schema whose references add up to more than {SCHEMAS_MAX} schemas or {} MiB",
                 BYTES_MAX >> 20
             ));
         }
         if self.depth > DEPTH_MAX {
-            return Err(format!("gives references in a cycle, or more than {DEPTH_MAX} deep"));
+            return Err(format!(
+                "returns a schema whose references form a cycle or are more than {DEPTH_MAX} levels deep"
+            ));
         }
         self.depth += 1;
-        let references = named.into_iter().map(|one| self.follow(&one).map(|schema| (one.name, schema)));
+        let references =
+            named.into_iter().map(|one| self.follow(&one, context).map(|schema| (one.name, schema)));
         let references = references.collect::<Result<_, _>>()?;
         self.depth -= 1;
         Ok(Arc::new(Registered::new(language, stored.schema, references)))
     }
 
-    fn follow(&mut self, Reference { subject, version, .. }: &Reference) -> Result<Arc<Registered>, String> {
+    fn follow(&mut self, reference: &Reference, context: &str) -> Result<Arc<Registered>, String> {
+        let Reference { subject, version, .. } = reference;
+        let context = if contexts::prefix(subject).is_empty() { context } else { "" };
+        let subject = format!("{context}{subject}");
         // Records outlive the subjects of their schemas.
-        let path =
-            format!("/subjects/{}/versions/{version}?deleted=true", utf8_percent_encode(subject, ESCAPED));
+        let path = format!("/subjects/{}/versions/{version}?deleted=true", escaped(&subject));
         if let Some(schema) = self.fetched.get(&path) {
             return Ok(Arc::clone(schema));
         }
-        let stored = self.http.get(self.url, &path)?.ok_or_else(|| {
-            format!(
-                "lacks version {version} of the subject {subject:?}, which the schema refers to; restore it"
-            )
-        })?;
-        let schema = self.resolve(stored)?;
+        let stored: Stored = match self.http.get(self.url, &path)? {
+            Reply::Found(stored) => stored,
+            Reply::NotFound => {
+                return Err(format!(
+                    "does not have version {version} of the subject {subject:?}, which the schema refers to. \
+                     Restore it, or allow the login to read it"
+                ));
+            }
+            Reply::Forbidden => {
+                return Err(format!("{FORBIDDEN} (the schema refers to the subject {subject:?})"));
+            }
+        };
+        let context = contexts::prefix(stored.subject.as_ref().unwrap_or(&subject)).to_owned();
+        let schema = self.resolve(stored, &context)?;
         self.fetched.insert(path, Arc::clone(&schema));
         Ok(schema)
     }
 }
 
 impl Stored {
-    /// What is plainly no schema is not kept, or it would make bad records for as long as the process lives.
+    pub(super) fn has_references(&self) -> bool {
+        self.references.as_ref().is_some_and(|references| !references.is_empty())
+    }
+
+    /// A text that is clearly not a schema is not cached, or it would cause bad records until the process ends.
     fn language(&self) -> Result<Language, String> {
         let is_json = || serde_json::from_str::<serde::de::IgnoredAny>(&self.schema).is_ok();
         match self.schema_type.as_deref().unwrap_or("AVRO") {
             "AVRO" if is_json() => Ok(Language::Avro),
             "JSON" if is_json() => Ok(Language::Json),
             "PROTOBUF" if !self.schema.is_empty() => Ok(Language::Protobuf),
-            _ => Err("gives a text that is no schema of Avro, Protobuf or JSON Schema".to_owned()),
+            _ => Err("returns a text that is not an Avro, Protobuf or JSON schema".to_owned()),
         }
     }
 }

@@ -1,5 +1,7 @@
 //! Against registries whose every answer is made here. The real one is in the command's suite.
 
+mod dialects;
+
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use oncesink_test_support::tls::Authority;
@@ -35,7 +37,10 @@ fn without_it(subjects: &'static str) -> String {
 
 fn fetch(urls: &str, witnesses: &[Id]) -> Result<Option<Arc<Registered>>, String> {
     let settings = RegistrySettings::new(urls).unwrap();
-    Client::new(Http::new(&settings, TIMEOUT)?, &settings.urls, 0, witnesses.to_vec()).schema(SEVEN)
+    let lookup = |id: &Id| Lookup { id: *id, subject: Some("t-value".to_owned()) };
+    let mut client =
+        Client::new(Http::new(&settings, TIMEOUT)?, &settings, 0, witnesses.iter().map(lookup).collect());
+    Ok(client.schema(&lookup(&SEVEN))?.map(|fetched| fetched.schema))
 }
 
 fn part(value: &[u8], header: Option<&[u8]>) -> Part {
@@ -91,8 +96,9 @@ fn only_a_registry_that_has_other_schemas_is_believed_to_lack_one() {
         (always(302, ""), "HTTP 302"),
         (always(200, "<html>secret"), "not as a registry"),
         (always(200, "{}"), "not as a registry"),
-        (always(200, r#"{"schema":""}"#), "no schema of"),
-        (always(403, "secret"), "refuses the login"),
+        (always(200, r#"{"schema":""}"#), "not an Avro"),
+        (always(401, "secret"), "refuses the login"),
+        (always(403, "secret"), "denies access"),
         (always(429, ""), "not available"),
         (serve(None, |_| None), "does not answer"),
         (format!("{full},{}", always(503, "")), "not available"),
@@ -172,9 +178,9 @@ async fn certificates_and_secrets_are_read_again() {
     let schemas = Schemas::registry(settings).unwrap();
     let why = async || looked_up(&schemas).await.unwrap_err();
 
-    assert!(why().await.contains("no certificate in PEM form"));
+    assert!(why().await.contains("no certificate in PEM format"));
     file("ca", &other.certificate());
-    assert!(why().await.contains("is not believed"));
+    assert!(why().await.contains("is not trusted"));
     file("ca", &ours.certificate());
     assert!(!why().await.contains("HTTP"));
     identify(&ours);

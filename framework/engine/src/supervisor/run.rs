@@ -11,6 +11,7 @@ mod notes;
 mod observations;
 mod oversized;
 mod trouble;
+mod unknown_schemas;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
@@ -188,6 +189,8 @@ struct Supervisor<S: Store> {
     /// Records that wait for the rows that they refer to.
     foreign_key_waits: ForeignKeyWaits,
     outside_changes: OutsideChanges,
+    /// The schemas that stopped partitions wait for.
+    awaited: HashMap<TopicPartition, crate::schemas::Awaited>,
     /// When a revoke that waits is answered at the latest.
     revoke: Option<Instant>,
     /// A batch that is larger than the client takes.
@@ -425,6 +428,7 @@ impl<S: Store> Supervisor<S> {
             WriterMessage::Ill(reason) => self.ill(writer, Cause::Database, Some(&reason)),
             WriterMessage::Well => self.ill(writer, Cause::Database, None),
             WriterMessage::Registry(reason) => self.ill(writer, Cause::Registry, reason.as_deref()),
+            WriterMessage::Awaits { place, schemas } => self.await_schemas(place, schemas),
             WriterMessage::Settles(token) => self.outside_changes.settles(writer, token),
             WriterMessage::Fatal(failure) => {
                 let failure = failure.of_sink(&self.settings.name);
@@ -494,6 +498,7 @@ impl<S: Store> Supervisor<S> {
     fn tick(&mut self) {
         self.step(Event::Tick(self.began.elapsed()));
         self.look_for_oversized();
+        self.resume_with_new_schemas();
         self.watch_login();
         self.look();
         self.live.speak();

@@ -25,7 +25,7 @@ use crate::error::{BadRecord, Class, DataError, Failure, Reason};
 use crate::kafka::{ClaimNumber, DrainQueue, Item, RawRecord};
 use crate::metrics::emit::{self, Gap, TopicMeter};
 use crate::record::TopicPartition;
-use crate::schemas::{POLL_EVERY, Schemas, are_unfetched};
+use crate::schemas::{Awaited, POLL_EVERY, Schemas, are_unfetched};
 use crate::sink::Sink;
 use crate::store::{Fence, Settled, Step, Store};
 use crate::writer::attempt::{Attempt, ConfigSource, Connection, Ended, Opened};
@@ -76,6 +76,8 @@ pub(crate) enum WriterMessage {
     Well,
     /// Why it waits for schemas, for people; none when that is over.
     Registry(Option<String>),
+    /// The partition is about to stop at a bad record. Holds the missing schemas, if they are the cause.
+    Awaits { place: TopicPartition, schemas: Option<Awaited> },
     /// What is in doubt is about to be settled: its rows will bear this token.
     Settles(Uuid),
     /// The sink cannot go on.

@@ -25,8 +25,9 @@ use super::rows::{Group, Groups, RowAt};
 use super::topic::{Topic, Walker};
 use crate::format::arena::Arena;
 use crate::format::decoder::Value;
+use crate::format::foreign;
 use crate::format::output::Output;
-use crate::format::registered::Decoders;
+use crate::format::registered::{Decoders, Side};
 use crate::format::schema::Schema;
 
 /// Writes the records of a topic, one after the other.
@@ -68,7 +69,8 @@ impl<'t, 'b, T: Table> Straight<'t, 'b, T> {
         let layout = match framed {
             None => self.shapes.read(mapping, record.value()?)?,
             Some(framed) => {
-                let (decoder, bytes) = self.decoders.select(record, framed, record.value_indexes()).ok()?;
+                foreign::refuse_apicurio_header(record, Side::Value).ok()?;
+                let (decoder, bytes) = self.decoders.select(record, framed, Side::Value).ok()?;
                 let schema = decoder.schema();
                 let layout = self.layouts.entry(Arc::as_ptr(schema));
                 let layout = layout.or_insert_with(|| Layout::of_schema(mapping, schema)).as_mut()?;

@@ -84,6 +84,15 @@ struct Outcome {
 
 /// With the number of typed values.
 fn encode(section: &Value, records: &[Sent], schemas: &Schemas) -> (Outcome, usize) {
+    encode_with_headers(section, records, schemas, &[])
+}
+
+fn encode_with_headers(
+    section: &Value,
+    records: &[Sent],
+    schemas: &Schemas,
+    headers: &[(&str, &[u8])],
+) -> (Outcome, usize) {
     let columns = ["id", "a", "b", "raw"].map(|name| Column {
         name: name.to_owned(),
         type_name: "any".to_owned(),
@@ -100,7 +109,8 @@ fn encode(section: &Value, records: &[Sent], schemas: &Schemas) -> (Outcome, usi
         .add("t", Mapping::of(serde_json::from_value(section.clone()).unwrap(), Arc::clone(&table)).unwrap());
     let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
     for (offset, (key, value)) in (0..).zip(records) {
-        slice.push(offset, None, None, key.as_deref(), value.as_deref(), []);
+        let headers = headers.iter().map(|(name, value)| (name.as_bytes(), Some(*value)));
+        slice.push(offset, None, None, key.as_deref(), value.as_deref(), headers);
     }
     let batch = Batch::new(vec![Part::whole(Arc::new(slice.build()))]);
     schemas.serve(batch.parts());
@@ -240,4 +250,29 @@ fn without_a_registry_a_zero_in_front_names_no_schema() {
         matches!(&outcome.bad[..], [(0, "invalid_json", told)] if told.contains("[schema_registry]")),
         "{outcome:?}"
     );
+}
+
+#[test]
+fn data_whose_id_is_in_a_header_of_apicurio_is_not_taken_for_a_frame_or_for_text() {
+    let (section, object) = (json!({"columns": {"id": "key"}}), || Some(br#"{"a":5}"#.to_vec()));
+    let (id, key) = (&7_u64.to_be_bytes()[..], |bytes: &[u8]| Some(bytes.to_vec()));
+    for (record, headers) in [
+        // Four nulls at the start of an Avro record look like the frame of schema 3.
+        ((key(b"1"), avro(3, &[0, 2, 2])), &[("apicurio.value.globalId", id)][..]),
+        ((key(b"1"), key(b"\x06Oda")), &[("apicurio.value.contentId", id)]),
+        ((key(b"\x06Oda"), object()), &[("apicurio.key.globalId", id)]),
+        // Avro writes the number 25 as the byte of the digit 2.
+        ((key(b"2"), object()), &[("apicurio.key.globalId", id), ("apicurio.key.encoding", &b"BINARY"[..])]),
+    ] {
+        for schemas in [schemas(), Schemas::default()] {
+            let (outcome, _) =
+                encode_with_headers(&section, std::slice::from_ref(&record), &schemas, headers);
+            let names_it =
+                |message: &str| message.contains(headers[0].0) && message.contains("use-id=contentId");
+            assert!(matches!(&outcome.bad[..], [(0, _, message)] if names_it(message)), "{outcome:?}");
+        }
+    }
+    let headers = [("apicurio.key.globalId", id), ("apicurio.value.globalId", id)];
+    let (outcome, _) = encode_with_headers(&section, &[(key(b"2"), object())], &schemas(), &headers);
+    assert_eq!(outcome.rows, [r#""2"|5"#], "JSON is read without its schema");
 }

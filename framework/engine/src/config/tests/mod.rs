@@ -246,18 +246,34 @@ fn a_schema_registry_is_shown_without_secrets_and_its_mistakes_are_named() {
     let variables = [("ONCESINK_SCHEMA_REGISTRY__TOKEN", "4711")];
     let shown = resolved::resolved(&with("url = 'http://a,https://b/c'"), &variables).toml();
     assert!(shown.contains("https://b/c") && shown.contains("token = \"***\""), "{shown}");
+    assert!(shown.contains("unknown_schema_wait = \"1 min\""), "{shown}");
+    let lines = "url = 'http://r'\nunknown_schema_wait = '2 s'\nheaders.X-Key = 'hunter2'\nheaders.pool = '${env:POOL}'";
+    let variables = [("POOL", "hunter2"), ("ONCESINK_SCHEMA_REGISTRY__HEADERS__PIN", "4711")];
+    let shown = resolved::resolved(&with(lines), &variables);
+    let all = format!("{}{:?}", shown.toml(), Vec::from_iter(shown.keys().iter().map(|key| &key.value)));
+    for line in
+        ["X-Key = \"***\"", "pin = \"***\"", "pool = \"${env:POOL}\"", "unknown_schema_wait = \"2 s\""]
+    {
+        assert!(all.contains(line) && !all.contains("hunter2") && !all.contains("4711"), "{line}: {all}");
+    }
     for (lines, says) in [
+        ("url = 'http://r'\nheaders = 'hunter2'", "expected a table"),
+        ("url = 'http://r'\nheaders.'a b' = 'hunter2'", "not a valid name"),
+        ("url = 'http://r'\nheaders.a = \"hunter2\\nb: c\"", "one line"),
+        ("url = 'http://r'\nheaders.a = 'hunter2'\nheaders.A = 'b'", "given twice"),
+        ("url = 'http://r'\ntoken = 'a'\nheaders.Authorization = 'hunter2'", "cannot be combined"),
+        ("url = 'http://r'\nunknown_schema_wait = '2 days'", "out of range"),
         ("", "\"url\" is missing"),
         ("url = 'registry:8081'", "expected URLs"),
         ("url = 'http://r:port'", "expected URLs"),
         ("url = 'http://r,'", "expected URLs"),
-        ("url = 'http://a:hunter2@r'", "write username and password"),
+        ("url = 'http://a:hunter2@r'", "Set username and password"),
         ("url = 'http://r'\ntokn = 'hunter2'", "\"token\""),
-        ("url = 'http://r'\npassword = 'hunter2'", "go together"),
+        ("url = 'http://r'\npassword = 'hunter2'", "set together"),
         ("url = 'http://r'\nusername = 'a'\npassword = '${env:NONE}'", "is not set"),
-        ("url = 'http://r'\nusername = 'a'\ntoken = 'hunter2'", "exclude"),
+        ("url = 'http://r'\nusername = 'a'\ntoken = 'hunter2'", "cannot both"),
         ("url = 'http://r'\nca = 'a'", "https://"),
-        ("url = 'https://r'\ncertificate = 'a'\nkey = '-----BEGIN hunter2'", "names of files"),
+        ("url = 'https://r'\ncertificate = 'a'\nkey = '-----BEGIN hunter2'", "file names"),
     ] {
         let said = load(&with(lines), &[]).unwrap_err().to_string();
         assert!(said.contains(says) && !said.contains("hunter2") && said.lines().count() == 1, "{said}");

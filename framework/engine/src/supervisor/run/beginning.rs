@@ -147,6 +147,7 @@ impl<S: Store> Supervisor<S> {
             topic_ids: HashMap::new(),
             foreign_key_waits: ForeignKeyWaits::new(settings.foreign_key_wait),
             outside_changes: OutsideChanges::default(),
+            awaited: HashMap::new(),
             revoke: None,
             search: None,
             rebalance_stalls: RebalanceStalls::default(),

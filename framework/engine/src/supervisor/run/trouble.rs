@@ -112,6 +112,7 @@ impl<S: Store> Supervisor<S> {
         let halt = &self.with_rows(place, halt);
         let running = self.partitions.iter().filter(|(_, partition)| partition.state() == "running").count();
         self.log_lines.halted(place, halt, self.partitions.get(place).and_then(|p| p.stored), running);
+        self.log_awaited_schemas(place);
         // The row of one that is refused is not ours to write into: why it stands is noted as for any row that cannot be claimed.
         let (cause, reason) = match halt.state {
             HaltState::Paused => (None, String::new()),

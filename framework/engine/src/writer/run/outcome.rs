@@ -50,6 +50,18 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
     }
 
+    /// Tells the supervisor which partitions can continue by themselves once the registry has their schema.
+    fn report_unknown_schemas(&self, batch: &Batch, records: &[BadRecord]) {
+        for part in batch.parts() {
+            let place = part.topic_partition();
+            let first = records.iter().filter(|bad| bad.place == *place).min_by_key(|bad| bad.offset);
+            if let Some(first) = first {
+                let schemas = Awaited::of(part).filter(|_| first.code() == BadRecord::UNKNOWN_SCHEMA);
+                self.say(WriterMessage::Awaits { place: place.clone(), schemas });
+            }
+        }
+    }
+
     pub(super) fn count_outcome(&mut self, outcome: &Outcome, batch: &Batch, took: &Took) {
         let group = Arc::clone(&self.settings.group);
         match outcome {
@@ -65,6 +77,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             Outcome::Bad(records) => {
                 emit::transaction(&group, "rolled_back");
                 if self.settings.policy == OnBadRecord::Stop {
+                    self.report_unknown_schemas(batch, records);
                     self.holdings.bad(batch.parts(), records);
                     self.publish();
                 }

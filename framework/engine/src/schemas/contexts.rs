@@ -1,0 +1,65 @@
+//! Contexts are the namespaces of a registry, each with schema ids of its own. A subject outside of the default
+//! context begins with the context's name, as in `:.eu:orders-value`.
+//!
+//! Invariant: a reference that names no context belongs to the context of the schema that contains it.
+
+use serde::Deserialize;
+
+use super::http::{Http, escaped};
+use super::{Id, Lookup};
+
+#[derive(Deserialize)]
+struct Version {
+    subject: String,
+}
+
+#[derive(Deserialize)]
+struct ContextId {
+    context: String,
+    id: u32,
+}
+
+impl ContextId {
+    fn prefix(&self) -> String {
+        if self.context == "." { String::new() } else { format!(":{}:", self.context) }
+    }
+}
+
+/// Returns the context of a subject with its colons, such as `:.eu:`, or an empty string if it names none.
+pub(super) fn prefix(subject: &str) -> &str {
+    let name = subject.strip_prefix(":.").and_then(|rest| rest.find(':'));
+    name.map_or("", |length| &subject[..length + 3])
+}
+
+/// Returns the prefix of the context that a schema was found in, for answers that do not name their subject.
+/// A registry that does not support these requests has no contexts.
+pub(super) fn find(http: &Http, url: &str, lookup: &Lookup) -> Result<String, String> {
+    let subject = lookup.subject.as_deref().unwrap_or_default();
+    let guid = match lookup.id {
+        Id::Number(number) => {
+            let subjects = subjects(http, url, number, subject)?;
+            return Ok(subjects.first().map_or("", |first| prefix(first)).to_owned());
+        }
+        Id::Guid(guid) => guid,
+    };
+    let ids: Vec<ContextId> =
+        http.get_if_supported(url, &format!("/schemas/guids/{guid}/ids"))?.unwrap_or_default();
+    // The same text has the same GUID in every context, even if its references mean different schemas there.
+    if ids.len() > 1 {
+        for id in &ids {
+            let prefix = id.prefix();
+            if subjects(http, url, id.id, &prefix)?.contains(&format!("{prefix}{subject}")) {
+                return Ok(prefix);
+            }
+        }
+    }
+    Ok(ids.first().map(ContextId::prefix).unwrap_or_default())
+}
+
+/// Returns the subjects that have the schema of this number, in the context that `scope` leads to.
+fn subjects(http: &Http, url: &str, number: u32, scope: &str) -> Result<Vec<String>, String> {
+    let scope = if scope.is_empty() { String::new() } else { format!("&subject={}", escaped(scope)) };
+    let path = format!("/schemas/ids/{number}/versions?deleted=true{scope}");
+    let versions: Vec<Version> = http.get_if_supported(url, &path)?.unwrap_or_default();
+    Ok(versions.into_iter().map(|version| version.subject).collect())
+}

@@ -1,0 +1,75 @@
+//! Contexts, encrypted fields and hidden ids. Apicurio has none of these, so the registries here are stand-ins.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use oncesink_test_support::eventually_within;
+use oncesink_test_support::web::{Answer, Request, serve};
+
+use super::*;
+use crate::harness::Home;
+
+/// The answer for a schema with the two columns of the table, in this order.
+fn schema(names: [&str; 2], rules: serde_json::Value) -> Answer {
+    let fields = names.map(|name| json!({ "name": name, "type": "int" }));
+    let schema = json!({ "type": "record", "name": "Row", "fields": fields });
+    Some((200, json!({ "schema": schema.to_string(), "ruleSet": rules }).to_string()))
+}
+
+fn right_schema() -> Answer {
+    schema(["partition_id", "seq"], json!(null))
+}
+
+/// A sink whose partition has one record of each of these schemas.
+async fn rig(ids: &[u32], registry: impl Fn(&Request) -> Answer + Send + 'static) -> Rig {
+    let mut rig = Rig::new("contexts", 1).await;
+    rig.kafka_lines = section(&serve(None, registry));
+    let all = ids.iter().zip(0..).flat_map(|(id, seq)| records(*id, 0, seq..seq + 1));
+    rig.kafka.produce(&rig.topic, Vec::from_iter(all)).await;
+    rig.add_produced(ids.len() as i64);
+    rig
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn records_are_read_with_the_schema_of_their_own_context() {
+    let rig = rig(&[1, 1, 1], |request| match request.get("subject") {
+        subject if subject.starts_with("contexts") && subject.ends_with("-value") => right_schema(),
+        _ => schema(["seq", "partition_id"], json!(null)),
+    })
+    .await;
+    rig.run_until_end().await;
+    rig.each_once().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn encrypted_fields_are_only_stored_when_their_rule_is_ignored() {
+    let rules = json!({ "domainRules": [{ "name": "pii", "type": "ENCRYPT", "tags": ["PII"] }] });
+    let mut rig = rig(&[1, 1], move |_| schema(["partition_id", "seq"], rules.clone())).await;
+    let (code, lines) = rig.command(&["run", "--until-end"]).run(PATIENCE).await;
+    assert!(code == 4 && lines.iter().any(|line| line.text.contains("(ENCRYPT)")), "{code}: {lines:#?}");
+    assert_eq!(rig.schema.count(&rig.topic).await, 0);
+    rig.kafka_lines += "ignore_rules = [\"pii\"]\n";
+    rig.run_until_end().await;
+    rig.each_once().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_partition_stops_at_a_hidden_id_and_resumes_by_itself_when_the_registry_has_it() {
+    let is_there = Arc::new(AtomicBool::new(false));
+    let has_it = Arc::clone(&is_there);
+    let rig = rig(&[1, 2, 1], move |request| match &*request.route {
+        "GET /subjects" => Some((200, "[\"a\"]".to_owned())),
+        "GET /schemas/ids/1" => right_schema(),
+        "GET /schemas/ids/2" if has_it.load(Ordering::Relaxed) => right_schema(),
+        _ => Some((403, r#"{"error_code":403}"#.to_owned())),
+    })
+    .await;
+    let process = rig.run();
+    let state = || rig.schema.texts("SELECT coalesce(state, '') FROM kafka_offsets");
+    eventually_within(PATIENCE, state, |states| *states == ["stopped"]).await;
+    assert_eq!(rig.schema.count(&rig.topic).await, 1, "the record before it is written");
+    is_there.store(true, Ordering::Relaxed);
+    rig.all_once().await;
+    eventually_within(PATIENCE, state, |states| *states == ["running"]).await;
+    assert_eq!(process.text().matches("stopped: unknown_schema").count(), 1, "{}", process.text());
+}
