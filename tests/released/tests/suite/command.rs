@@ -25,8 +25,17 @@ pub(crate) fn compare(name: &str, now: &BTreeSet<String>) {
     } else {
         assert!(!listed.is_empty(), "{} is not there", path.display());
     }
-    let lost: Vec<&String> = listed.difference(now).collect();
+    let now: BTreeSet<String> = now.iter().map(|line| without_value_name(name, line)).collect();
+    let lost = Vec::from_iter(listed.iter().filter(|line| !now.contains(&without_value_name(name, line))));
     assert!(lost.is_empty(), "{name}: released, and not there any more: {lost:#?}");
+}
+
+/// Scripts depend on an option taking a value, but not on the name that the help gives that value.
+fn without_value_name(list: &str, line: &str) -> String {
+    match (list, line.split_once('<'), line.rsplit_once('>')) {
+        ("options", Some((before, _)), Some((_, after))) => format!("{before}<>{after}"),
+        _ => line.to_owned(),
+    }
 }
 
 /// Arguments and options of a command and of those below it, from their help.
