@@ -65,8 +65,12 @@ pub fn guid_header(number: u32) -> Vec<u8> {
 fn answer(behind: &str, mood: Mood, request: &Request) -> Answer {
     let path = request.route.strip_prefix("GET ")?;
     let path = match path.strip_prefix("/schemas/guids/") {
-        Some(guid) => {
+        Some(rest) => {
+            let (guid, below) = rest.split_once('/').unwrap_or((rest, ""));
             let number = i32::try_from(Uuid::parse_str(guid).ok()?.as_u128() ^ GUIDS).unwrap_or(i32::MAX);
+            if below == "ids" {
+                return Some((200, format!(r#"[{{"context":".","id":{number}}}]"#)));
+            }
             format!("/schemas/ids/{number}")
         }
         None => path.to_owned(),
