@@ -61,11 +61,15 @@ pub(crate) enum Verb {
     ///
     /// The output is TOML. It includes defaults and environment overrides, shows where each value comes from,
     /// and hides secrets.
-    #[command(after_help = examples(&["config"]))]
+    #[command(after_help = examples(&["config", "config --schema"]))]
     Config {
         /// Print the effective configuration. This is the default
         #[arg(long)]
         resolved: bool,
+
+        /// Print the JSON Schema of the configuration file instead. No configuration file is needed
+        #[arg(long, conflicts_with = "resolved")]
+        schema: bool,
     },
 
     /// Check the connections, permissions, tables and mappings
@@ -516,6 +520,7 @@ mod tests {
             "oncesink check --json",
             "oncesink config",
             "oncesink config --resolved",
+            "oncesink config --schema",
             "oncesink config --resolved --json",
             "oncesink demo",
             "oncesink demo --orders 3000 --kills 5",

@@ -21,6 +21,7 @@ mod json_file;
 mod logging;
 mod operated;
 mod operated_kafka;
+mod options;
 mod output;
 pub use operated::Operated;
 mod http;
@@ -100,6 +101,9 @@ impl Command {
         if let Verb::Completions { shell } = verb {
             return verbs::completions::run(shell, Output { json });
         }
+        if let Verb::Config { schema: true, .. } = verb {
+            return verbs::config::schema(Output { json });
+        }
         if let Verb::Demo(demo) = &verb {
             return demo::run(demo, Output { json });
         }
@@ -125,7 +129,7 @@ impl Command {
         let config = Config::parse(&text, &name, &environment, &known)?;
         self.registry.check(&config)?;
         oncesink::command_hints::name_implied_sinks(place::implied_sinks(&config));
-        if let Verb::Config { resolved: _ } = verb {
+        if let Verb::Config { .. } = verb {
             let mut resolved = Resolved::parse(&text, &name, &environment, &known)?;
             for sink in &config.sinks {
                 if let Some(remark) = self.registry.of(sink)?.left_open(sink, &environment) {

@@ -1,4 +1,4 @@
-//! `config --resolved`: what is in force, and where each value came from. Contacts nobody.
+//! `config`: prints the effective configuration, or the JSON Schema of the configuration file.
 
 use oncesink::config::{Resolved, ResolvedKey};
 use serde::Serialize;
@@ -23,5 +23,11 @@ impl<'r> Key<'r> {
 pub(crate) fn run(resolved: &Resolved, output: Output) -> Result<Exit, Failed> {
     let keys: Vec<Key<'_>> = resolved.keys().iter().map(Key::of).collect();
     output.print(&keys, &resolved.toml())?;
+    Ok(Exit::Done)
+}
+
+pub(crate) fn schema(output: Output) -> Result<Exit, Failed> {
+    let schema = crate::options::schema::schema()?;
+    output.print(&schema, &format!("{schema:#}"))?;
     Ok(Exit::Done)
 }

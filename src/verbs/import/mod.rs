@@ -28,6 +28,7 @@ use self::draft::Draft;
 use self::settings::Settings;
 use crate::arguments::Import;
 use crate::exit::{Exit, Failed};
+use crate::options::schema;
 use crate::output::Output;
 use crate::registry::Registry;
 use crate::terminal::Terminal;
@@ -46,14 +47,17 @@ pub(crate) fn run(import: &Import, path: &Path, registry: &Registry, output: Out
         settings.inherit(read::file(worker)?);
     }
     let text = translate(&mut settings, import.brokers.as_deref(), registry)?;
-    create(path, &text)?;
+    create(path, &format!("{}{text}", schema::DIRECTIVE))?;
+    let schema =
+        schema::write_beside(path).map(|schema| format!("wrote {} for your editor\n", schema.display()));
+    let schema = schema.unwrap_or_default();
     let verdicts = settings.verdicts();
     let rows: Vec<_> = verdicts
         .iter()
         .map(|one| vec![one.setting.clone(), one.verdict.to_owned(), one.says.clone()])
         .collect();
     let (file, migrate, check) = (path.display().to_string(), command("migrate"), command("check"));
-    let next = format!("wrote {file}\nnext: {migrate}\nthen: stop the connector\nthen: {check}");
+    let next = format!("wrote {file}\n{schema}next: {migrate}\nthen: stop the connector\nthen: {check}");
     let lines = Terminal::stdout().table(&rows) + &next;
     output.print(&json!({ "file": file, "settings": verdicts }), &lines)?;
     Ok(Exit::Done)

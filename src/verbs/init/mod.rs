@@ -18,6 +18,7 @@ use self::files::NewFiles;
 use self::target::{PASSWORD, Target};
 use self::topics::Topic;
 use crate::exit::{Exit, Failed};
+use crate::options::schema;
 use crate::output::Output;
 use crate::terminal::Terminal;
 
@@ -74,11 +75,12 @@ pub(crate) fn run(init: &Init, path: &Path, known: &Known<'_>, output: Output) -
     topics.iter_mut().try_for_each(|topic| rehearse(&config.sinks[0], topic))?;
     let sql: Vec<&str> = topics.iter().map(|topic| topic.proposal.sql.as_str()).collect();
     let mut files = NewFiles::default();
-    files.write(path, &configuration(init, &target.written, &topics))?;
+    files.write(path, &format!("{}{}", schema::DIRECTIVE, configuration(init, &target.written, &topics)))?;
     files.write(&sql_path, &format!("{SQL_HEAD}\n{}", sql.join("\n")))?;
     let created =
         if init.create { runtime.block_on(create::tables(&config.sinks[0], &topics))? } else { Vec::new() };
     files.keep();
+    let schema = schema::write_beside(path);
 
     let next = next_steps(init, &target, &sql_path);
     let (path, sql_path) = (path.display().to_string(), sql_path.display().to_string());
@@ -86,6 +88,7 @@ pub(crate) fn run(init: &Init, path: &Path, known: &Known<'_>, output: Output) -
     let result = json!({ "config": path, "tables": sql_path, "topics": told, "left_out": lines, "created": created, "next": next });
     lines.extend(topics.iter().map(Topic::text));
     lines.push(format!("wrote {path} and {sql_path}"));
+    lines.extend(schema.map(|schema| format!("wrote {} for your editor", schema.display())));
     lines.extend(created);
     lines.push(format!("next: {}", next.join("\nthen: ")));
     output.print(&result, &Terminal::stdout().wrap(&lines.join("\n")))?;
