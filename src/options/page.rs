@@ -27,7 +27,7 @@ fn option(option: &Description) -> Vec<String> {
     let (example, needed) = lines.split_first().expect("every option has an example");
     let needed = if needed.is_empty() { String::new() } else { format!(", with {}", needed.join(" and ")) };
     let facts = [
-        format!("- Type: {}{range}", alternatives(&option.types)),
+        format!("- Type: {}", alternatives(&option.types).replace("integer", &format!("integer{range}"))),
         format!("- Default: {default}"),
         format!("- Example: {example}{needed}"),
     ];

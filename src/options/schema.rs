@@ -23,7 +23,7 @@ pub(crate) fn schema() -> Result<Value, Failed> {
     let mut sections = options.sections.iter();
     let mut root = sections.next().map_or_else(|| json!({}), section);
     root["definitions"] = sections.map(|one| (anchor(&one.title), section(one))).collect();
-    root["definitions"]["sinks"]["allOf"] = json!([bundled_connectors(&options)]);
+    root["definitions"]["sink-options"]["allOf"] = json!([bundled_connectors(&options)]);
     root["$schema"] = json!("http://json-schema.org/draft-07/schema#");
     root["title"] = json!("oncesink configuration");
     root.sort_all_objects();
@@ -85,7 +85,7 @@ fn bundled_connectors(options: &Options) -> Value {
     };
     let kinds: Vec<_> = of("Targets").filter(|option| option.name == "kind").flat_map(words).collect();
     let names: Vec<_> = of("Targets").map(|option| &option.name).collect();
-    let mut properties = constraints("Sinks");
+    let mut properties = constraints("Sink options");
     let target = json!({ "propertyNames": { "enum": names }, "properties": constraints("Targets") });
     properties.insert("target".to_owned(), target);
     json!({

@@ -13,15 +13,15 @@ const REGENERATE: &str = "ONCESINK_WRITE_MANUAL=1 cargo test -p oncesink-cli --l
 /// The title of each section, and its place in a configuration file.
 const PLACES: [(&str, &str); 13] = [
     ("Top level", ""),
-    ("Kafka", "kafka"),
+    ("Kafka clients", "kafka"),
     ("Schema registry", "schema_registry"),
-    ("HTTP", "http"),
-    ("Sinks", "sinks.example"),
+    ("HTTP server", "http"),
+    ("Sink options", "sinks.example"),
     ("Batches", "sinks.example.batch"),
     ("Targets", "sinks.example.target"),
     ("Table mappings", "sinks.example.table"),
-    ("Columns", "sinks.example.table.columns.c"),
-    ("Relays", "relays.outbox"),
+    ("Column options", "sinks.example.table.columns.c"),
+    ("Relay options", "relays.outbox"),
     ("Relay sources", "relays.outbox.source"),
     ("Relay batches", "relays.outbox.batch"),
     ("Outbox columns", "relays.outbox.columns"),
@@ -176,6 +176,22 @@ fn setting_an_option_to_its_default_changes_nothing() {
     }
 }
 
+/// The error for an unknown option lists the options that the code accepts. The other sections are read by
+/// librdkafka or by a connector.
+#[test]
+fn the_sections_of_the_engine_have_exactly_the_described_options() {
+    let options = options();
+    let is_listed =
+        |place: &str| place != "kafka" && !place.contains(".table") && !place.ends_with(".target");
+    for (title, place) in PLACES.into_iter().filter(|(_, place)| is_listed(place)) {
+        let error = load(place, "zzzzzzzzzzzz = 1").unwrap_err();
+        let (_, list) = error.split_once("expected one of: ").expect(&error);
+        let accepted: BTreeSet<&str> = list.trim().split(", ").collect();
+        let described = options.section(title).unwrap().options.iter().map(|option| option.name.as_str());
+        assert_eq!(described.collect::<BTreeSet<_>>(), accepted, "[{place}]");
+    }
+}
+
 /// The error for an unknown name lists the names that the code accepts.
 #[test]
 fn table_mappings_have_exactly_the_described_options_and_values() {
@@ -186,7 +202,7 @@ fn table_mappings_have_exactly_the_described_options_and_values() {
         let (_, list) = error.split_once("expected").expect(&error);
         list.split(['`', '"']).skip(1).step_by(2).map(str::to_owned).collect()
     };
-    for (title, mapping) in [("Table mappings", "{_}"), ("Columns", r#"{"columns":{"c":{_}}}"#)] {
+    for (title, mapping) in [("Table mappings", "{_}"), ("Column options", r#"{"columns":{"c":{_}}}"#)] {
         let described = &options.section(title).unwrap().options;
         let names: BTreeSet<String> = described.iter().map(|option| option.name.clone()).collect();
         assert_eq!(names, accepted(&mapping.replace('_', r#""?":1"#)));
@@ -204,7 +220,7 @@ fn the_schema_is_written_beside_a_configuration_but_never_replaces_a_file() {
     let path = schema::write_beside(&config).unwrap();
     assert_eq!(path, folder.path().join(schema::DIRECTIVE.trim().strip_prefix("#:schema ./").unwrap()));
     let written: serde_json::Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
-    assert_eq!(written["definitions"]["sinks"]["properties"]["writers"]["maximum"], 64);
+    assert_eq!(written["definitions"]["sink-options"]["properties"]["writers"]["maximum"], 64);
     std::fs::write(&path, "mine").unwrap();
     assert_eq!(schema::write_beside(&config), None);
     assert_eq!(std::fs::read_to_string(&path).unwrap(), "mine");
