@@ -60,7 +60,8 @@ impl Database for Postgres {
     }
 
     async fn holds_rows(tx: &mut Tx, table: &Table) -> Result<bool, SinkError> {
-        let look = format!("SELECT EXISTS (SELECT FROM {})", table.sql());
+        // Citus rejects an empty select list.
+        let look = format!("SELECT EXISTS (SELECT 1 FROM {})", table.sql());
         let held = sqlx::query_scalar(&look).persistent(false).fetch_one(tx.sql()).await;
         Ok(held.map_err(Failure::from)?)
     }

@@ -4,12 +4,14 @@
 //! out of step, so the failure says that the session is gone and the framework drops the transaction with its connection. A future dropped in mid-COPY is
 //! the same case.
 
+use std::sync::atomic::Ordering;
+
 use oncesink_engine::{Batch, Class, Failure, SinkError, Written};
 use oncesink_sql::plan::{self, RecordAt, Table as _};
 use sqlx::encode::IsNull;
 use sqlx::error::{BoxDynError, DatabaseError};
 use sqlx::postgres::types::Oid;
-use sqlx::postgres::{PgArgumentBuffer, PgDatabaseError, PgTypeInfo, Postgres};
+use sqlx::postgres::{PgArgumentBuffer, PgDatabaseError, PgRow, PgTypeInfo, Postgres};
 use sqlx::{Encode, Executor, Row, Type};
 
 use crate::catalog::{self, FINGERPRINTS, Present, Table};
@@ -23,6 +25,9 @@ const SEND_BYTES: usize = 256 * 1024;
 /// What a COPY answers when its bytes are not those of the column's type: invalid_binary_representation, bad_copy_file_format, protocol_violation ("insufficient
 /// data left in message") and an internal error (jsonb's version byte). Our bytes are right for the type that we know, so it must be another by now.
 const BINARY_MISMATCH: [&str; 4] = ["22P03", "22P04", "08P01", "XX000"];
+
+/// The SQLSTATE feature_not_supported.
+const NOT_SUPPORTED: &str = "0A000";
 
 /// Sends a batch's statements.
 ///
@@ -93,7 +98,16 @@ pub(crate) fn query(
     bound: &Bound,
     is_pooled: bool,
 ) -> sqlx::query::Query<'_, Postgres, sqlx::postgres::PgArguments> {
-    let Bound { sql, parameters, bytes, prepared } = bound;
+    query_with_text(&bound.sql, bound, is_pooled)
+}
+
+/// Binds the parameters of `bound` to another statement.
+fn query_with_text<'q>(
+    sql: &'q str,
+    bound: &'q Bound,
+    is_pooled: bool,
+) -> sqlx::query::Query<'q, Postgres, sqlx::postgres::PgArguments> {
+    let Bound { parameters, bytes, prepared, .. } = bound;
     let mut query = sqlx::query(sql).persistent(*prepared == Prepared::Named && !is_pooled);
     for Parameter { oid, value } in parameters {
         let bytes = value.clone().and_then(|range| bytes.get(range));
@@ -125,10 +139,7 @@ async fn probe(
     ask: &Bound,
     sources: &[Vec<RecordAt>],
 ) -> Result<(), SinkError> {
-    let rows = query(ask, tx.is_pooled())
-        .fetch_all(tx.sql())
-        .await
-        .map_err(|error| failed("SELECT FROM", table, error))?;
+    let rows = find_and_lock(tx, batch, table, ask).await?;
     let mut found = vec![false; sources.len()];
     for row in rows {
         let place: i64 = row.try_get(0)?;
@@ -141,6 +152,42 @@ async fn probe(
         bad if bad.is_empty() => Ok(()),
         bad => Err(SinkError::Bad(bad)),
     }
+}
+
+/// Runs a probe and locks the rows that it finds, unless the table does not support that.
+///
+/// TimescaleDB and Citus reject `FOR UPDATE`. Without the lock, another transaction can delete a row between
+/// the probe and our UPDATE, which leaves the table as if the UPDATE had come first.
+async fn find_and_lock(
+    tx: &mut Tx,
+    batch: &Batch,
+    table: &Table,
+    ask: &Bound,
+) -> Result<Vec<PgRow>, SinkError> {
+    let failed = |error| failed("SELECT FROM", table, error);
+    if !table.rejects_row_locks.load(Ordering::Relaxed) {
+        // A savepoint costs round trips, so only a batch that has failed before gets one.
+        let may_fall_back = batch.is_suspected();
+        if may_fall_back {
+            plain(tx, table, "SAVEPOINT oncesink_probe").await?;
+        }
+        let locking = format!("{} FOR UPDATE OF t", ask.sql);
+        let found = query_with_text(&locking, ask, tx.is_pooled()).fetch_all(tx.sql()).await;
+        let is_unsupported = |error: &sqlx::Error| {
+            error.as_database_error().and_then(DatabaseError::code).as_deref() == Some(NOT_SUPPORTED)
+        };
+        if !may_fall_back || !found.as_ref().is_err_and(is_unsupported) {
+            let rows = found.map_err(failed)?;
+            if may_fall_back {
+                plain(tx, table, "RELEASE SAVEPOINT oncesink_probe").await?;
+            }
+            return Ok(rows);
+        }
+        plain(tx, table, "ROLLBACK TO SAVEPOINT oncesink_probe; RELEASE SAVEPOINT oncesink_probe").await?;
+    }
+    let rows = query(ask, tx.is_pooled()).fetch_all(tx.sql()).await.map_err(failed)?;
+    table.rejects_row_locks.store(true, Ordering::Relaxed);
+    Ok(rows)
 }
 
 async fn copy(tx: &mut Tx, table: &Table, sql: &str, bytes: &[u8]) -> Result<(), SinkError> {
@@ -224,7 +271,8 @@ pub(crate) fn failed(doing: &str, table: &Table, error: sqlx::Error) -> SinkErro
 /// What the server says would help, where it refuses for how a table is set up and not for a record: then it quotes none.
 fn advice(error: &PgDatabaseError) -> Option<String> {
     let of_table = ["55", "0A"].iter().any(|class| error.code().starts_with(class));
-    error.hint().filter(|_| of_table).map(|hint| format!(". {hint}"))
+    let is_raised = error.routine() == Some("exec_stmt_raise");
+    error.hint().filter(|_| of_table && !is_raised).map(|hint| format!(". {hint}"))
 }
 
 fn concerned(error: &PgDatabaseError) -> String {

@@ -157,7 +157,15 @@ impl<D: Database, C> TableSink<D, C> {
     /// # Errors
     /// All bad records of the batch.
     pub fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
-        Ok(Encoded::new(self.plan(batch)?))
+        let encoded = Encoded::new(self.plan(batch)?);
+        // Only a single suspected record is ever compared with another one.
+        if !batch.is_suspected() || batch.len() != 1 {
+            return Ok(encoded);
+        }
+        let targets = self.mappings.encode(batch)?.targets;
+        let statements =
+            targets.iter().flat_map(|(target, changes)| changes.kinds().map(|kind| (*target, kind)));
+        Ok(encoded.with_statements(statements.collect()))
     }
 
     /// No record is bad while a table can still be made to fit it.

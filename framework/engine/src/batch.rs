@@ -255,12 +255,26 @@ impl SliceBuilder {
 
 /// What a sink made of a batch before the transaction began: wire bytes, bind arrays, whatever it likes.
 #[derive(Default)]
-pub struct Encoded(Option<Box<dyn Any + Send + Sync>>);
+pub struct Encoded {
+    value: Option<Box<dyn Any + Send + Sync>>,
+    statements: Option<Vec<StatementId>>,
+}
+
+/// Identifies one of a sink's statements by the number of its target and by what it does there.
+pub(crate) type StatementId = (usize, &'static str);
 
 impl Encoded {
     /// Keeps what `encode` made for `write`.
     pub fn new<T: Any + Send + Sync>(value: T) -> Self {
-        Self(Some(Box::new(value)))
+        Self { value: Some(Box::new(value)), statements: None }
+    }
+
+    /// Names the statements that write the batch, each by the number of its target and by what it does there.
+    /// A failing record is compared only with records that use the same statements.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_statements(self, statements: Vec<(usize, &'static str)>) -> Self {
+        Self { statements: Some(statements), ..self }
     }
 }
 
@@ -342,12 +356,17 @@ impl Batch {
 
     /// What [`crate::Sink::encode`] made of this batch, when it is of this type.
     pub fn encoded<T: Any>(&self) -> Option<&T> {
-        self.encoded.0.as_ref()?.downcast_ref()
+        self.encoded.value.as_ref()?.downcast_ref()
     }
 
     /// Keeps what the sink encoded.
     pub fn set_encoded(&mut self, encoded: Encoded) {
         self.encoded = encoded;
+    }
+
+    /// Returns the statements that write this batch, if the sink named them when it encoded it.
+    pub(crate) fn statements(&self) -> Option<&[StatementId]> {
+        self.encoded.statements.as_deref()
     }
 }
 

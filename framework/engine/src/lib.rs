@@ -28,6 +28,9 @@ mod error;
 #[doc(hidden)]
 pub use error::FailureCause;
 pub use error::{BadRecord, Class, CommitFailure, DataError, Failure, Reason, SinkError};
+mod suspicion;
+#[doc(hidden)]
+pub use suspicion::Suspicion;
 mod dead_letter;
 pub use dead_letter::DeadLetter;
 mod answers;

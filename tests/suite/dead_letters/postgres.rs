@@ -69,7 +69,7 @@ fn told(process: &Process) -> (usize, usize) {
     let text = process.text();
     let lines = text.lines().filter(|line| line.contains(" dead-lettered: ")).count();
     let more = text.lines().filter_map(|line| {
-        let (before, _) = line.split_once(" more bad records were set aside")?;
+        let (before, _) = line.split_once(" more bad records were skipped or dead-lettered")?;
         before.rsplit(|c: char| !c.is_ascii_digit()).next()?.parse::<usize>().ok()
     });
     (lines, more.sum())

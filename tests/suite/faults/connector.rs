@@ -166,7 +166,7 @@ async fn one_whose_books_do_not_balance_is_ended_and_named() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_that_calls_records_bad_that_it_was_not_given_is_ended_and_named() {
-    fatal("invents", Vice::InventsBadRecords, "not given").await;
+    fatal("invents", Vice::InventsBadRecords, "not in its batch").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -101,7 +101,7 @@ async fn c069_the_three_failures_of_commit_are_told_apart_and_a_retry_is_identic
     rig.produce(200).await;
     let stopped = process.wait_for_line(|line| line.text.contains("stopped: "), PATIENCE).await;
     assert!(
-        stopped.text.contains("@700 stopped: ") && stopped.text.contains("unique key that exists"),
+        stopped.text.contains("@700 stopped: ") && stopped.text.contains("duplicate value for a unique key"),
         "{}",
         stopped.text
     );

@@ -1,9 +1,10 @@
-//! From an error of the server to what is to be done, by its number first and its SQLSTATE where the number says nothing.
+//! Classifies the errors of MySQL and MariaDB by their number, or by their SQLSTATE if the number is unknown.
 //!
-//! Invariant: a message never quotes a record. The server's words about data do ("Duplicate entry '5' for key", "Incorrect integer value: 'x'"): for these the
-//! text is ours, from number, table, column and constraint; of words that we do not know, only what stands before the first quote is kept.
+//! Invariant: a message never quotes a record. The server's messages about data do ("Duplicate entry '5' for
+//! key"), so we write our own from the number, table, column and constraint. An unknown message is cut at its
+//! first quote, and is replaced as a whole when the error comes from writing records.
 
-use oncesink_engine::{Class, DataError, Failure, Reason};
+use oncesink_engine::{Class, DataError, Failure, Reason, Suspicion};
 use sqlx::error::DatabaseError;
 use sqlx::mysql::MySqlDatabaseError;
 
@@ -26,7 +27,7 @@ pub(super) fn of_reference(error: &sqlx::Error) -> Failure {
             Some(error) => answered(error),
             None => match error.try_downcast_ref::<Hidden>() {
                 Some(hidden) => hidden.failure(),
-                None => Failure::new(Class::Transient, "an error of another driver"),
+                None => Failure::new(Class::Transient, "an error from another database driver"),
             },
         },
         // What cannot be bound is data, and its words may tell it.
@@ -51,7 +52,7 @@ fn answered(error: &MySqlDatabaseError) -> Failure {
 }
 
 pub(super) fn judged(number: u16, state: &str, words: &str) -> Failure {
-    let class = class(number, state, words);
+    let (class, suspicion) = class(number, state, words);
     let place = Place::of(words);
     let told = match condition(number, state) {
         Some(condition) => place.describe(condition),
@@ -68,7 +69,12 @@ pub(super) fn judged(number: u16, state: &str, words: &str) -> Failure {
         let column = column.or(constraint);
         failure.data = Some(Box::new(DataError { reason: reason(number, state), table, column }));
     }
-    failure
+    let Some(suspicion) = suspicion else { return failure };
+    let may_quote = condition(number, state).is_none() && !is_known(number);
+    let redacted = may_quote.then(|| {
+        format!("the server rejected the statement with error {number} (its message may quote a value, so it is not shown)")
+    });
+    failure.suspecting(suspicion, &number.to_string(), redacted)
 }
 
 /// Whether the server closes the connection behind this answer.
@@ -85,12 +91,19 @@ fn is_raised(number: u16, state: &str) -> bool {
     number == 1644 || state.starts_with("45")
 }
 
-/// What is to be done.
-fn class(number: u16, state: &str, words: &str) -> Class {
+/// Returns the class of an error, and what a record may have to do with it if its cause is not known.
+fn class(number: u16, state: &str, words: &str) -> (Class, Option<Suspicion>) {
     if is_raised(number, state) {
-        return Class::BadRecord;
+        return (Class::BadRecord, None);
     }
-    match number {
+    let unexplained = |class| (class, Some(Suspicion::Unexplained));
+    let class = match number {
+        // The table has no partition for the row.
+        1526 | 1591 => return (Class::SickObject, Some(Suspicion::MissingObject)),
+        // The server is out of memory or locks, which may depend on the size of the batch.
+        1037 | 1038 | 1041 | 1206 => return unexplained(Class::Transient),
+        // A function rejects its arguments.
+        1210 => return unexplained(Class::StaleCatalog),
         // Deadlock, a snapshot overtaken, rolled back within XA: the transaction is gone. Too many of something, shutting down, killed: it may be gone.
         1213
         | 1020
@@ -98,10 +111,7 @@ fn class(number: u16, state: &str, words: &str) -> Class {
         | 1614
         | 1402
         | 1021
-        | 1037
-        | 1038
         | 1040
-        | 1041
         | 1042
         | 1043
         | 1047
@@ -112,7 +122,6 @@ fn class(number: u16, state: &str, words: &str) -> Class {
         | 1180
         | 1184
         | 1203
-        | 1206
         | 1226
         | 1637
         | 1927
@@ -138,11 +147,10 @@ fn class(number: u16, state: &str, words: &str) -> Class {
         | 1370
         | 1467
         | 1812
-        | 1815
         | 1932 => Class::SickObject,
         // Tables and columns are not what the statement was written for.
-        1051 | 1054 | 1060 | 1061 | 1064 | 1066 | 1091 | 1109 | 1136 | 1146 | 1149 | 1210 | 1243 | 1288
-        | 1305 | 1347 | 1356 | 1412 | 1415 | 1442 | 1471 | 1615 => Class::StaleCatalog,
+        1051 | 1054 | 1060 | 1061 | 1064 | 1066 | 1091 | 1109 | 1136 | 1146 | 1149 | 1243 | 1288 | 1305
+        | 1347 | 1356 | 1412 | 1415 | 1442 | 1471 | 1615 => Class::StaleCatalog,
         // What this server has not got, in a statement or behind it, it will not have when it is asked again.
         1045
         | 1049
@@ -169,11 +177,12 @@ fn class(number: u16, state: &str, words: &str) -> Class {
             "70" => Class::Timeout,
             "21" | "22" | "23" => Class::BadRecord,
             "28" | "3D" | "XA" => Class::Fatal,
-            "42" => Class::StaleCatalog,
-            // HY000 may be anything. The statement's table runs alone from here on, and no record is blamed.
-            _ => Class::SickObject,
+            "42" => return unexplained(Class::StaleCatalog),
+            // HY000 can mean anything.
+            _ => return unexplained(Class::SickObject),
         },
-    }
+    };
+    (class, None)
 }
 
 /// Numbers that say of data that it does not fit; their states differ between the servers.
@@ -205,7 +214,6 @@ pub(super) fn is_data(number: u16) -> bool {
             | 1451
             | 1452
             | 1525
-            | 1526
             | 1557
             | 1586
             | 1690
@@ -249,39 +257,37 @@ fn condition(number: u16, state: &str) -> Option<&'static str> {
         return Some(RAISED);
     }
     Some(match number {
-        1062 | 1169 | 1586 => "unique key that exists already",
+        1062 | 1169 | 1586 => "duplicate value for a unique key",
         1048 => "null in a NOT NULL column",
         1364 => "no value for a column without a default",
-        1216 | 1452 => "foreign key without its row",
-        1217 | 1451 | 1557 => "a row that others refer to",
+        1216 | 1452 => "foreign key refers to a row that does not exist",
+        1217 | 1451 | 1557 => "other rows still refer to the row",
         1264 | 1690 | 1416 => "number out of range",
-        1265 => "value that the column would cut",
-        1292 | 1411 => "not a value of the expected form",
+        1265 => "the column would truncate the value",
+        1292 | 1411 => "value in an invalid format",
         1441 => "time out of range",
         1267 | 1270 | 1271 | 3854 | 3988 => {
-            "a text that cannot be compared with the column, as one with a character that the column does not have"
+            "text that cannot be compared with the column, for example because its character set lacks a character"
         }
         1365 => "division by zero",
-        1366 | 1367 => "value that the column does not hold",
+        1366 | 1367 => "invalid value for the column",
         1406 => "value too long for the column",
-        1153 | 1301 => "more in one statement or value than max_allowed_packet lets through",
+        1153 | 1301 => "the statement or a value is larger than max_allowed_packet",
         1118 => "row too large",
-        1526 | 1748 => "no partition of the table for the row",
-        3140..=3158 | 4036..=4039 => "no valid JSON",
+        1526 | 1591 => "the table has no partition for the row, so one must be added",
+        1748 => "the row does not belong to the partitions that the statement names",
+        3140..=3158 | 4036..=4039 => "invalid JSON",
         3819 | 4025 => "check constraint violated",
-        3903..=3908 => "a document with values that an index over it does not take",
-        1064 | 1149 => {
-            "a statement that the server does not understand (its words are in the server's log only, since they quote the statement)"
-        }
-        _ if is_data(number) || matches!(state.get(..2), Some("21" | "22")) => "data that the server refuses",
+        3903..=3908 => "a JSON document with values that an index on it rejects",
+        1064 | 1149 => "syntax error (the server's message quotes the statement, so it is not shown)",
+        _ if is_data(number) || matches!(state.get(..2), Some("21" | "22")) => "the server rejects the data",
         _ if state.starts_with("23") => "integrity constraint violated",
         _ => return None,
     })
 }
 
 /// Instead of the words of whoever raised it.
-const RAISED: &str =
-    "raised by a trigger or a procedure (its words are not kept, since they may quote the row)";
+const RAISED: &str = "raised by a trigger or a procedure (the message may quote the row, so it is not shown)";
 
 /// Numbers whose words name objects, settings and accounts, and no values.
 fn is_known(number: u16) -> bool {
@@ -299,18 +305,18 @@ fn is_known(number: u16) -> bool {
 fn remedy(number: u16) -> &'static str {
     match number {
         1399 | 1400 => {
-            ". Inside of our transaction no statement may end it: no COMMIT, no ROLLBACK, no DDL, nor a procedure that does so; and nothing runs on after a \
-             deadlock that was swallowed"
+            ". A statement must not end the sink's transaction with COMMIT, ROLLBACK or DDL, not even in a \
+             procedure, and a connector must not continue after a deadlock"
         }
         4091 => {
-            ". Statements of a connector run inside XA, where MySQL has no temporary tables, nor in a procedure: write into a permanent one, or let an \
-             administrator SET GLOBAL xa_detach_on_prepare = OFF"
+            ". A connector's statements run in an XA transaction, where MySQL allows no temporary tables, not \
+             even in a procedure. Use a permanent table, or ask an administrator to SET GLOBAL xa_detach_on_prepare = OFF"
         }
         1820 | 1862 => ". Give the account a new password: ALTER USER .. IDENTIFIED BY ..",
         3118 | 3955 => ". Unlock it: ALTER USER .. ACCOUNT UNLOCK",
-        1114 | 1021 => ". Make room on the server's disk, or raise what limits the table's space",
+        1114 | 1021 => ". Make room on the server's disk, or raise the limit on the table's size",
         1153 | 1301 => ". Raise max_allowed_packet of the server",
-        1142 | 1143 | 1370 | 1044 => ". GRANT what is lacking to the account",
+        1142 | 1143 | 1370 | 1044 => ". GRANT the missing privilege to the account",
         1040 | 1203 | 1226 => {
             ". Raise max_connections of the server or the account's limit, or run fewer writers"
         }

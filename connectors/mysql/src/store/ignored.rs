@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use std::error::Error;
 use std::fmt;
 
-use oncesink_engine::{Class, DataError, Failure, Reason};
+use oncesink_engine::{Class, DataError, Failure, Reason, Suspicion};
 use sqlx::error::{DatabaseError, ErrorKind};
 use sqlx::{Executor, MySqlConnection, Row};
 
@@ -57,19 +57,20 @@ pub(super) async fn look(connection: &mut MySqlConnection) -> Result<(), sqlx::E
     }
     let message = "a statement with IGNORE raised more warnings than the server keeps".to_owned();
     let data = DataError { reason: Reason::ServerData, table: None, column: None };
-    Err(sqlx::Error::Database(Box::new(Hidden { message, data })))
+    Err(sqlx::Error::Database(Box::new(Hidden { message, data, lacks_partition: false })))
 }
 
 fn hidden(number: u16, words: &str) -> Option<Hidden> {
-    // No row because of a view's condition, or of the table's partitions, is not among the errors of data elsewhere.
-    let is_lost = classify::is_data(number) || matches!(number, 1369 | 1591);
+    // A row is also lost if it fails a view's condition or if its table has no partition for it.
+    let is_lost = classify::is_data(number) || matches!(number, 1369 | 1526 | 1591);
     if !is_lost || matches!(number, 1062 | 1169 | 1586) {
         return None;
     }
+    let lacks_partition = matches!(number, 1526 | 1591);
     let failure = classify::judged(number, "", words);
     let message = format!("IGNORE would have hidden this: {}", failure.message);
     let data = DataError { reason: Reason::ServerData, table: None, column: None };
-    Some(Hidden { message, data: failure.data.map_or(data, |data| *data) })
+    Some(Hidden { message, data: failure.data.map_or(data, |data| *data), lacks_partition })
 }
 
 /// A warning as the error that it would have been. Its text is ours: the server's words quote values.
@@ -77,13 +78,18 @@ fn hidden(number: u16, words: &str) -> Option<Hidden> {
 pub(super) struct Hidden {
     message: String,
     data: DataError,
+    lacks_partition: bool,
 }
 
 impl Hidden {
     pub(super) fn failure(&self) -> Failure {
         let mut failure = Failure::new(Class::BadRecord, self.message.clone());
-        failure.data = Some(Box::new(self.data.clone()));
         failure.session_alive = true;
+        if self.lacks_partition {
+            failure.class = Class::SickObject;
+            return failure.suspecting(Suspicion::MissingObject, "1526", None);
+        }
+        failure.data = Some(Box::new(self.data.clone()));
         failure
     }
 }

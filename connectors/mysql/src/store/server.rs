@@ -30,8 +30,15 @@ const MARIADB: (u32, u32) = (10, 11);
 /// Whether a version is MariaDB's.
 ///
 /// # Errors
-/// `Fatal` for a server that is too old, naming what is needed.
+/// `Fatal` for a server that is too old or only imitates MySQL.
 pub(super) fn is_mariadb(version: &str) -> Result<bool, Failure> {
+    if version.contains("TiDB") {
+        return Err(Failure::fatal(format!(
+            "the server is TiDB ({version}), which is not supported. It does not take the row locks of SELECT \
+             ... FOR UPDATE SKIP LOCKED that prevent duplicate rows. Set the target's url to a MySQL or \
+             MariaDB server"
+        )));
+    }
     let is_mariadb = version.contains("MariaDB");
     // Some put a number before it for the sake of old clients: 5.5.5-10.11.6-MariaDB.
     let own = version.strip_prefix("5.5.5-").filter(|_| is_mariadb).unwrap_or(version);
@@ -40,14 +47,14 @@ pub(super) fn is_mariadb(version: &str) -> Result<bool, Failure> {
         (Some(Ok(major)), Some(Ok(minor))) => (major, minor),
         _ => {
             return Err(Failure::fatal(format!(
-                "the server's version {version:?} is none of MySQL or MariaDB"
+                "the server's version {version:?} is not a version of MySQL or MariaDB"
             )));
         }
     };
     let (kind, oldest) = if is_mariadb { ("MariaDB", MARIADB) } else { ("MySQL", MYSQL) };
     if (major, minor) < oldest {
         return Err(Failure::fatal(format!(
-            "the server is {kind} {own}; {}.{} or newer is needed. Upgrade it, or name another in the target's url",
+            "the server is {kind} {own}; {}.{} or newer is needed. Upgrade it, or set the target's url to another server",
             oldest.0, oldest.1
         )));
     }
@@ -57,6 +64,13 @@ pub(super) fn is_mariadb(version: &str) -> Result<bool, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn tidb_is_refused_although_it_reports_a_mysql_version() {
+        let refused = is_mariadb("8.0.11-TiDB-v8.5.6").unwrap_err();
+        assert_eq!(refused.class, oncesink_engine::Class::Fatal);
+        assert!(refused.message.contains("TiDB (8.0.11-TiDB-v8.5.6), which is not supported"), "{refused}");
+    }
 
     #[test]
     fn old_servers_are_refused_by_name() {

@@ -9,6 +9,9 @@ mod kind;
 mod read;
 mod types;
 
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
 use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::{Class, Target};
 use oncesink_sql::plan::{self, Cell, Detail, NonFinite, Typed};
@@ -57,6 +60,10 @@ pub struct Table {
     pub(crate) may_lock: bool,
     /// Our role may make temporary tables.
     pub(crate) may_stage: bool,
+    /// Other tables inherit from it, as the chunks of a TimescaleDB hypertable do.
+    pub(crate) has_children: bool,
+    /// Set once the server has rejected `SELECT ... FOR UPDATE` on it, as TimescaleDB and Citus do.
+    pub(crate) rejects_row_locks: Arc<AtomicBool>,
     /// Some column is an identity that takes values only when told to.
     pub(crate) overriding: bool,
     /// The columns of each unique index that no expression, predicate or late check weakens.

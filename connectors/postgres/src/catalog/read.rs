@@ -20,7 +20,7 @@ const RELATION: &str = "
            has_any_column_privilege(c.oid, 'SELECT') AS may_select, has_any_column_privilege(c.oid, 'INSERT') AS may_insert,
            has_any_column_privilege(c.oid, 'UPDATE') AS may_update, has_table_privilege(c.oid, 'DELETE') AS may_delete,
            has_database_privilege(current_database(), 'TEMPORARY') AS may_stage, has_table_privilege(c.oid, 'INSERT, UPDATE, DELETE') AS may_lock,
-           row_security_active(c.oid) AS row_security,
+           row_security_active(c.oid) AS row_security, c.relkind = 'r' AND c.relhassubclass AS has_children,
            (WITH RECURSIVE reached (oid) AS (
                 SELECT k.confrelid FROM pg_catalog.pg_constraint k WHERE k.contype = 'f' AND k.confdeltype IN ('c', 'n', 'd') AND k.conrelid = c.oid
                 UNION
@@ -167,6 +167,7 @@ pub(crate) async fn read(
         name: relation.try_get("name")?,
         row_security: relation.try_get("row_security")?,
         cascades: relation.try_get("cascades")?,
+        has_children: relation.try_get("has_children")?,
         may_lock: relation.try_get("may_lock")?,
         may_stage: relation.try_get("may_stage")? && !tx.is_pooled(),
         ..Table::default()

@@ -23,6 +23,18 @@ impl Source {
         Statement::Bound(self.bound(sql))
     }
 
+    /// Returns a condition such as `= ANY ($1::int8[])` that holds for this source's values of one of its
+    /// `columns`.
+    pub(super) fn values_of(&self, table: &Table, columns: &[usize], column: usize) -> Option<String> {
+        let nth =
+            columns.iter().filter(|other| table.sort(**other).is_some()).position(|at| *at == column)?;
+        if self.prepared == Prepared::Named {
+            return Some(format!("= ANY (${}::{}[])", nth + 1, table.sort(column)?.sql));
+        }
+        let of_column = (nth..self.parameters.len()).step_by(table.sorts(columns).count());
+        Some(format!("IN ({})", of_column.map(|at| format!("${}", at + 1)).collect::<Vec<_>>().join(", ")))
+    }
+
     /// The same, not yet called a statement.
     pub(super) fn bound(self, sql: String) -> Bound {
         let Self { parameters, bytes, prepared, .. } = self;
@@ -37,11 +49,21 @@ pub(super) fn usual<'c>(
     chosen: Chosen<'c>,
     columns: &'c [usize],
 ) -> Box<dyn Iterator<Item = Source> + 'c> {
+    at_most(table, chosen, columns, usize::MAX)
+}
+
+/// Like [`usual`], with at most `rows` rows in each piece.
+pub(super) fn at_most<'c>(
+    table: &'c Table,
+    chosen: Chosen<'c>,
+    columns: &'c [usize],
+    rows: usize,
+) -> Box<dyn Iterator<Item = Source> + 'c> {
     let fit = columns.iter().all(|column| table.sort(*column).is_some_and(|sort| sort.array_oid != 0));
     if fit {
-        return Box::new(arrays(table, chosen, columns, UNNEST_CHUNK));
+        return Box::new(arrays(table, chosen, columns, UNNEST_CHUNK.min(rows)));
     }
-    let chunk = VALUES_ROWS_MAX.min(VALUES_PARAMETERS_MAX / columns.len().max(1)).max(1);
+    let chunk = VALUES_ROWS_MAX.min(VALUES_PARAMETERS_MAX / columns.len().max(1)).min(rows).max(1);
     Box::new(
         (0..chosen.len())
             .step_by(chunk)
@@ -57,7 +79,7 @@ pub(super) fn arrays<'c>(
     chunk: usize,
 ) -> impl Iterator<Item = Source> + 'c {
     (0..chosen.len()).step_by(chunk.max(1)).map(move |first| {
-        let rows = first..(first + chunk.max(1)).min(chosen.len());
+        let rows = first..first.saturating_add(chunk.max(1)).min(chosen.len());
         let mut parameters = Vec::with_capacity(columns.len());
         let mut bytes = Vec::new();
         for column in columns {

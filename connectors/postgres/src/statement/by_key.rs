@@ -11,6 +11,8 @@ use crate::statement::insert::into;
 
 /// Above this many rows a staging table costs less than arrays.
 const UNNEST_ROWS_MAX: usize = 1000;
+/// The number of index searches that a [`key_filter`] may cost one statement.
+const FILTER_STEPS_MAX: usize = 250_000;
 
 /// Deletes the rows with these keys; a key that has none is no error.
 pub(super) fn deletes(target: &Target<Table>, merge: &Merge, chosen: Chosen<'_>) -> Vec<Statement> {
@@ -19,28 +21,55 @@ pub(super) fn deletes(target: &Target<Table>, merge: &Merge, chosen: Chosen<'_>)
         return Vec::new();
     }
     let columns = &chosen.group.columns;
-    // One statement, however many keys: a key column is narrow.
-    let sources = array::arrays(table, chosen, columns, usize::MAX);
-    let delete =
-        |from: &str| match (columns.as_slice(), columns.first().and_then(|column| table.sort(*column))) {
+    let delete = |source: array::Source| {
+        let sql = match (columns.as_slice(), columns.first().and_then(|column| table.sort(*column))) {
             ([column], Some(sort)) => {
                 let name = quote::list(table.names(&[*column]));
                 format!("DELETE FROM {} WHERE {name} = ANY ($1::{}[])", table.sql(), sort.sql)
             }
             _ => format!(
-                "DELETE FROM {} AS t USING {from} AS k ({}) WHERE {}{}",
+                "DELETE FROM {} AS t USING {} AS k ({}) WHERE {}{}{}",
                 table.sql(),
+                source.from,
                 quote::list(table.names(columns)),
                 same_key(table, &target.key, "k"),
+                key_filter(target, columns, &source),
                 unless_older(table, merge, columns, "AND", "k")
             ),
         };
-    sources
-        .map(|source| {
-            let sql = delete(&source.from);
-            source.statement(sql)
-        })
-        .collect()
+        source.statement(sql)
+    };
+    // Key columns are narrow, so one statement can hold any number of keys unless it needs a filter.
+    let rows = if columns.len() == 1 { usize::MAX } else { joined_rows_max(target) };
+    array::arrays(table, chosen, columns, rows).map(delete).collect()
+}
+
+/// Repeats the keys of a join as conditions on the table alone.
+///
+/// TimescaleDB uses only such conditions to choose the rows that an UPDATE or DELETE must decompress. For a
+/// plain join it decompresses the whole table. The filter slows an index scan down, so other tables get it
+/// only for a single row. That way a batch that is split far enough always has it.
+fn key_filter(target: &Target<Table>, columns: &[usize], source: &array::Source) -> String {
+    let table = &*target.table;
+    if !table.has_children && source.rows.len() > 1 {
+        return String::new();
+    }
+    let condition = |column: &usize| {
+        let name = quote::identifier(&table.columns.get(*column)?.name);
+        Some(format!(" AND t.{name} {}", source.values_of(table, columns, *column)?))
+    };
+    target.key.iter().filter_map(condition).collect()
+}
+
+/// Returns how many rows one statement may join with the table. With a [`key_filter`], an index scan may try
+/// every combination of the listed values for each row.
+fn joined_rows_max(target: &Target<Table>) -> usize {
+    if !target.table.has_children {
+        return usize::MAX;
+    }
+    let exponent = u32::try_from(target.key.len() + 1).unwrap_or(u32::MAX);
+    let fits = |rows: &usize| rows.checked_pow(exponent).is_some_and(|steps| steps <= FILTER_STEPS_MAX);
+    (1..=UNNEST_ROWS_MAX).take_while(fits).count()
 }
 
 /// New rows, or the carried columns of those that are there; for `insert-ignore` new rows only.
@@ -97,11 +126,11 @@ fn on_conflict(target: &Target<Table>, merge: &Merge, columns: &[usize]) -> Stri
     )
 }
 
-/// Which of these keys are there, by their place in the list; their rows are locked. None for no keys.
+/// Selects the positions of the keys that have a row in the table `t`. Returns `None` if there are no keys.
 pub(super) fn probe(table: &Table, key: &[usize], chosen: Chosen<'_>) -> Option<Statement> {
     let source = array::arrays(table, chosen, key, usize::MAX).next()?;
     let sql = format!(
-        "SELECT k.\"oncesink place\" FROM {} WITH ORDINALITY AS k ({}, \"oncesink place\") JOIN {} AS t ON {} ORDER BY 1 FOR UPDATE OF t",
+        "SELECT k.\"oncesink place\" FROM {} WITH ORDINALITY AS k ({}, \"oncesink place\") JOIN {} AS t ON {} ORDER BY 1",
         source.from,
         quote::list(table.names(key)),
         table.sql(),
@@ -124,22 +153,22 @@ pub(super) fn update(
     if set.is_empty() {
         return;
     }
-    let update = |from: &str| {
+    let update = |from: &str, filter: &str| {
         format!(
-            "UPDATE {} AS t SET {} FROM {from} WHERE {}{}",
+            "UPDATE {} AS t SET {} FROM {from} WHERE {}{filter}{}",
             table.sql(),
             set.join(", "),
             same_key(table, key, "k"),
             unless_older(table, merge, columns, "AND", "k")
         )
     };
-    if chosen.len() > UNNEST_ROWS_MAX && table.may_stage {
-        statements.push(stage::statement(table, chosen, nth, |staged| update(&format!("{staged} AS k"))));
+    if chosen.len() > UNNEST_ROWS_MAX && table.may_stage && !table.has_children {
+        statements.push(stage::statement(table, chosen, nth, |staged| update(&format!("{staged} AS k"), "")));
         return;
     }
     let names = quote::list(table.names(columns));
-    statements.extend(array::usual(table, chosen, columns).map(|source| {
-        let sql = update(&format!("{} AS k ({names})", source.from));
+    statements.extend(array::at_most(table, chosen, columns, joined_rows_max(target)).map(|source| {
+        let sql = update(&format!("{} AS k ({names})", source.from), &key_filter(target, columns, &source));
         source.statement(sql)
     }));
 }

@@ -33,7 +33,7 @@ pub(crate) enum Statement {
     Bound(Bound),
     /// Rows by way of a temporary table that stays with the connection.
     Staged { create: String, copy: String, bytes: Vec<u8>, merge: String },
-    /// Answers which keys are there, and locks their rows; the records of the others are bad.
+    /// Returns the keys that have a row. The records of the other keys are bad.
     Probe { ask: Bound, sources: Vec<Vec<RecordAt>> },
     /// Hands over the parameters of some runs of the file's statement, which follow.
     Run { load: Bound, sources: Vec<Vec<RecordAt>> },

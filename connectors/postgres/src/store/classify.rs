@@ -1,10 +1,11 @@
-//! From an error of the driver to what is to be done.
+//! Classifies the errors of Postgres.
 //!
-//! Invariant: a message never quotes a record. The server's `detail` does ("Key (id)=(5) already exists") and is never kept; neither is the driver's
-//! error itself, whose debug form prints it. The primary message of a data error may quote the value as well: for these the text is ours, from state,
-//! table, column and constraint.
+//! Invariant: a message never quotes a record. The server's `detail` does ("Key (id)=(5) already exists"), so
+//! it is never kept, and neither is the driver's error, whose debug form prints it. The primary message of a
+//! data error may quote the value too, so we write our own from the state, table, column and constraint. The
+//! message of an error with an unknown cause is replaced when the error comes from writing records.
 
-use oncesink_engine::{Class, DataError, Failure, Reason};
+use oncesink_engine::{Class, DataError, Failure, Reason, Suspicion};
 use sqlx::error::DatabaseError;
 use sqlx::postgres::{PgDatabaseError, PgSeverity};
 
@@ -13,36 +14,103 @@ pub(super) fn translated(error: &(dyn DatabaseError + 'static)) -> Option<Failur
     error.try_downcast_ref::<PgDatabaseError>().map(answered)
 }
 
-/// An error that the server sent.
+/// Classifies an error that the server sent.
 fn answered(error: &PgDatabaseError) -> Failure {
     let state = error.code();
     let place = Place::of(error);
-    // Whoever raises an error in a trigger writes what he likes into it, often the row.
+    // The author of a RAISE chooses its text, and often includes the row.
     let raised = error.routine() == Some("exec_stmt_raise");
-    let message = match condition(state).or(raised.then_some(RAISED)) {
+    // The server reports a missing partition with the state of a violated check constraint.
+    let lacks_partition = state == "23514" && error.routine() == Some("ExecFindPartition");
+    let own_text = lacks_partition.then_some(NO_PARTITION).or(condition(state)).or(raised.then_some(RAISED));
+    let message = match own_text {
         Some(condition) => place.describe(condition, error.constraint()),
         None if matches!(state, "26000" | "42P05") => format!("{}. {POOLED}", error.message()),
         None if state == "42501" && error.routine() == Some("aclcheck_error") => {
-            format!("{}. GRANT what is lacking to the role", error.message())
+            format!("{}. GRANT the missing privilege to the role", error.message())
         }
         None => error.message().to_owned(),
     };
-    let mut failure = Failure::new(class(state), message);
+    let mut failure = Failure::new(if lacks_partition { Class::SickObject } else { class(state) }, message);
     failure.sql_state = Some(state.to_owned());
     failure.session_alive = matches!(error.severity(), PgSeverity::Error);
     if failure.class == Class::BadRecord {
         let Place { table, column } = place;
         failure.data = Some(Box::new(DataError { reason: reason(state), table, column }));
     }
-    failure
+    let suspicion = if lacks_partition {
+        Some(Suspicion::MissingObject)
+    } else {
+        suspicion(state, raised, Origin::of(error)).filter(|_| failure.session_alive)
+    };
+    let Some(suspicion) = suspicion else { return failure };
+    // Messages about exhausted resources and about the state of an object name settings and objects only.
+    let may_quote = own_text.is_none() && !state.starts_with("53") && !state.starts_with("55");
+    let redacted = may_quote.then(|| match suspicion {
+        Suspicion::MissingObject => {
+            format!("a table or schema that the row needs does not exist ({WITHHELD})")
+        }
+        _ => format!("the server rejected the statement ({WITHHELD})"),
+    });
+    failure.suspecting(suspicion, state, redacted)
 }
 
-/// Why a prepared statement is not there, or another of its name is.
-const POOLED: &str = "A transaction pooler hands out sessions that others have used: write pooler = true into the target, and let no client of the pool leave \
-                      prepared statements behind";
+/// The likely reason why a prepared statement is missing, or why its name is taken.
+const POOLED: &str = "A transaction pooler hands out sessions that other clients have used. Write pooler = true into \
+                      the target, and make sure that no client of the pool leaves prepared statements behind";
 
-/// Instead of the words of whoever raised it.
-const RAISED: &str = "raised by a trigger or a function (its words are in the server's log only, since they may quote the row)";
+/// Replaces the text of a RAISE.
+const RAISED: &str =
+    "raised by a trigger or a function (the message may quote the row, so it is only in the server's log)";
+
+const WITHHELD: &str = "the message may quote a value, so it is only in the server's log";
+
+const NO_PARTITION: &str = "the table has no partition for the row, so one must be created or attached";
+
+/// Where the server was when an error arose.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Origin {
+    /// It was analyzing SQL text that holds no values of records.
+    Text,
+    /// It was executing the statement that we sent.
+    Statement,
+    /// It was inside a function, a trigger or a row of a COPY.
+    Nested,
+}
+
+impl Origin {
+    fn of(error: &PgDatabaseError) -> Self {
+        match error.r#where() {
+            // The text of dynamic SQL may be built from values.
+            Some(context) if context.contains("EXECUTE") => Self::Nested,
+            _ if error.position().is_some() => Self::Text,
+            Some(_) => Self::Nested,
+            None => Self::Statement,
+        }
+    }
+}
+
+/// Returns what a record may have to do with an error. Returns `None` if the cause is known: data, a lock, a
+/// privilege, a missing object, storage, a timeout or the connection.
+fn suspicion(state: &str, raised: bool, origin: Origin) -> Option<Suspicion> {
+    let is_known = match (class(state), state.get(..2).unwrap_or_default()) {
+        (Class::Fatal | Class::Timeout | Class::WrongServer, _) => true,
+        // A function that raises a state of its own rejects the row on purpose.
+        (Class::BadRecord, group) => {
+            raised || matches!(group, "21" | "22" | "23" | "27" | "44" | "54" | "P0")
+        }
+        (_, "08" | "26" | "40" | "57" | "58") => true,
+        _ if origin == Origin::Text => true,
+        _ => match state {
+            "42P01" | "3F000" if origin == Origin::Nested => return Some(Suspicion::MissingObject),
+            "42P01" | "3F000" | "42703" | "42P05" | "42P10" | "42501" | "55P03" | "55006" => true,
+            // A full disk or a damaged page fails some rows and not others, through no fault of theirs.
+            "53100" | "53300" | "XX001" | "XX002" => true,
+            _ => false,
+        },
+    };
+    (!is_known).then_some(Suspicion::Unexplained)
+}
 
 /// What is to be done, by SQLSTATE.
 fn class(state: &str) -> Class {
@@ -86,18 +154,18 @@ fn condition(state: &str) -> Option<&'static str> {
     Some(match state {
         "22001" => "text too long for the column",
         "22003" => "number out of range",
-        "22007" => "not a time of the expected form",
+        "22007" => "invalid date or time format",
         "22008" => "time out of range",
         "22012" => "division by zero",
-        "22021" => "text with a character that the encoding does not hold",
+        "22021" => "text with a character that is invalid in the encoding",
         "22023" => "invalid parameter value",
-        "22P02" => "text that is no value of the type",
-        "22P03" => "binary form that is no value of the type",
+        "22P02" => "invalid text for the type",
+        "22P03" => "invalid binary data for the type",
         "22P04" => "malformed COPY data",
         "22P05" => "text with a character that cannot be converted",
         "23502" => "null in a NOT NULL column",
-        "23503" => "foreign key without its row",
-        "23505" => "unique key that exists already",
+        "23503" => "foreign key refers to a row that does not exist",
+        "23505" => "duplicate value for a unique key",
         "23514" => "check constraint violated",
         "23P01" => "exclusion constraint violated",
         _ if state.starts_with("22") => "data exception",
@@ -170,6 +238,30 @@ mod tests {
         for (expected, states) in table {
             for state in states.split(' ') {
                 assert_eq!(class(state), expected, "{state}");
+            }
+        }
+    }
+
+    #[test]
+    fn only_errors_without_a_known_cause_are_suspicious() {
+        use Origin::{Nested, Statement, Text};
+        let unexplained = Some(Suspicion::Unexplained);
+        for (states, raised, origin, expected) in [
+            ("XX000 53400 53200 42601 42704 0A000 55000 38000 ZZ001", false, Statement, unexplained),
+            ("XX000 53400 42601 0A000", true, Nested, unexplained),
+            ("42P01 3F000", false, Nested, Some(Suspicion::MissingObject)),
+            ("42601 42704 42883 42P01 0A000", false, Text, None),
+            (
+                "42P01 42703 42P10 42501 55P03 40001 40P01 08006 57014 57P01 25006 26000",
+                false,
+                Statement,
+                None,
+            ),
+            ("53100 53300 58030 XX001 22P02 23505 54000 P0001", false, Nested, None),
+            ("ZZ001 38000", true, Nested, None),
+        ] {
+            for state in states.split(' ') {
+                assert_eq!(suspicion(state, raised, origin), expected, "{state} {origin:?}");
             }
         }
     }

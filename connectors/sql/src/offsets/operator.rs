@@ -11,7 +11,8 @@ use std::time::Duration;
 use oncesink_engine::position::after;
 use oncesink_engine::store::TopicIdentity;
 use oncesink_engine::store::operator_rules::{
-    Moved, Reset, ResetTo, Standing, VerbError, other_log, reset_all, reset_one, resumed, skipped, standing,
+    Moved, Reset, ResetTo, Standing, VerbError, expected, other_log, reset_all, reset_one, resumed, skipped,
+    standing, waits_at_record,
 };
 use oncesink_engine::{Failure, TopicPartition};
 use uuid::Uuid;
@@ -32,6 +33,9 @@ const WAITING_UNLESS_PAUSED: &str = "
     state = CASE WHEN state = 'paused' THEN state ELSE 'waiting' END,
     updated_at = @now@";
 
+/// Selects the row of one partition.
+const ROW: &str = "consumer_group = $1 AND topic = $2 AND partition_id = $3";
+
 /// Leaves out the record at `expect`, at which the partition stands.
 pub async fn skip(
     store: &impl SqlStore,
@@ -42,7 +46,18 @@ pub async fn skip(
     let mut transaction = store.patient(PATIENCE).await?;
     let found = lock(store, &mut transaction, place).await?;
     let row = standing(found, store.group(), place)?;
-    let moved = skipped(place, expect, &row)?;
+    let key = [store.group().into(), (&*place.topic).into(), place.partition.into()];
+    let found =
+        transaction.fetch(&format!("SELECT state_reason FROM @offsets@ WHERE {ROW} @lock@"), &key).await?;
+    let state_reason = found.first().map(|row| row.maybe_text(0)).transpose()?.flatten();
+    let moved = if waits_at_record(&row, state_reason.as_deref()) {
+        expected(place, expect, row.offset)?;
+        // The stored leader epoch is that of the record before, and may have ended there.
+        transaction.execute(&format!("UPDATE @offsets@ SET leader_epoch = NULL WHERE {ROW}"), &key).await?;
+        Moved { place: place.clone(), old: Some(row.offset), new: Some(after(row.offset)) }
+    } else {
+        skipped(place, expect, &row)?
+    };
     write_moves(store, &mut transaction, "skipped", reason, std::slice::from_ref(&moved)).await?;
     go_on(store, &mut transaction, place, after(row.offset)).await?;
     store.finish(transaction).await?;

@@ -83,7 +83,7 @@ impl<S: OutboxStore> Sink<S> for Published<S> {
         for record in batch.records() {
             let applied = self.apply(tx, &Ledger::of(&record, self.source)?.entries).await;
             // A foreign key or a trigger that keeps a row makes no bad record: who skipped it would publish its events again.
-            applied.map_err(|failure| {
+            applied.map_err(Failure::without_suspicion).map_err(|failure| {
                 match failure.class {
                     Class::BadRecord => Failure { class: Class::SickObject, data: None, ..failure },
                     _ => failure,

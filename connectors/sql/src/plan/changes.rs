@@ -156,6 +156,17 @@ impl Changes {
             .filter(|chosen| !chosen.is_empty())
     }
 
+    /// Returns a name for each kind of statement that these changes need.
+    pub(crate) fn kinds(&self) -> impl Iterator<Item = &'static str> {
+        let kinds = [
+            ("truncate", self.truncate.is_some()),
+            ("delete", !self.deletes().is_empty()),
+            ("write", self.groups().next().is_some()),
+            ("update", self.updates().next().is_some()),
+        ];
+        kinds.into_iter().filter_map(|(kind, is_needed)| is_needed.then_some(kind))
+    }
+
     /// Whether there is nothing to do.
     pub fn is_empty(&self) -> bool {
         self.truncate.is_none()

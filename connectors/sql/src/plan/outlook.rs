@@ -17,7 +17,7 @@ impl<T: Table> Mappings<T> {
         };
         let known =
             fields.iter().filter(|field| mappings.iter().any(|mapping| takes(mapping, **field))).count();
-        let way = match mappings.as_slice() {
+        let mut way = match mappings.as_slice() {
             [] => "mode skip".to_owned(),
             [one] => way(one),
             several => several
@@ -26,6 +26,10 @@ impl<T: Table> Mappings<T> {
                 .collect::<Vec<_>>()
                 .join("; "),
         };
+        // A statement may touch any table, so no record may overtake it.
+        if mappings.len() > 1 && mappings.iter().any(|mapping| mapping.is_statement()) {
+            way.push_str("; these sections run record by record because one of them has sql, which is slow");
+        }
         Some(Outlook { known, way })
     }
 }

@@ -1,10 +1,10 @@
-//! From a result code of SQLite to what is to be done.
+//! Classifies the result codes of SQLite.
 //!
-//! Invariant: a message never quotes a record. SQLite's own names tables and columns and no values, but for what a trigger or a function writes into it: for
-//! these the text is ours.
+//! Invariant: a message never quotes a record. SQLite's own messages name tables and columns but no values.
+//! A trigger or a function can put anything into a message, so we replace those with our own text.
 
 use libsqlite3_sys as native;
-use oncesink_engine::{Class, DataError, Failure, Reason};
+use oncesink_engine::{Class, DataError, Failure, Reason, Suspicion};
 use sqlx::error::DatabaseError;
 use sqlx::sqlite::SqliteError;
 
@@ -40,7 +40,25 @@ fn judged(code: i32, words: &str) -> Failure {
         let Place { table, column } = Place::of(words);
         failure.data = Some(Box::new(DataError { reason: reason(code), table, column }));
     }
+    if is_unexplained(code, words) {
+        return failure.suspecting(Suspicion::Unexplained, &name(code), None);
+    }
     failure
+}
+
+/// Whether an error is not known to be about data, a lock, a missing object or the file.
+fn is_unexplained(code: i32, words: &str) -> bool {
+    /// The beginnings of the messages with which built-in functions reject a value.
+    const OF_DATA: [&str; 5] =
+        ["malformed JSON", "bad JSON path", "JSON path error", "JSON cannot hold", "integer overflow"];
+    match primary(code) {
+        // This code covers a value that a function rejects as well as a statement that can never run.
+        native::SQLITE_ERROR => {
+            class(code, words) == Class::BadRecord && !OF_DATA.iter().any(|begin| words.starts_with(begin))
+        }
+        native::SQLITE_NOMEM | native::SQLITE_INTERNAL => true,
+        _ => false,
+    }
 }
 
 /// Whether somebody else holds the write lock.
@@ -92,15 +110,16 @@ fn message(code: i32, words: &str) -> String {
     match code {
         native::SQLITE_CONSTRAINT_TRIGGER => return RAISED.to_owned(),
         native::SQLITE_CONSTRAINT_FUNCTION | native::SQLITE_CONSTRAINT_VTAB => {
-            return "refused by a function or a virtual table".to_owned();
+            return "rejected by a function or a virtual table".to_owned();
         }
         native::SQLITE_CONSTRAINT_COMMITHOOK => {
-            return "a COMMIT that is not ours was refused; the transaction is rolled back".to_owned();
+            return "a statement tried to commit the sink's transaction, so the transaction was rolled back"
+                .to_owned();
         }
         native::SQLITE_ERROR
             if !about_catalog(words) && !words.starts_with("cannot ") && !words.starts_with("too many ") =>
         {
-            return "the statement failed (SQLite's words are not kept, since they may quote a value)"
+            return "the statement failed (SQLite's message may quote a value, so it is not shown)"
                 .to_owned();
         }
         _ => {}
@@ -108,16 +127,16 @@ fn message(code: i32, words: &str) -> String {
     let remedy = match primary(code) {
         native::SQLITE_FULL => ". Make room on the disk, or raise PRAGMA max_page_count",
         native::SQLITE_CORRUPT => {
-            ". Stop, copy the file away, and see what PRAGMA integrity_check says; restore it together with its offsets"
+            ". Stop the sink, make a copy of the file and run PRAGMA integrity_check. If you restore a backup, restore the offsets with it"
         }
-        native::SQLITE_READONLY => ". The file, its folder or its log cannot be written (any more)",
+        native::SQLITE_READONLY => ". The file, its directory or its log is not writable",
         _ => "",
     };
     format!("{words}{remedy}")
 }
 
 /// Instead of the words of whoever raised it.
-const RAISED: &str = "raised by a trigger (its words are not kept, since they may quote the row)";
+const RAISED: &str = "raised by a trigger (the message may quote the row, so it is not shown)";
 
 /// The stable code of a bad record.
 fn reason(code: i32) -> Reason {
@@ -255,6 +274,22 @@ mod tests {
             let failure = judged(code, words);
             assert_eq!((failure.class, failure.sql_state.as_deref()), (class, Some(state)), "{words}");
             assert_eq!(failure.data.is_some(), class == Class::BadRecord, "{words}");
+        }
+    }
+
+    #[test]
+    fn only_errors_without_a_known_cause_are_unexplained() {
+        assert!(is_unexplained(native::SQLITE_ERROR, "too many levels of trigger recursion"));
+        assert!(is_unexplained(native::SQLITE_ERROR, "fts5: syntax error near \"x\""));
+        assert!(is_unexplained(native::SQLITE_NOMEM, "out of memory"));
+        for (code, words) in [
+            (native::SQLITE_ERROR, "malformed JSON"),
+            (native::SQLITE_ERROR, "no such table: x"),
+            (native::SQLITE_FULL, "database or disk is full"),
+            (native::SQLITE_BUSY, "database is locked"),
+            (native::SQLITE_CONSTRAINT_CHECK, "CHECK constraint failed: n > 0"),
+        ] {
+            assert!(!is_unexplained(code, words), "{words}");
         }
     }
 

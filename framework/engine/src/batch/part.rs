@@ -181,6 +181,21 @@ impl Part {
         Some(self.cut(self.index_of(offset)?, offset))
     }
 
+    /// Splits the part after its first `count` records. Returns `None` if either piece would have no record.
+    pub(crate) fn split_at(&self, count: usize) -> Option<(Self, Self)> {
+        if count == 0 || count >= self.read() {
+            return None;
+        }
+        let index = self.first + count;
+        Some(self.cut(index, after(self.slice.offset(index - 1)?)))
+    }
+
+    /// Returns the piece that holds only the record at `offset`.
+    pub(crate) fn only(&self, offset: i64) -> Option<Self> {
+        let (_, rest) = self.before(offset)?;
+        Some(rest.cut(rest.first + 1, after(offset)).0)
+    }
+
     pub(crate) fn lookups(&self) -> &Lookups {
         &self.slice.lookups
     }

@@ -179,9 +179,9 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         }
         let written = self.timed(sink.write(tx, batch)).await.map_err(|error| match error {
             SinkError::Bad(refused) => SinkError::Bad(sifted.certain(refused)),
-            failed => failed,
+            SinkError::Failed(failure) => of_the_letters(failure).into(),
         })?;
-        self.timed(self.store.guard(tx)).await?;
+        self.timed(self.store.guard(tx)).await.map_err(of_the_letters)?;
         written.books(batch, OnBadRecord::Stop).map(drop).map_err(|difference| {
             Failure::fatal(format!(
                 "the record counts do not add up: the connector {:?} {difference}",
@@ -235,6 +235,13 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
 /// From the first to the last of offsets in order.
 fn span(offsets: &[i64]) -> Interval {
     Interval { from: offsets.first().copied().unwrap_or(0), to: offsets.last().copied().map_or(0, after) }
+}
+
+/// Treats an error that a record may have caused as a data error, so that the other dead letters are still
+/// replayed. No proof is needed here, because a dead letter that fails stays as it is.
+fn of_the_letters(failure: Failure) -> Failure {
+    let failure = failure.caused_by_writing();
+    if failure.suspicion().is_some() { Failure { class: Class::BadRecord, ..failure } } else { failure }
 }
 
 /// No record is at fault when a table of ours refuses.

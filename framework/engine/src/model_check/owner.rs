@@ -273,6 +273,7 @@ impl Owner {
                 self.flight = Some(Attempt { parts, steps, withdrawn: false });
                 return None;
             }
+            writing::Effect::Examine { .. } => unreachable!("the model has no suspicious errors"),
             writing::Effect::Reopen | writing::Effect::Reread => return None,
             writing::Effect::Withdraw => {
                 if let Some(flight) = &mut self.flight {

@@ -221,6 +221,18 @@ pub fn skipped(place: &TopicPartition, expect: i64, row: &Standing) -> Result<Mo
     Ok(Moved { place: place.clone(), old: Some(row.offset), new: Some(after(row.offset)) })
 }
 
+/// The prefix of `state_reason` in a blocked row whose partition waits at one record. It is a stored format:
+/// [`waits_at_record`] reads it in the process that runs `skip`, so it must not be reworded.
+pub(crate) fn waiting_at(offset: i64) -> String {
+    format!("waiting at offset {offset}: ")
+}
+
+/// Whether a blocked partition is retrying the record at its stored offset. An operator may skip that record.
+#[doc(hidden)]
+pub fn waits_at_record(row: &Standing, state_reason: Option<&str>) -> bool {
+    row.state() == "blocked" && state_reason.is_some_and(|reason| reason.starts_with(&waiting_at(row.offset)))
+}
+
 /// `resume`: only what is stopped, stuck or paused. The row then takes a raised epoch, a new token and the state `waiting`.
 ///
 /// # Errors

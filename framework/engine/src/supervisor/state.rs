@@ -470,7 +470,7 @@ impl Partitions {
                 partition.stored = None;
                 Then::Claim
             }
-            Gone::Sick | Gone::Orphan { .. } => {
+            Gone::Sick | Gone::Orphan { .. } | Gone::Waiting { .. } => {
                 partition.alone = true;
                 Then::Claim
             }

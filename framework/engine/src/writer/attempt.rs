@@ -55,10 +55,11 @@ impl<K> Opened<K> {
         // On the writer's own thread a panic would end more than this connector's sink, and name nobody.
         let encoding = AssertUnwindSafe(|| self.sink.encode(batch));
         let encoded = catch_unwind(encoding).unwrap_or_else(|_| {
-            Err(Failure::fatal(format!("the connector {:?} panicked while it encoded", K::KIND)).into())
+            Err(Failure::fatal(format!("the connector {:?} panicked while it encoded a batch", K::KIND))
+                .into())
         });
         if are_unfetched(batch.parts()) {
-            return Err(Failure::new(Class::Transient, "a schema is not fetched yet").into());
+            return Err(Failure::new(Class::Transient, "a schema has not been fetched yet").into());
         }
         let verdict = match encoded {
             Ok(encoded) => {
@@ -155,7 +156,7 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         }
         self.rested(session).await.ok_or_else(|| {
             let why = format!(
-                "encode: it took {} s, in which the server closed the idle session; lower batch.rows",
+                "encoding the batch took {} s, and the server closed the idle session meanwhile; lower batch.rows",
                 encoding.as_secs()
             );
             Failure::new(Class::Timeout, why)
@@ -217,7 +218,9 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         };
         let (session, sink) = match tokio::time::timeout(self.call_max, opening).await {
             Ok(answer) => answer?,
-            Err(_) => return Err(Failure::new(Class::Timeout, "connect: no answer in time")),
+            Err(_) => {
+                return Err(Failure::new(Class::Timeout, "connect: the database did not answer in time"));
+            }
         };
         let sink =
             Opened { sink: Arc::new(sink), topics: Arc::new(topics.clone()), number: self.next_number };
@@ -251,10 +254,11 @@ async fn open_behind<S: Store, K: Sink<S>>(
     let session = store.rollback(tx).await;
     let sink = opened.map_err(|error| match error {
         SinkError::Failed(failure) => failure,
-        SinkError::Bad(_) => Failure::fatal("the connector calls records bad while it opens"),
+        SinkError::Bad(_) => Failure::fatal("the connector reported bad records while it was being opened"),
     })?;
-    let session = session
-        .ok_or_else(|| Failure::new(Class::Transient, "the connection was lost while the sink opened"))?;
+    let session = session.ok_or_else(|| {
+        Failure::new(Class::Transient, "the connection was lost while the sink was being opened")
+    })?;
     Ok((session, sink))
 }
 

@@ -139,7 +139,7 @@ impl Window {
     fn close(&mut self) -> usize {
         let left_out = self.left_out;
         if left_out > 0 {
-            tracing::warn!("{left_out} more bad records were set aside within that second");
+            tracing::warn!("{left_out} more bad records were skipped or dead-lettered in the same second");
         }
         *self = Self::default();
         left_out

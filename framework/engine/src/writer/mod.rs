@@ -7,6 +7,7 @@ mod backlog;
 mod bad_record_log;
 mod batch_builder;
 mod buffered;
+mod examination;
 mod gate;
 mod inbox;
 mod run;

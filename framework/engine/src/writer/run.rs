@@ -4,9 +4,10 @@
 //! one of a later; a transaction runs beside the thread and is never raced against anything but its gate and its timers.
 
 mod outcome;
+mod suspect;
 mod thread;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -33,6 +34,7 @@ use crate::writer::backlog::Backlog;
 use crate::writer::bad_record_log::BadRecordLog;
 use crate::writer::batch_builder::{BatchBuilder, BatchLimits};
 use crate::writer::buffered::BufferedCounts;
+use crate::writer::examination::Examined;
 use crate::writer::gate::Gate;
 use crate::writer::inbox::Inbox;
 use crate::writer::schema_wait::{SchemaWait, Waited};
@@ -124,6 +126,7 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     /// The one of them whose turn it is.
     next: Option<Batch>,
     attempt: Option<JoinHandle<Ended<S, K>>>,
+    examination: Option<JoinHandle<Examined<S, K>>>,
     settle: Option<JoinHandle<Result<Vec<Settled>, Failure>>>,
     gate: Arc<Gate>,
     connection: Option<Connection<S, K>>,
@@ -143,6 +146,10 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     sick: String,
     /// The SQLSTATE of that failure.
     sick_state: Option<String>,
+    /// The codes of the unexplained errors that have been logged.
+    logged_errors: HashSet<String>,
+    /// Whether the log says that the size of transactions is limited.
+    is_limited: bool,
     holdings: BufferedCounts,
     last_empty: Moment,
     meters: HashMap<Arc<str>, TopicMeter>,
@@ -152,6 +159,7 @@ struct WriterLoop<S: Store, K: Sink<S>> {
 enum Wakeup<S: Store, K: Sink<S>> {
     Instruction(Option<Instruction>),
     Ended(Box<Result<Ended<S, K>, tokio::task::JoinError>>),
+    Examined(Box<Result<Examined<S, K>, tokio::task::JoinError>>),
     Settled(Result<Result<Vec<Settled>, Failure>, tokio::task::JoinError>),
     Queue,
     Due,
@@ -161,7 +169,9 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     async fn run(mut self, mut queue: DrainQueue, mut inbox: UnboundedReceiver<Instruction>, turn: Moment) {
         let fd = match queue.readiness() {
             Ok(fd) => fd,
-            Err(error) => return self.fatal(Failure::fatal(format!("a writer's wake-up: {error}"))),
+            Err(error) => {
+                return self.fatal(Failure::fatal(format!("a writer cannot wait for records: {error}")));
+            }
         };
         let mut not_empty = true;
         loop {
@@ -172,6 +182,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 Wakeup::Instruction(Some(Instruction::End) | None) => return,
                 Wakeup::Instruction(Some(instruction)) => self.instruct(instruction),
                 Wakeup::Ended(ended) => self.ended(*ended),
+                Wakeup::Examined(examined) => self.examined(*examined),
                 Wakeup::Settled(answer) => self.settled(answer),
                 Wakeup::Queue => {
                     queue.clear_wake();
@@ -186,6 +197,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             if not_empty && self.may_drain() {
                 not_empty = self.drain(&mut queue);
             }
+            self.log_size_limit();
             self.begin_next();
             self.publish();
         }
@@ -200,11 +212,12 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     ) -> Wakeup<S, K> {
         let until = self.next_due();
         let may_drain = self.may_drain();
-        let Self { attempt, settle, .. } = self;
+        let Self { attempt, examination, settle, .. } = self;
         tokio::select! {
             biased;
             instruction = inbox.recv() => Wakeup::Instruction(instruction),
             ended = join(attempt), if attempt.is_some() => Wakeup::Ended(Box::new(ended)),
+            examined = join(examination), if examination.is_some() => Wakeup::Examined(Box::new(examined)),
             answer = join(settle), if settle.is_some() => Wakeup::Settled(answer),
             ready = fd.readable(), if may_drain => {
                 if let Ok(mut ready) = ready {
@@ -296,7 +309,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                         (false, true) => Break::OutOfRange,
                         (false, false) => Break::Error,
                     };
-                    tracing::debug!(%place, reason, "an event on the queue that is no record");
+                    tracing::debug!(%place, reason, "the queue delivered an event instead of a record");
                     self.step(Event::Broken { place, why });
                 }
                 Some(Item::Other) => {}
@@ -417,6 +430,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             Effect::AcknowledgeRelease { place, claim } => self.say(WriterMessage::Released { place, claim }),
             Effect::Discard { place } => self.discard(&place),
             Effect::Run { parts, steps, suspected } => self.start_attempt(parts, steps, suspected),
+            Effect::Examine { parts, steps, queued } => self.start_examination(parts, steps, queued),
             Effect::Reopen => (self.connection, self.sink) = (None, None),
             Effect::Reread => (self.sink, self.reread) = (None, true),
             Effect::Withdraw => self.gate.withdraw(),
@@ -473,9 +487,15 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             // Errors show again in the attempt, which gives them a place in the order of things.
             let _ = sink.encode::<S>(&mut batch);
         }
+        let attempt = Attempt { reread: std::mem::take(&mut self.reread), ..self.new_attempt(batch, steps) };
+        let connection = self.connection.take();
+        self.attempt = Some(self.runtime.spawn(attempt.run(connection)));
+    }
+
+    fn new_attempt(&mut self, batch: Batch, steps: Vec<Step>) -> Attempt<S, K> {
         self.sinks_opened += 1;
         self.gate = Arc::new(Gate::default());
-        let attempt = Attempt {
+        Attempt {
             store: Arc::clone(&self.store),
             config: Arc::clone(&self.config),
             batch,
@@ -483,14 +503,12 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             gate: Arc::clone(&self.gate),
             policy: self.settings.policy,
             inbox: self.settings.inbox.clone(),
-            reread: std::mem::take(&mut self.reread),
+            reread: false,
             call_max: self.settings.call_max,
             next_number: self.sinks_opened,
             sink: None,
             took: Took::default(),
-        };
-        let connection = self.connection.take();
-        self.attempt = Some(self.runtime.spawn(attempt.run(connection)));
+        }
     }
 
     fn settle(&mut self, steps: Vec<Step>) {
@@ -505,7 +523,10 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         self.settle = Some(self.runtime.spawn(async move {
             match tokio::time::timeout(call_max, store.settle(&steps, token)).await {
                 Ok(answer) => answer,
-                Err(_) => Err(Failure::new(Class::Timeout, "settle: no answer in time")),
+                Err(_) => Err(Failure::new(
+                    Class::Timeout,
+                    "checking the result of a commit: the database did not answer in time",
+                )),
             }
         }));
     }
@@ -522,7 +543,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 self.step(Event::SettleFailed);
             }
             Err(error) => {
-                tracing::error!("the settle's task ended: {error}");
+                tracing::error!("the task that checks the result of a commit failed: {error}");
                 self.step(Event::SettleFailed);
             }
         }

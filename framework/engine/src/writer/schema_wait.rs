@@ -39,7 +39,7 @@ impl SchemaWait {
             Progress::Done => {
                 if self.told.is_some() {
                     tracing::info!(
-                        "the wait for schemas is over after {:.1} s",
+                        "the schemas are available after a wait of {:.1} s",
                         self.since.elapsed().as_secs_f64()
                     );
                 }
@@ -52,7 +52,7 @@ impl SchemaWait {
             return Waited::GoesOn(None);
         }
         if self.logged.len() < LOGGED_MAX && !self.logged.contains(&why) {
-            tracing::warn!("{why}; its records wait");
+            tracing::warn!("{why}; the records that need the schema are waiting");
             self.logged.push(why.clone());
         }
         self.told = Some(Instant::now());

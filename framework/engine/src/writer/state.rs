@@ -10,8 +10,16 @@
 
 mod bad;
 use bad::Streak;
+mod size_limit;
+use size_limit::SizeLimit;
+mod suspect;
+mod transactions;
+use transactions::{Held, PendingTransaction, split};
 mod words;
-pub(crate) use words::{BadDescription, Break, Effect, Event, Gone, Phase, Report, Taken, Verdict};
+pub(crate) use words::{
+    BadDescription, Break, Effect, Event, Evidence, Finding, Gone, Phase, Report, SuspectError, Taken,
+    Verdict,
+};
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -51,53 +59,6 @@ struct Intake {
     streak: Streak,
 }
 
-/// A part with the claim and the fence that make it ours to write.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Held {
-    pub(crate) part: Part,
-    claim: ClaimNumber,
-    fence: Fence,
-    /// Why the partition leaves behind this part.
-    behind: Option<Gone>,
-    /// As the intake's.
-    waited: i64,
-    /// Taken away while the transaction was running.
-    released: bool,
-}
-
-impl Held {
-    fn place(&self) -> &TopicPartition {
-        self.part.topic_partition()
-    }
-
-    fn step(&self) -> Step {
-        Step {
-            place: self.place().clone(),
-            fence: self.fence,
-            interval: self.part.interval(),
-            end: self.part.end(),
-        }
-    }
-}
-
-/// The parts of one transaction and what was tried with them.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-struct PendingTransaction {
-    held: Vec<Held>,
-    attempts: u32,
-    undone: u32,
-    overdue: u32,
-    reopened: bool,
-    /// Whether the connection was replaced because of what cannot be kept.
-    renewed: bool,
-}
-
-impl PendingTransaction {
-    fn of(held: Vec<Held>) -> Self {
-        Self { held, ..Self::default() }
-    }
-}
-
 /// The state of one writer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct WriterState {
@@ -110,6 +71,7 @@ pub(crate) struct WriterState {
     phase: Phase,
     /// Releases to be acknowledged when the running transaction has ended.
     leaving: BTreeSet<(TopicPartition, ClaimNumber)>,
+    size_limit: SizeLimit,
 }
 
 impl WriterState {
@@ -126,6 +88,11 @@ impl WriterState {
     /// Whether nothing is in flight and nothing waits.
     pub(crate) fn is_idle(&self) -> bool {
         self.phase == Phase::Idle
+    }
+
+    /// Returns the number of records that a transaction may hold, if larger ones have failed.
+    pub(crate) fn size_limit(&self) -> Option<usize> {
+        self.size_limit.records()
     }
 
     /// The parts that run when the back-off is over, during one.
@@ -252,6 +219,7 @@ impl WriterState {
     }
 
     fn gathered(&mut self, parts: Vec<Part>, effects: &mut Vec<Effect>) {
+        self.size_limit.begin_batch();
         let mut together = Vec::new();
         for part in parts {
             let Some(intake) = self.intakes.get_mut(part.topic_partition()) else { continue };
@@ -283,6 +251,9 @@ impl WriterState {
             self.queue.pop_front();
             self.phase = Phase::Idle;
         }
+        if self.phase != Phase::SettleBackingOff {
+            self.apply_size_limit();
+        }
         let Some(run) = self.queue.front() else {
             self.phase = Phase::Idle;
             return;
@@ -298,6 +269,26 @@ impl WriterState {
         }
     }
 
+    /// Cuts the next transaction down to the size limit.
+    fn apply_size_limit(&mut self) {
+        let Some(limit) = self.size_limit.records() else { return };
+        let Some(mut run) = self.queue.pop_front() else { return };
+        let rest = run.split_off(limit);
+        if rest.is_some() {
+            // Larger transactions have failed before, so one timeout is enough to halve this one.
+            run.overdue = run.overdue.max(OVERDUE_MAX - 1);
+        }
+        self.requeue(run, rest);
+    }
+
+    /// Puts a transaction at the front of the queue, followed by the rest that was split from it.
+    fn requeue(&mut self, first: PendingTransaction, rest: Option<PendingTransaction>) {
+        if let Some(rest) = rest {
+            self.queue.push_front(rest);
+        }
+        self.queue.push_front(first);
+    }
+
     fn outcome(&mut self, outcome: Event, effects: &mut Vec<Effect>) {
         if self.phase != Phase::Running {
             return;
@@ -306,6 +297,7 @@ impl WriterState {
         let committed = matches!(outcome, Event::Committed);
         self.acknowledge_leaving(effects);
         if committed {
+            self.size_limit.committed(run.size());
             for held in run.held.drain(..) {
                 self.stored(held, effects);
             }
@@ -337,6 +329,13 @@ impl WriterState {
                     return self.back_off(run, effects);
                 }
                 self.queue.push_front(run);
+            }
+            Event::Suspect(_) if some_left => self.queue.push_front(run),
+            Event::Suspect(error) => return self.suspect(run, error, effects),
+            // An examination that was withdrawn has not seen all records.
+            Event::Examined { .. } if some_left => self.queue.push_front(run),
+            Event::Examined { findings } => {
+                self.queue.push_front(PendingTransaction { findings: Some(findings), ..run });
             }
             Event::Bad { records } => self.bad(run, records, effects),
             Event::Unkept { records } => self.unkept(run, records, effects),
@@ -424,14 +423,18 @@ impl WriterState {
         self.phase = Phase::BackingOff;
     }
 
-    /// Out of time: what was too much for a statement's limit will be so again, for ever, so that halves are tried, down to a record.
+    /// Halves a transaction that keeps running out of time, and keeps the smaller size for later ones.
     fn overdue(&mut self, mut run: PendingTransaction, effects: &mut Vec<Effect>) {
         run.overdue = run.overdue.saturating_add(1);
-        if run.overdue >= OVERDUE_MAX
-            && let Some((left, right)) = split(&run)
-        {
-            self.queue.push_front(right);
-            run = left;
+        if run.overdue >= OVERDUE_MAX {
+            match split(&run) {
+                Some((left, right)) => {
+                    self.size_limit.lower(run.size(), left.size().max(right.size()));
+                    self.queue.push_front(right);
+                    run = left;
+                }
+                None => self.size_limit.restore(),
+            }
         }
         self.back_off(run, effects);
     }
@@ -552,24 +555,6 @@ fn verdict(mine: &[(Held, i64)]) -> Verdict {
     } else {
         Verdict::Rewound
     }
-}
-
-/// Halves of a run: by partitions as long as there are several, then by records; the left one goes first.
-fn split(run: &PendingTransaction) -> Option<(PendingTransaction, PendingTransaction)> {
-    if run.held.len() > 1 {
-        let (left, right) = run.held.split_at(run.held.len() / 2);
-        let with = |held: &[Held]| PendingTransaction { held: held.to_vec(), ..run.clone() };
-        return Some((with(left), with(right)));
-    }
-    let held = run.held.first()?;
-    let (left, right) = held.part.halves()?;
-    // The end, when there is one, stands behind the right half.
-    let left = Held { part: left, behind: None, ..held.clone() };
-    let right = Held { part: right, ..held.clone() };
-    Some((
-        PendingTransaction { held: vec![left], ..run.clone() },
-        PendingTransaction { held: vec![right], ..run.clone() },
-    ))
 }
 
 #[cfg(test)]

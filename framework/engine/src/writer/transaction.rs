@@ -92,22 +92,7 @@ pub(crate) async fn transaction<S: Store, K: Sink<S>>(
     };
     let books = match attempt.body(sink, &mut tx, ids, took).await {
         Ok(books) => books,
-        Err(Stop::Outcome(outcome)) => {
-            let session = roll_back(store, tx).await;
-            // A server that may not write any more is left: the next connection looks for one that may.
-            let left =
-                matches!(&outcome, Outcome::RolledBack(failure) if failure.class == Class::WrongServer);
-            return (outcome, session.filter(|_| !left));
-        }
-        Err(Stop::Write(outcome)) => {
-            let orderly = is_orderly(&outcome);
-            let session = roll_back(store, tx).await;
-            return (outcome, session.filter(|_| orderly));
-        }
-        Err(Stop::Dropped(outcome)) => {
-            drop(tx);
-            return (outcome, abandon(store, id));
-        }
+        Err(stop) => return end_early(store, tx, id, stop).await,
     };
     if !attempt.gate.pass() {
         return (Outcome::Withdrawn, roll_back(store, tx).await);
@@ -124,6 +109,56 @@ pub(crate) async fn transaction<S: Store, K: Sink<S>>(
             (Outcome::InDoubt(failure.context("COMMIT"), Some(books.into())), None)
         }
         Err(_) => (Outcome::InDoubt(no_answer("COMMIT", attempt.call_max), Some(books.into())), None),
+    }
+}
+
+/// Runs a transaction up to its COMMIT and rolls it back. Returns what it would have committed.
+pub(super) async fn trial<S: Store, K: Sink<S>>(
+    attempt: &Attempt<S, K>,
+    sink: &K,
+    session: S::Session,
+) -> (Result<Vec<TopicBooks>, Outcome>, Option<S::Session>) {
+    let store = &attempt.store;
+    let id = S::session_id(&session);
+    let mut tx = match attempt.call("BEGIN", store.begin(session, sink.statements())).await {
+        Ok(Ok(tx)) => tx,
+        Ok(Err(failure)) => return (Err(Outcome::RolledBack(failure.context("BEGIN"))), None),
+        Err(outcome) => return (Err(outcome), abandon(store, id)),
+    };
+    let mut took = Took::default();
+    match attempt.body(sink, &mut tx, &[], &mut took).await {
+        Ok(topics) => (Ok(topics), roll_back(store, tx).await),
+        Err(stop) => {
+            let (outcome, session) = end_early(store, tx, id, stop).await;
+            (Err(outcome), session)
+        }
+    }
+}
+
+/// Ends a transaction that stopped before COMMIT. Returns the session if it can be used again.
+async fn end_early<S: Store>(
+    store: &Arc<S>,
+    tx: S::Tx,
+    id: S::SessionId,
+    stop: Stop,
+) -> (Outcome, Option<S::Session>) {
+    match stop {
+        Stop::Outcome(outcome) => {
+            let session = roll_back(store, tx).await;
+            // A server that no longer accepts writes is left, and the next connection looks for one that does.
+            let left =
+                matches!(&outcome, Outcome::RolledBack(failure) if failure.class == Class::WrongServer);
+            (outcome, session.filter(|_| !left))
+        }
+        Stop::Write(outcome) => {
+            let orderly = is_orderly(&outcome);
+            let session = roll_back(store, tx).await;
+            (outcome, session.filter(|_| orderly))
+        }
+        Stop::Dropped(outcome) => {
+            drop(tx);
+            (outcome, abandon(store, id))
+        }
     }
 }
 
@@ -186,8 +221,9 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         }
     }
 
-    /// What is fatal while the connector has its turn, or right after it, is its doing: it is named.
+    /// Adds the phase to a failure from writing records. A fatal one also names the connector.
     fn during(phase: &str, failure: Failure) -> Failure {
+        let failure = failure.caused_by_writing();
         match failure.class {
             Class::Fatal => failure.context(&format!("the connector {:?}: {phase}", K::KIND)),
             _ => failure.context(phase),
@@ -221,7 +257,7 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
     fn balance(&self, written: &Written) -> Result<Vec<TopicBooks>, Stop> {
         written.books(&self.batch, self.policy).map_err(|difference| {
             let message = format!(
-                "the books do not balance: the connector {:?} {difference}; its write must count each record once",
+                "the record counts do not add up: the connector {:?} {difference}. Its write method must count each record once",
                 K::KIND
             );
             Stop::Write(Outcome::RolledBack(Failure::fatal(message)))
@@ -260,7 +296,9 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
 fn is_orderly(outcome: &Outcome) -> bool {
     match outcome {
         Outcome::Bad(_) => true,
-        Outcome::RolledBack(failure) => failure.class == Class::BadRecord && failure.session_alive,
+        Outcome::RolledBack(failure) => {
+            failure.session_alive && (failure.class == Class::BadRecord || failure.suspicion().is_some())
+        }
         _ => false,
     }
 }

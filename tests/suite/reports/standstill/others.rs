@@ -98,7 +98,7 @@ async fn a_grant_on_the_offsets_that_is_taken_away_is_told_although_one_partitio
     rig.schema.execute(&format!("REVOKE UPDATE ON kafka_offsets FROM s_{}", rig.schema.name())).await;
     let record = rig.records(0, 1);
     rig.kafka.produce(&rig.topic, record).await;
-    let says = "permission denied for table kafka_offsets. GRANT what is lacking";
+    let says = "permission denied for table kafka_offsets. GRANT the missing privilege";
     process.wait_for_line(move |line| line.text.contains(says), PATIENCE).await;
     readyz_says(&http, 503, says).await;
     let told = ended(rig.command(&["status"]).run(PATIENCE).await).done();

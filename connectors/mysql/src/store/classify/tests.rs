@@ -20,7 +20,14 @@ fn every_number_has_its_class() {
         (Class::Timeout, &[(1317, "70100"), (1969, "70100"), (3024, "HY000")]),
         (
             Class::SickObject,
-            &[(1205, "HY000"), (3572, "HY000"), (1142, "42000"), (1114, "HY000"), (9999, "HY000")],
+            &[
+                (1205, "HY000"),
+                (3572, "HY000"),
+                (1142, "42000"),
+                (1114, "HY000"),
+                (1526, "HY000"),
+                (9999, "HY000"),
+            ],
         ),
         (
             Class::StaleCatalog,
@@ -43,7 +50,6 @@ fn every_number_has_its_class() {
                 (4025, "23000"),
                 (1153, "08S01"),
                 (1365, "22012"),
-                (1526, "HY000"),
                 (3905, "HY000"),
                 (3908, "HY000"),
                 (3988, "HY000"),
@@ -78,6 +84,18 @@ fn every_number_has_its_class() {
         "The MariaDB server is running with the --read-only option so it cannot execute this statement";
     assert_eq!(judged(1290, "HY000", read_only).class, Class::WrongServer);
     assert_eq!(judged(1290, "HY000", "running with the --secure-file-priv option").class, Class::SickObject);
+}
+
+#[test]
+fn only_errors_without_a_known_cause_are_suspicious() {
+    let unexplained = [(1197, "HY000"), (3548, "SR001"), (1139, "42000"), (1206, "HY000"), (1038, "HY001")];
+    for (number, state) in unexplained {
+        assert_eq!(class(number, state, "").1, Some(Suspicion::Unexplained), "{number}");
+    }
+    assert_eq!(class(1526, "HY000", "").1, Some(Suspicion::MissingObject));
+    for number in [1205, 1213, 1142, 1146, 1114, 1021, 1053, 1062, 1644] {
+        assert_eq!(class(number, "HY000", "").1, None, "{number}");
+    }
 }
 
 #[test]

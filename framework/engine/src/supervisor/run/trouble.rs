@@ -4,6 +4,7 @@ use super::*;
 use crate::config::show_duration;
 use crate::kafka::{ErrorCode, GroupProtocol, refusal};
 use crate::partition_log::log_partition;
+use crate::store::operator_rules::waiting_at;
 use crate::supervisor::state::HaltState;
 use crate::writer::Break;
 
@@ -18,6 +19,16 @@ impl<S: Store> Supervisor<S> {
         let reason =
             format!("offset {}: {message}; waiting up to {wait} for the row that it refers to", bad.offset);
         self.log_lines.sick(&bad.place, &reason, None, "");
+    }
+
+    /// Reports a record that is retried. Its reason in the offsets table allows `skip`.
+    fn waits_at(&self, bad: &BadRecord) {
+        let BadRecord { place, offset, message, .. } = bad;
+        let name = &self.settings.name;
+        let skip = format!("skip {name} {place} --expect {offset} --reason \"...\"");
+        let skip = crate::command_hints::command(skip);
+        let reason = format!("{}{message}. To leave the record out: {skip}", waiting_at(*offset));
+        self.live.stands(place.into(), Cause::Table, &format!("offset {offset}"), &reason, "");
     }
 
     pub(super) fn gone(&mut self, place: &TopicPartition, why: &Gone) {
@@ -61,6 +72,7 @@ impl<S: Store> Supervisor<S> {
             // A resume begins its wait anew.
             Gone::Stopped { .. } | Gone::Flooded { .. } => self.foreign_key_waits.forget(place),
             Gone::Orphan { bad, read } => self.orphaned(bad, *read),
+            Gone::Waiting { bad } => self.waits_at(bad),
             // Told with its reason before.
             Gone::Sick => {}
         }

@@ -13,15 +13,10 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         let (attempt, connection, outcome) = match ended {
             Ok(ended) => ended,
             Err(error) if self.gate.passed() => {
-                tracing::error!("the transaction's task ended after COMMIT was sent: {error}");
+                tracing::error!("the task that ran the transaction failed after COMMIT was sent: {error}");
                 return self.step(Event::InDoubt);
             }
-            Err(error) => {
-                let failure =
-                    Failure::fatal(format!("the connector {:?} panicked or was cancelled: {error}", K::KIND));
-                self.fatal(failure);
-                return self.step(Event::RolledBack { class: Class::Fatal });
-            }
+            Err(error) => return self.panicked(&error),
         };
         self.connection = connection;
         if attempt.sink.is_some() {
@@ -31,7 +26,9 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         self.count_outcome(&outcome, &batch, &attempt.took);
         let event = match outcome {
             Outcome::InDoubt(failure, books) => {
-                tracing::warn!("in doubt: {failure}; the stored offset will tell");
+                tracing::warn!(
+                    "commit in doubt: {failure}; reading the stored offset to find out whether it was applied"
+                );
                 self.doubtful = books.map(|books| (batch, books));
                 Event::InDoubt
             }
@@ -40,6 +37,12 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             outcome => self.event_of(outcome),
         };
         self.step(event);
+    }
+
+    /// Ends the sink because the task that ran the connector has failed.
+    pub(super) fn panicked(&mut self, error: &tokio::task::JoinError) {
+        self.fatal(Failure::fatal(format!("the connector {:?} panicked or was cancelled: {error}", K::KIND)));
+        self.step(Event::RolledBack { class: Class::Fatal });
     }
 
     /// For those of the parts that are still to be written.
@@ -160,7 +163,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
         let named = records.first().map_or_else(|| "none".to_owned(), ToString::to_string);
         self.fatal(Failure::fatal(format!(
-            "the connector {:?} calls records bad that it was not given: {named}",
+            "the connector {:?} reported bad records that are not in its batch: {named}",
             K::KIND
         )));
         Event::RolledBack { class: Class::Fatal }
@@ -186,6 +189,10 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         let class = failure.class;
         if class != Class::Fatal {
             emit::retry(&self.settings.group, class);
+            if let Some((suspicion, code)) = failure.suspicion() {
+                let code = code.to_owned();
+                return self.suspect(failure, suspicion, code);
+            }
         }
         match class {
             Class::BadRecord => Event::BadSomewhere { description: describe(failure) },
@@ -232,7 +239,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 }
 
 /// A server's refusal as a bad record in waiting.
-fn describe(failure: Failure) -> BadDescription {
+pub(super) fn describe(failure: Failure) -> BadDescription {
     let Failure { message, sql_state, data, .. } = failure;
     let unknown = || DataError { reason: Reason::ServerData, table: None, column: None };
     let DataError { reason, table, column } = data.map_or_else(unknown, |data| *data);

@@ -60,6 +60,7 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
         backlog: Backlog::new(ahead),
         next: None,
         attempt: None,
+        examination: None,
         settle: None,
         gate: Arc::new(Gate::default()),
         connection: None,
@@ -73,6 +74,8 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
         trouble: None,
         sick: String::new(),
         sick_state: None,
+        logged_errors: HashSet::new(),
+        is_limited: false,
         holdings,
         last_empty: last_empty.clone(),
         meters: HashMap::new(),
@@ -84,10 +87,12 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
             match runtime {
                 Ok(runtime) => runtime.block_on(writer.run(queue, inbox, turn)),
-                Err(error) => writer.fatal(Failure::fatal(format!("a writer's runtime: {error}"))),
+                Err(error) => {
+                    writer.fatal(Failure::fatal(format!("cannot start a writer's runtime: {error}")))
+                }
             }
         })
-        .map_err(|error| Failure::fatal(format!("a writer's thread cannot be started: {error}")))?;
+        .map_err(|error| Failure::fatal(format!("cannot start a writer's thread: {error}")))?;
     Ok(WriterHandle { instructions, last_turn, last_empty, buffered, thread: Some(thread) })
 }
 

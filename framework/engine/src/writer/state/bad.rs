@@ -91,7 +91,7 @@ impl WriterState {
 
     /// What becomes of the bad records of a part: set aside in it; or, by the policy or because a record has yet to wait for another row, the partition
     /// leaves before the first of them. Answers what is still to be run.
-    fn decide(
+    pub(super) fn decide(
         &mut self,
         mut held: Held,
         mut records: Vec<BadRecord>,
@@ -144,13 +144,18 @@ impl WriterState {
     }
 
     /// A person decides on this record, everything before it is stored.
-    fn stop_before(&mut self, held: Held, bad: BadRecord, effects: &mut Vec<Effect>) -> Option<Held> {
+    pub(super) fn stop_before(
+        &mut self,
+        held: Held,
+        bad: BadRecord,
+        effects: &mut Vec<Effect>,
+    ) -> Option<Held> {
         let (offset, leader_epoch) = (bad.offset, held.part.leader_epoch(bad.offset));
         self.leave_before(held, offset, Gone::Stopped { bad, leader_epoch }, effects)
     }
 
     /// Cuts a part before a record at which its partition leaves; answers what is still to be run before that.
-    fn leave_before(
+    pub(super) fn leave_before(
         &mut self,
         held: Held,
         offset: i64,
@@ -211,7 +216,7 @@ impl Streak {
 
 impl BadDescription {
     /// The record that was found.
-    fn of(self, place: TopicPartition, offset: i64) -> BadRecord {
+    pub(super) fn of(self, place: TopicPartition, offset: i64) -> BadRecord {
         let Self { reason, message, sql_state, table, column } = self;
         BadRecord { place, offset, reason, message, sql_state, table, column }
     }

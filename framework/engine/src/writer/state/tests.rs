@@ -1,6 +1,7 @@
 //! The machine as a table.
 
 mod random;
+mod suspect;
 
 use std::sync::Arc;
 

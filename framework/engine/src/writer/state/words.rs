@@ -5,6 +5,7 @@ use crate::error::{BadRecord, Class};
 use crate::kafka::ClaimNumber;
 use crate::record::TopicPartition;
 use crate::store::{Fence, Settled, Step};
+use crate::suspicion::Suspicion;
 
 /// Where the run at the front of the queue stands.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -52,6 +53,10 @@ pub(crate) enum Event {
     Unkept { records: Vec<BadRecord> },
     /// Rolled back: some record is bad; the message describes it when it stands alone.
     BadSomewhere { description: BadDescription },
+    /// Rolled back with an error that a record may have caused, although its code does not say so.
+    Suspect(SuspectError),
+    /// The examination has ended. These records fail alone.
+    Examined { findings: Vec<Finding> },
     /// Rolled back for another reason.
     RolledBack { class: Class },
     /// Rolled back before COMMIT was sent, because a partition was taken away.
@@ -89,6 +94,33 @@ pub(crate) struct BadDescription {
     pub(crate) column: Option<String>,
 }
 
+/// An error that a record may have caused.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct SuspectError {
+    pub(crate) suspicion: Suspicion,
+    /// Tells one error from another.
+    pub(crate) code: String,
+    pub(crate) description: BadDescription,
+}
+
+/// A record that failed alone in an examination, with the error that has this code.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Finding {
+    pub(crate) place: TopicPartition,
+    pub(crate) offset: i64,
+    pub(crate) code: String,
+    pub(crate) evidence: Evidence,
+}
+
+/// What other records have shown about a record that fails alone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Evidence {
+    /// The same statements accept another record, so this one is the cause.
+    OthersPass,
+    /// No other record uses the same statements yet.
+    NoComparison,
+}
+
 /// Everything that a writer's loop is told to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Effect {
@@ -100,6 +132,9 @@ pub(crate) enum Effect {
     Discard { place: TopicPartition },
     /// Run a transaction over these parts; `suspected` when some of their records were refused before.
     Run { parts: Vec<Part>, steps: Vec<Step>, suspected: bool },
+    /// Find out which records of these parts fail alone, then [`Event::Examined`]. Nothing is committed.
+    /// The records of the `queued` parts can be used for comparison.
+    Examine { parts: Vec<Part>, steps: Vec<Step>, queued: Vec<Part> },
     /// Open the sink again, on a connection of its own, before the run that follows.
     Reopen,
     /// Open the sink again, on the connection at hand, before the run that follows: what is wrong may be our picture of the catalog.
@@ -173,6 +208,9 @@ pub(crate) enum Gone {
     Flooded { bad: BadRecord, records: u64 },
     /// A record that refers to a row which is not there (yet): everything before it is stored. What was read below `read` waits together with it.
     Orphan { bad: BadRecord, read: i64 },
+    /// This record cannot be written now but is not known to be bad. Everything before it is stored. It is
+    /// retried until it can be written or an operator skips it.
+    Waiting { bad: BadRecord },
     /// The queue delivered an event that is no record.
     Broken(Break),
 }

@@ -56,7 +56,7 @@ async fn a_hook_that_runs_ddl_or_ends_the_transaction_changes_nothing() {
         tx.sql().execute("INSERT INTO items VALUES (1)").await.unwrap();
         let failure = Failure::from(tx.sql().execute(sql).await.expect_err(sql));
         assert_eq!(failure.class, Class::Fatal, "{sql}: {failure}");
-        assert!(failure.message.contains("no statement may end it"), "{sql}: {failure}");
+        assert!(failure.message.contains("must not end the sink's transaction"), "{sql}: {failure}");
         refused(&bench, &store, tx, "the connector swallowed an error").await;
         assert_eq!(bench.target().await, (10, 0), "{sql}");
     }

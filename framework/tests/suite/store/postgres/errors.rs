@@ -41,7 +41,7 @@ async fn data_errors_name_their_place_and_keep_the_value_to_themselves() {
             "INSERT INTO items SELECT '5550123x'::text::bigint, 1, 'b'",
             "22P02",
             Reason::ServerData,
-            "no value of the type",
+            "invalid text for the type",
         ),
         (
             "INSERT INTO items SELECT 1, 1, 'b', '5550123 o''clock'::text::timestamptz",

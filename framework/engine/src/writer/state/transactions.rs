@@ -1,0 +1,95 @@
+//! The transactions that a writer has yet to commit, and the ways to split them.
+
+use super::*;
+
+/// A part with the claim and the fence that make it ours to write.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Held {
+    pub(super) part: Part,
+    pub(super) claim: ClaimNumber,
+    pub(super) fence: Fence,
+    /// Why the partition leaves behind this part.
+    pub(super) behind: Option<Gone>,
+    /// As the intake's.
+    pub(super) waited: i64,
+    /// Taken away while the transaction was running.
+    pub(super) released: bool,
+}
+
+impl Held {
+    pub(super) fn place(&self) -> &TopicPartition {
+        self.part.topic_partition()
+    }
+
+    pub(super) fn step(&self) -> Step {
+        Step {
+            place: self.place().clone(),
+            fence: self.fence,
+            interval: self.part.interval(),
+            end: self.part.end(),
+        }
+    }
+}
+
+/// The parts of one transaction and what was tried with them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct PendingTransaction {
+    pub(super) held: Vec<Held>,
+    pub(super) attempts: u32,
+    pub(super) undone: u32,
+    pub(super) overdue: u32,
+    pub(super) reopened: bool,
+    /// Whether the connection was replaced because of what cannot be kept.
+    pub(super) renewed: bool,
+    /// The codes of the suspicious errors that it has failed with.
+    pub(super) errors: Vec<String>,
+    /// The result of its examination, once there was one.
+    pub(super) findings: Option<Vec<Finding>>,
+}
+
+impl PendingTransaction {
+    pub(super) fn of(held: Vec<Held>) -> Self {
+        Self { held, ..Self::default() }
+    }
+
+    /// Returns the number of records that it passes over.
+    pub(super) fn size(&self) -> usize {
+        self.held.iter().map(|held| held.part.read()).sum()
+    }
+
+    /// Keeps the first `records` records, which must be at least one, and returns the rest if there is any.
+    pub(super) fn split_off(&mut self, records: usize) -> Option<Self> {
+        let mut room = records;
+        let too_large = self.held.iter().position(|held| {
+            let fits = held.part.read() <= room;
+            room -= if fits { held.part.read() } else { 0 };
+            !fits
+        })?;
+        let mut rest = self.held.split_off(too_large);
+        if let Some(first) = rest.first_mut()
+            && let Some((left, right)) = first.part.split_at(room)
+        {
+            self.held.push(Held { part: left, behind: None, ..first.clone() });
+            first.part = right;
+        }
+        Some(Self { held: rest, ..self.clone() })
+    }
+}
+
+/// Halves of a run: by partitions as long as there are several, then by records; the left one goes first.
+pub(super) fn split(run: &PendingTransaction) -> Option<(PendingTransaction, PendingTransaction)> {
+    if run.held.len() > 1 {
+        let (left, right) = run.held.split_at(run.held.len() / 2);
+        let with = |held: &[Held]| PendingTransaction { held: held.to_vec(), ..run.clone() };
+        return Some((with(left), with(right)));
+    }
+    let held = run.held.first()?;
+    let (left, right) = held.part.halves()?;
+    // The end, when there is one, stands behind the right half.
+    let left = Held { part: left, behind: None, ..held.clone() };
+    let right = Held { part: right, ..held.clone() };
+    Some((
+        PendingTransaction { held: vec![left], ..run.clone() },
+        PendingTransaction { held: vec![right], ..run.clone() },
+    ))
+}
