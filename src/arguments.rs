@@ -51,8 +51,7 @@ pub(crate) enum Verb {
     /// Runs until the process receives SIGTERM or SIGINT. SIGHUP reloads certificates, tokens and secrets.
     #[command(after_help = examples(&["run", "run --until-end --config backfill.toml"]))]
     Run {
-        /// Exit after writing the records that are in the topics now. A topic that does not exist counts as
-        /// empty
+        /// Exit after writing the records that are in the topics now
         #[arg(long)]
         until_end: bool,
     },

@@ -156,7 +156,7 @@ async fn one_that_swallows_an_error_is_ended_and_named() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_that_leaves_a_transaction_of_its_own_open_is_ended_and_named() {
-    fatal("leaves", Vice::LeavesOneOpen, "open inside the sink's transaction").await;
+    fatal("leaves", Vice::LeavesOneOpen, "left a transaction of its own open").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

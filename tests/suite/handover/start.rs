@@ -116,7 +116,7 @@ async fn keys_that_cannot_be_followed_are_refused_with_their_line() {
         ("sinks", "start = 'group:oncesink-s'", table, "own consumer group"),
         ("sinks", "on_expired = 'group:g'", table, "unknown value"),
         ("sinks", "start = 'group:g'", topic, "set group to that program's group"),
-        ("sinks", "mirror_offsets = true", topic, "anyway"),
+        ("sinks", "mirror_offsets = true", topic, "always commits its offsets"),
         ("relays", "start = 'group:g'", relay, "unknown option"),
         ("relays", "mirror_offsets = true", relay, "unknown option"),
     ] {

@@ -81,7 +81,7 @@ async fn paused(cluster: &KafkaCluster) {
     let process = split(cluster, &mut pipe, (Marker::Abort, Where::OneOutputPartition), many_keys).await;
     let range = "the copies of offsets 10 to 39 are missing from some output partitions";
     says(&process, range).await;
-    let reset = format!("reset {0} {0}/0 --to 10 --expect 40 --write-again --reason", pipe.input);
+    let reset = format!("reset {}/0 --to 10 --expect 40 --write-again --reason", pipe.input);
     assert!(process.text().contains(&reset), "{}", process.text());
     end(process).await;
     let keys = async || {

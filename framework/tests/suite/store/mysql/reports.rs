@@ -31,7 +31,7 @@ async fn a_temporary_table_that_mysql_refuses_ends_the_sink_with_the_remedy() {
         let mut tx = bench.begun(&store, Statements::Foreign).await;
         let failure = Failure::from(tx.sql().execute(sql).await.expect_err(sql));
         assert_eq!(failure.class, Class::Fatal, "{failure}");
-        assert!(failure.message.contains("write into a permanent one"), "{failure}");
+        assert!(failure.message.contains("Use a permanent table"), "{failure}");
         drop(store.rollback(tx).await);
     }
 }
