@@ -22,7 +22,12 @@ fn answered(error: &PgDatabaseError) -> Failure {
     let raised = error.routine() == Some("exec_stmt_raise");
     // The server reports a missing partition with the state of a violated check constraint.
     let lacks_partition = state == "23514" && error.routine() == Some("ExecFindPartition");
-    let own_text = lacks_partition.then_some(NO_PARTITION).or(condition(state)).or(raised.then_some(RAISED));
+    let ends_transaction = (state == "2D000").then_some(ENDS_TRANSACTION);
+    let own_text = lacks_partition
+        .then_some(NO_PARTITION)
+        .or(ends_transaction)
+        .or(condition(state))
+        .or(raised.then_some(RAISED));
     let message = match own_text {
         Some(condition) => place.describe(condition, error.constraint()),
         None if matches!(state, "26000" | "42P05") => format!("{}. {POOLED}", error.message()),
@@ -64,6 +69,8 @@ const RAISED: &str =
     "raised by a trigger or a function (the message may quote the row, so it is only in the server's log)";
 
 const WITHHELD: &str = "the message may quote a value, so it is only in the server's log";
+
+const ENDS_TRANSACTION: &str = "invalid transaction termination: a procedure must not commit or roll back";
 
 const NO_PARTITION: &str = "the table has no partition for the row, so one must be created or attached";
 
