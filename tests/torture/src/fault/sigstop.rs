@@ -68,7 +68,7 @@ impl Fault for Sigstop {
         let lost = async || {
             process.lines()[self.before.said..]
                 .iter()
-                .any(|line| line.text.contains("partitions in a consumer group"))
+                .any(|line| line.text.contains("in a consumer group rebalance"))
         };
         arena.until("a woken instance says that the group has given up on it", lost).await?;
         arena.owns_some(place).await
