@@ -92,7 +92,7 @@ pub(crate) async fn inflict(contender: &Contender) -> (Damage, i64) {
     finish(contender).await;
     crew.end().await;
     if contender.kind == Kind::Oncesink {
-        damage.fenced = crew.said("another process claimed it") + crew.said("partitions in a consumer group");
+        damage.fenced = crew.said("another process claimed it") + crew.said("in a consumer group rebalance");
         damage.in_doubt = crew.said("in doubt: ");
     }
     let (damaged, whole) = (damaged.as_secs_f64(), begin.elapsed().as_secs_f64());

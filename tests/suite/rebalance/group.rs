@@ -113,5 +113,5 @@ pub(crate) fn said(process: &Process, text: &str) -> usize {
 
 /// Whether a process has reported that partitions were taken from it: by an advance that did not match, or by the group.
 pub(crate) fn reports_fenced(process: &Process) -> bool {
-    said(process, "another process claimed it") + said(process, "partitions in a consumer group") > 0
+    said(process, "another process claimed it") + said(process, "in a consumer group rebalance") > 0
 }

@@ -30,7 +30,7 @@ async fn a_plain_join_under_load_doubles_and_loses_nothing() {
         // No fault, so nobody was fenced, and the group took nothing by force.
         for process in [&first, &second] {
             assert_eq!(said(process, "another process claimed it"), 0, "{protocol}: {}", process.text());
-            assert_eq!(said(process, "partitions in a consumer group"), 0, "{protocol}: {}", process.text());
+            assert_eq!(said(process, "in a consumer group rebalance"), 0, "{protocol}: {}", process.text());
         }
     }
 }

@@ -56,7 +56,7 @@ async fn a_process_that_the_group_has_not_taken_back_is_not_ready() {
 
     let heartbeat = cluster.network().hold("sink", ApiKey::Heartbeat);
     let join = cluster.network().hold("sink", ApiKey::JoinGroup);
-    process.wait_for_line(|line| line.text.contains("partitions in a consumer group"), PATIENCE).await;
+    process.wait_for_line(|line| line.text.contains("in a consumer group rebalance"), PATIENCE).await;
     heartbeat.release();
     join.caught().await;
     let why = "has not rejoined it";
@@ -89,7 +89,7 @@ async fn a_process_that_is_back_without_partitions_is_ready() {
         rig.produce(10).await;
         rig.all_once().await;
         cluster.network().pass(name);
-        first.wait_for_line(|line| line.text.contains("partitions in a consumer group"), PATIENCE).await;
+        first.wait_for_line(|line| line.text.contains("in a consumer group rebalance"), PATIENCE).await;
 
         // A standstill shows only when it has lasted.
         let lost = Instant::now();
