@@ -286,8 +286,8 @@ async fn renamed(context: &Context, sink: &SinkSection, targets: &[(Arc<str>, St
     })
 }
 
-/// Checks the target and returns the guarantee that the sink can give. `promised` is what the brokers contribute to
-/// it, and is `None` if their check failed.
+/// Checks the target and returns the guarantee that the sink can give. `promised` is what the brokers
+/// contribute to it, and is `None` if their check failed.
 async fn database(
     context: &Context,
     sink: &SinkSection,

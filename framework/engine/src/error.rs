@@ -106,9 +106,9 @@ impl Failure {
         Self::new(Class::Fatal, message)
     }
 
-    /// A fatal failure that only a change of the configuration file can fix. When [`Sink::open`](crate::Sink::open)
-    /// returns it at startup, the sink is refused. For any other fatal failure of `open`, such as a missing table,
-    /// the sink waits.
+    /// A fatal failure that only a change of the configuration file can fix. When
+    /// [`Sink::open`](crate::Sink::open) returns it at startup, the sink is refused. For any other fatal
+    /// failure of `open`, such as a missing table, the sink waits.
     pub fn configuration(message: impl Into<String>) -> Self {
         Self::fatal(message).with_source(FailureCause::Configuration)
     }

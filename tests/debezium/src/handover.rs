@@ -1,4 +1,5 @@
-//! The steps of docs/start/from-kafka-connect.md with a real Connect and Debezium's JDBC sink: over, back, and over again, counted after each.
+//! The steps of docs/start/from-kafka-connect.md with a real Connect and Debezium's JDBC sink: over, back,
+//! and over again, counted after each.
 //!
 //! The worker never commits by its clock, so it is known what a stop has committed and what a kill has not.
 

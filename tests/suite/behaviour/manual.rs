@@ -10,7 +10,8 @@ use super::cuts::written;
 use super::postgres::Postgres;
 use crate::payloads::case::from_hex;
 
-/// The example of this page creates its own table, and is run by `tables::the_example_of_the_manual_gives_its_rows`.
+/// The example of this page creates its own table, and is run by
+/// `tables::the_example_of_the_manual_gives_its_rows`.
 const TESTED_ELSEWHERE: &str = "docs/guides/schema-evolution.md";
 
 /// A schema in the block before an example has the number 1.

@@ -1,4 +1,5 @@
-//! Provokes KAFKA-20734, in which a broker that has just started ends transactions without writing their markers.
+//! Provokes KAFKA-20734, in which a broker that has just started ends transactions without writing their
+//! markers.
 
 use std::time::Duration;
 

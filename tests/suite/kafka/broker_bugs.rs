@@ -21,8 +21,8 @@ async fn pipe_on(cluster: &KafkaCluster) -> Pipe {
     Pipe { kafka_lines: CLASSIC.to_owned(), sink_lines, ..Pipe::across(cluster, "k_bugs").await }
 }
 
-/// Holds the commit of the records that `produce` writes, and writes the markers. After an abort marker the commit
-/// passes. After a commit marker the process is killed, and the rest is aborted.
+/// Holds the commit of the records that `produce` writes, and writes the markers. After an abort marker the
+/// commit passes. After a commit marker the process is killed, and the rest is aborted.
 async fn split(
     cluster: &KafkaCluster,
     pipe: &mut Pipe,

@@ -1,4 +1,5 @@
-//! Contexts, encrypted fields and hidden ids. Apicurio has none of these, so the registries here are stand-ins.
+//! Contexts, encrypted fields and hidden ids. Apicurio has none of these, so the registries here are
+//! stand-ins.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -23,7 +23,8 @@ fn start(shop: &Shop) -> Process {
     shop.command(&["run"]).env("ONCESINK_KAFKA__CLIENT__ID", &shop.name).start()
 }
 
-/// After an abort marker the commit passes. After a commit marker the relay is killed, and the rest is aborted.
+/// After an abort marker the commit passes. After a commit marker the relay is killed, and the rest is
+/// aborted.
 async fn split(cluster: &KafkaCluster, marker: Marker, place: Where, says: &str) {
     let (shop, broker) = (shop_on(cluster).await, &cluster.brokers()[0]);
     let mut relay = start(&shop);

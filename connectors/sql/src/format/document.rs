@@ -96,8 +96,8 @@ impl<'b> Envelopes<'b> {
         Self { opens, known: Vec::new(), decoders: Decoders::new(arena) }
     }
 
-    /// Returns a record's value, or `None` for a tombstone. A string that contains a JSON object is read as that
-    /// object, because this is how Debezium's outbox router sends a payload.
+    /// Returns a record's value, or `None` for a tombstone. A string that contains a JSON object is read as
+    /// that object, because this is how Debezium's outbox router sends a payload.
     #[inline]
     pub(crate) fn value_of(&mut self, record: &Record<'b>) -> Option<Result<Document<'b>, Refusal>> {
         match self.decoded_value_of(record)? {

@@ -1,4 +1,5 @@
-//! Explains keys and values that name their schema in a way that is not supported, or that are binary and name none.
+//! Explains keys and values that name their schema in a way that is not supported, or that are binary and
+//! name none.
 
 use oncesink_engine::{Reason, Record};
 
@@ -37,8 +38,8 @@ fn not_json(bytes: &[u8], what: &str) -> Refusal {
     (reason, format!("{fault}: {what}"))
 }
 
-/// Refuses a binary key or value whose schema id is in one of Apicurio's headers. Its first bytes are data, and
-/// must not be taken for a schema id or for text. JSON needs no schema, so it passes.
+/// Refuses a binary key or value whose schema id is in one of Apicurio's headers. Its first bytes are data,
+/// and must not be taken for a schema id or for text. JSON needs no schema, so it passes.
 #[inline]
 pub(crate) fn refuse_apicurio_header(record: &Record<'_>, side: Side) -> Result<(), Refusal> {
     let (bytes, confluent, ids, encoding) = match side {

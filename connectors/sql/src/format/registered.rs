@@ -1,7 +1,8 @@
 //! Keys and values that name a schema of a registry.
 //!
-//! Invariants: a schema is compiled once for each topic, and finding it again takes neither a lock nor a reference
-//! count. An id is only reused for the same side of the same topic. A missing schema is never remembered.
+//! Invariants: a schema is compiled once for each topic, and finding it again takes neither a lock nor a
+//! reference count. An id is only reused for the same side of the same topic. A missing schema is never
+//! remembered.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

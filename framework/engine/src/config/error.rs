@@ -95,7 +95,8 @@ impl Problems {
     }
 }
 
-/// What is wrong with the configuration: one line a mistake, `oncesink.toml:4: unknown option "topcis" in [sinks.orders]; did you mean "topics"?`.
+/// What is wrong with the configuration: one line a mistake, `oncesink.toml:4: unknown option "topcis" in
+/// [sinks.orders]; did you mean "topics"?`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfigError {
     problems: Vec<Problem>,

@@ -42,8 +42,8 @@ pub enum StoredIds {
     Forget,
 }
 
-/// Fails if the stored ids came from other paths. With `records`, it otherwise records these paths. Ids without
-/// a record, which an older release has stored, are assumed to match.
+/// Fails if the stored ids came from other paths. With `records`, it otherwise records these paths. Ids
+/// without a record, which an older release has stored, are assumed to match.
 pub(crate) async fn require_same_paths<S: Store>(
     store: &S,
     sink: &str,

@@ -247,8 +247,8 @@ impl Monitor {
         Ok(Self(Arc::new(Inner { source, properties, secrets, client, unknown, forbidden, silence })))
     }
 
-    /// Describes the error of a first request together with its fix. If the client has no token to log in with,
-    /// that is the cause, and the address of the brokers is not to blame.
+    /// Describes the error of a first request together with its fix. If the client has no token to log in
+    /// with, that is the cause, and the address of the brokers is not to blame.
     pub fn explain(&self, error: &MonitorError, brokers: &str) -> String {
         let missing_token = locked(&self.0.client).tokens.lack();
         match (error, missing_token) {

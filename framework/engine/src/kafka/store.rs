@@ -247,8 +247,9 @@ impl Store for Kafka {
         Ok(Vec::new())
     }
 
-    /// The recovery of the transaction has fenced its producer before the locks are free, so the fence of the offset
-    /// can stay. A partly committed transaction is reported as fenced, because the next claim repairs it.
+    /// The recovery of the transaction has fenced its producer before the locks are free, so the fence of the
+    /// offset can stay. A partly committed transaction is reported as fenced, because the next claim repairs
+    /// it.
     async fn settle(&self, steps: &[Step], _: Uuid) -> Result<Vec<Settled>, Failure> {
         let places = places_of(steps);
         let _locks = self.lock_recovered(&places).await?;

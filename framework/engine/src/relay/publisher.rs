@@ -1,8 +1,8 @@
 //! Looks at the outbox and publishes what is there, for as long as the ledger's partition runs here.
 //!
-//! After any failure it recovers in the same way. It opens a new producer, which decides the old transaction, checks
-//! the end of the ledger, and waits until the database has applied the ledger that far. It must not wait for the
-//! database within a Kafka transaction.
+//! After any failure it recovers in the same way. It opens a new producer, which decides the old transaction,
+//! checks the end of the ledger, and waits until the database has applied the ledger that far. It must not
+//! wait for the database within a Kafka transaction.
 
 use std::collections::HashMap;
 use std::convert::Infallible;

@@ -24,8 +24,8 @@ const NOT_SENT: u16 = u16::MAX;
 pub(super) struct LedgerReceipt {
     /// Where the events of this record end.
     pub(super) events: Receipt,
-    /// Where earlier committed events end that have not been seen below the last stable offset yet. A successor
-    /// needs these to avoid aborting events whose commit marker is missing.
+    /// Where earlier committed events end that have not been seen below the last stable offset yet. A
+    /// successor needs these to avoid aborting events whose commit marker is missing.
     pub(super) earlier: Receipt,
     /// For each row, the index of its partition in `events`.
     rows: Vec<u16>,
@@ -46,8 +46,8 @@ impl LedgerReceipt {
         Self { events, earlier, rows }
     }
 
-    /// Returns the rows of the ledger record whose partition `keep` accepts, and their receipt. A dead event has no
-    /// partition.
+    /// Returns the rows of the ledger record whose partition `keep` accepts, and their receipt. A dead event
+    /// has no partition.
     pub(super) fn select<'l>(
         &self,
         ledger: &Ledger<'l>,

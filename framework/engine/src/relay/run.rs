@@ -36,7 +36,8 @@ pub(super) struct Notes {
     pub(super) floor: Floor,
     /// The event before which the publisher stands.
     pub(super) stopped: Option<i64>,
-    /// The end and the time of the last committed events in each partition, until they are seen to be readable.
+    /// The end and the time of the last committed events in each partition, until they are seen to be
+    /// readable.
     pub(super) written: BTreeMap<TopicPartition, (i64, Instant)>,
 }
 

@@ -15,7 +15,8 @@ use crate::supervisor::standstill::{Cause, Scope};
 use crate::{Ended, Failure};
 
 const EVERY: Duration = Duration::from_secs(1);
-/// When committed events are first checked for being readable. Each ledger record lists those that are unchecked.
+/// When committed events are first checked for being readable. Each ledger record lists those that are
+/// unchecked.
 const READABLE_AFTER: Duration = Duration::from_secs(5);
 const EVERY_UNTIL_END: Duration = Duration::from_millis(100);
 /// Longer than a takeover, and than a transaction of most other producers.

@@ -1,9 +1,9 @@
 //! Keeps the rows of events that Kafka aborted although it committed their ledger record (KAFKA-21349).
 //!
-//! That bug needs a change of the transaction coordinator, which makes the client retry its commit. A commit that
-//! this process saw confirmed without a retry is therefore trusted. The events of any other ledger record are read
-//! back before its rows are deleted. Rows that stay are published again in order, because nothing later has been
-//! published yet.
+//! That bug needs a change of the transaction coordinator, which makes the client retry its commit. A commit
+//! that this process saw confirmed without a retry is therefore trusted. The events of any other ledger
+//! record are read back before its rows are deleted. Rows that stay are published again in order, because
+//! nothing later has been published yet.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -105,8 +105,8 @@ impl<S: Store, K: Outbox<S>> Sink<S> for VerifiedOutbox<K> {
     }
 
     async fn write(&self, tx: &mut S::Tx, batch: &Batch) -> Result<Written, SinkError> {
-        // The publisher writes a record only after the previous one was applied. A batch has several records only
-        // when the ledger is read again, and all but the last were verified the first time.
+        // The publisher writes a record only after the previous one was applied. A batch has several records
+        // only when the ledger is read again, and all but the last were verified the first time.
         let Some(last) = batch.records().last() else { return self.outbox.write(tx, batch).await };
         let Some(value) = self.without_aborted(&last, self.outbox.source()).await? else {
             return self.outbox.write(tx, batch).await;

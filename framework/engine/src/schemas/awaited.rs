@@ -26,7 +26,8 @@ impl Awaited {
         (!wanted.is_empty()).then(|| Self { schemas: schemas.clone(), wanted, round: None })
     }
 
-    /// Returns whether one of the schemas has been fetched by now, and starts a request if one is due. Never blocks.
+    /// Returns whether one of the schemas has been fetched by now, and starts a request if one is due. Never
+    /// blocks.
     pub(crate) fn has_arrived(&mut self) -> bool {
         if self.wanted.iter().any(|lookup| self.schemas.fetched(lookup).is_some()) {
             return true;

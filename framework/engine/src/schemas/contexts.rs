@@ -1,5 +1,5 @@
-//! Contexts are the namespaces of a registry, each with schema ids of its own. A subject outside of the default
-//! context begins with the context's name, as in `:.eu:orders-value`.
+//! Contexts are the namespaces of a registry, each with schema ids of its own. A subject outside of the
+//! default context begins with the context's name, as in `:.eu:orders-value`.
 //!
 //! Invariant: a reference that names no context belongs to the context of the schema that contains it.
 

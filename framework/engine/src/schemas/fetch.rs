@@ -1,5 +1,5 @@
-//! Fetches the schemas that slices want. Callers poll. The requests run in a detached thread, so that a registry
-//! that does not answer delays neither a revocation nor the end of the process.
+//! Fetches the schemas that slices want. Callers poll. The requests run in a detached thread, so that a
+//! registry that does not answer delays neither a revocation nor the end of the process.
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};

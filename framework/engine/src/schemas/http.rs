@@ -1,6 +1,7 @@
 //! Sends GET requests to a registry, with the credentials and certificates that their files hold at that time.
 //!
-//! Must not: follow a redirect, which would send the credentials elsewhere, or quote a body, which may echo them.
+//! Must not: follow a redirect, which would send the credentials elsewhere, or quote a body, which may echo
+//! them.
 
 use std::time::Duration;
 

@@ -42,8 +42,9 @@ enum Cause {
 }
 
 impl Lack {
-    /// Returns the reason and the message of the bad record. The message begins with the code `unknown_schema`,
-    /// or with `invalid_record` for a schema that encrypts or transforms its records. Put nothing in front of it.
+    /// Returns the reason and the message of the bad record. The message begins with the code
+    /// `unknown_schema`, or with `invalid_record` for a schema that encrypts or transforms its records. Put
+    /// nothing in front of it.
     pub fn refusal(&self) -> (Reason, String) {
         let why = match &self.cause {
             Cause::NoRegistry => "but no schema registry is configured. Set url in [schema_registry]",

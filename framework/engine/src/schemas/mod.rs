@@ -1,7 +1,8 @@
 //! The schemas that records name by a number or a GUID.
 //!
-//! A sink calls [`Record::schema`], which never waits, and reports a [`Lack`] as a bad record. If the schema has
-//! only not been fetched yet, the framework discards the sink's result, fetches it, and calls the sink again.
+//! A sink calls [`Record::schema`], which never waits, and reports a [`Lack`] as a bad record. If the schema
+//! has only not been fetched yet, the framework discards the sink's result, fetches it, and calls the sink
+//! again.
 
 mod awaited;
 mod client;
@@ -36,8 +37,8 @@ use self::lookups::Lookup;
 use self::questions::Questions;
 use crate::{BadRecord, Class, Failure, Part, Reason, Record};
 
-/// The longest time that [`Schemas::answer`] waits for a missing schema. Its callers pass over no record, and an
-/// operator is often waiting for them.
+/// The longest time that [`Schemas::answer`] waits for a missing schema. Its callers pass over no record, and
+/// an operator is often waiting for them.
 const BRIEF_WAIT: Duration = Duration::from_secs(5);
 
 /// Where records get their schemas from. Clones share what is known; the default has none.
@@ -76,8 +77,9 @@ impl Schemas {
         parts.iter().for_each(|part| part.lookups().serve(self));
     }
 
-    /// Returns the result of `ask` once the records have the schemas that it looks up. It is called again after
-    /// each fetch. A schema that the registry does not have counts as unknown after at most five seconds.
+    /// Returns the result of `ask` once the records have the schemas that it looks up. It is called again
+    /// after each fetch. A schema that the registry does not have counts as unknown after at most five
+    /// seconds.
     ///
     /// # Errors
     /// `Transient`: the registry cannot be asked.
@@ -99,8 +101,8 @@ impl Schemas {
         }
     }
 
-    /// Returns a schema that has been fetched under this id. If several contexts of the registry use the id, it
-    /// is any one of them; [`Record::schema`] returns the right one for a record.
+    /// Returns a schema that has been fetched under this id. If several contexts of the registry use the id,
+    /// it is any one of them; [`Record::schema`] returns the right one for a record.
     pub fn known(&self, id: Id) -> Option<Arc<Registered>> {
         let known = self.all_known();
         let (lookup, fetched) = known.range(Lookup { id, subject: None }..).next()?;

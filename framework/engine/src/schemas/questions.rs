@@ -1,7 +1,8 @@
-//! Decides when a schema that the registry did not return is requested again, and when it counts as unknown. Pure.
+//! Decides when a schema that the registry did not return is requested again, and when it counts as unknown.
+//! Pure.
 //!
-//! Invariant: a schema is unknown to a record only after an answer that is newer than the record, and only after
-//! a lagging registry has had time to catch up.
+//! Invariant: a schema is unknown to a record only after an answer that is newer than the record, and only
+//! after a lagging registry has had time to catch up.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -50,8 +51,8 @@ impl Questions {
         };
         let lasted = *at - *since;
         let again = *at + (lasted / 2).clamp(AGAIN_MIN, AGAIN_MAX);
-        // Once one schema has proved to be unknown, the time that other records spent waiting for it counts for
-        // them too. Otherwise each unknown id would cost a full wait.
+        // Once one schema has proved to be unknown, the time that other records spent waiting for it counts
+        // for them too. Otherwise each unknown id would cost a full wait.
         let has_waited = self.confirmed.is_some_and(|(longest, _)| longest >= wait) && *at >= read + wait;
         match trouble {
             Some(why) => State::Trouble(again, why),
@@ -60,7 +61,8 @@ impl Questions {
         }
     }
 
-    /// Notes that the registry did not have the schema at this time. `wait` is the longest that any record waits.
+    /// Notes that the registry did not have the schema at this time. `wait` is the longest that any record
+    /// waits.
     pub(super) fn missing(&mut self, id: &Lookup, asked: Instant, wait: Duration) {
         let lasted = self.note(id, None, asked).min(wait);
         if self.confirmed.is_none_or(|(longest, _)| lasted >= longest) {

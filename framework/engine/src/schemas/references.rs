@@ -106,7 +106,8 @@ impl Stored {
         self.references.as_ref().is_some_and(|references| !references.is_empty())
     }
 
-    /// A text that is clearly not a schema is not cached, or it would cause bad records until the process ends.
+    /// A text that is clearly not a schema is not cached, or it would cause bad records until the process
+    /// ends.
     fn language(&self) -> Result<Language, String> {
         let is_json = || serde_json::from_str::<serde::de::IgnoredAny>(&self.schema).is_ok();
         match self.schema_type.as_deref().unwrap_or("AVRO") {

@@ -10,8 +10,8 @@ use serde::Deserialize;
 pub(super) struct RuleSet {
     /// These apply to the whole payload.
     encoding_rules: Option<Vec<Rule>>,
-    /// These apply to the decoded record. Migration rules are left out: they only run for a reader that asks for
-    /// another version than the record's own.
+    /// These apply to the decoded record. Migration rules are left out: they only run for a reader that asks
+    /// for another version than the record's own.
     domain_rules: Option<Vec<Rule>>,
     enable_at: Option<String>,
 }

@@ -26,8 +26,8 @@ pub struct RegistrySettings {
     pub key: Option<String>,
     /// Extra HTTP headers for every request, by name.
     pub headers: BTreeMap<String, Secret>,
-    /// How long a sink waits for a schema that the registry does not have, before its records count as bad. The
-    /// default is one minute, and the maximum is one day.
+    /// How long a sink waits for a schema that the registry does not have, before its records count as bad.
+    /// The default is one minute, and the maximum is one day.
     pub unknown_schema_wait: Duration,
     /// The names of schema rules that are not a reason to refuse records. Encrypted fields are then stored as
     /// ciphertext.

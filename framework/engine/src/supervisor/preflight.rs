@@ -580,8 +580,8 @@ async fn ends(
     Ok(places.into_iter().zip(ends).map(|(place, ends)| (place, ends.last_stable)).collect())
 }
 
-/// A configuration error ends the start. Anything else that keeps a sink from opening, such as a missing table, is
-/// fixed in the database, so the start waits for it just as a running sink does.
+/// A configuration error ends the start. Anything else that keeps a sink from opening, such as a missing
+/// table, is fixed in the database, so the start waits for it just as a running sink does.
 fn retry_unless_config_error(failure: Failure) -> Failure {
     match failure.class {
         Class::Fatal if !failure.is_configuration_error() => Failure { class: Class::SickObject, ..failure },

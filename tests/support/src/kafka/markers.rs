@@ -1,4 +1,5 @@
-//! Writes transaction markers by hand, as a faulty coordinator does when it splits a transaction (KAFKA-21349).
+//! Writes transaction markers by hand, as a faulty coordinator does when it splits a transaction
+//! (KAFKA-21349).
 
 use std::io::{Read, Write};
 use std::net::TcpStream;

@@ -18,7 +18,8 @@ pub(crate) const KIND: Kind =
         .at_least_minutes(10)
         .going(Direction::FROM_KAFKA);
 
-/// The last words of an instance that librdkafka ends over such a batch, as docs/concepts/guarantees.md says it may.
+/// The last words of an instance that librdkafka ends over such a batch, as docs/concepts/guarantees.md says
+/// it may.
 const ABORTED: &str = "Assertion `rd_slice_abs_offset(new_slice) <= new_slice->end' failed";
 
 /// The place of one that has ended so.

@@ -1,7 +1,8 @@
 //! What holds on which bundled database: modes, keys of the file and classes of column types, each with a reason where it does not.
 //!
-//! Invariant: this is the only place that says so. What reads the file and the catalogs refuses by it, in its words; `docs/reference/capabilities.md` is written from it; the tests
-//! try every cell on the databases themselves. Must not: look at a database.
+//! Invariant: this is the only place that says so. What reads the file and the catalogs refuses by it, in its
+//! words; `docs/reference/capabilities.md` is written from it; the tests try every cell on the databases
+//! themselves. Must not: look at a database.
 
 mod table;
 pub use table::{as_key, mode, option, rules, written};

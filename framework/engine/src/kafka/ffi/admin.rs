@@ -65,7 +65,8 @@ pub(in crate::kafka) enum OffsetQuery {
     AtTime(i64),
 }
 
-/// The answer for one partition. The offset is never negative, except for -1 when a search by time finds no record.
+/// The answer for one partition. The offset is never negative, except for -1 when a search by time finds no
+/// record.
 #[derive(Clone, Debug)]
 pub(in crate::kafka) struct OffsetAnswer {
     pub(in crate::kafka) place: TopicPartition,

@@ -25,8 +25,8 @@ const FETCH_MAX: Duration = Duration::from_secs(10);
 const POLL_EVERY: Duration = Duration::from_millis(100);
 
 impl Monitor {
-    /// Returns the state of each partition of a receipt, after waiting up to `wait` for open ones. The consumer
-    /// group is named for brokers that check it, and is not joined.
+    /// Returns the state of each partition of a receipt, after waiting up to `wait` for open ones. The
+    /// consumer group is named for brokers that check it, and is not joined.
     pub(crate) async fn read_back(
         &self,
         group: &str,

@@ -1,9 +1,9 @@
 //! Protects against records of an aborted transaction that never received their abort marker (KAFKA-20734).
 //!
-//! Such leftover records stay open, and the next marker of the same transactional.id in their partition decides
-//! them. If that marker is a commit, they become duplicates. So after a transaction has failed, the first
-//! transaction that writes to a partition checks whether anything older is still open there. If so, it is aborted
-//! once and sent again.
+//! Such leftover records stay open, and the next marker of the same transactional.id in their partition
+//! decides them. If that marker is a commit, they become duplicates. So after a transaction has failed, the
+//! first transaction that writes to a partition checks whether anything older is still open there. If so, it
+//! is aborted once and sent again.
 //!
 //! The same bug can leave the records of a committed transaction open, and an abort would lose those. The
 //! receipts of earlier commits tell the two cases apart.
@@ -55,9 +55,9 @@ impl Leftovers {
         }
     }
 
-    /// Returns whether the flushed transaction must be aborted to remove leftover records. `committed` returns the
-    /// end of the last committed records of this id in a partition. Sends no request unless the transaction
-    /// writes to a partition for the first time since a failure.
+    /// Returns whether the flushed transaction must be aborted to remove leftover records. `committed`
+    /// returns the end of the last committed records of this id in a partition. Sends no request unless the
+    /// transaction writes to a partition for the first time since a failure.
     pub(crate) async fn need_abort(
         &self,
         monitor: &Monitor,
@@ -99,8 +99,8 @@ impl Leftovers {
     }
 }
 
-/// An abort reaches every partition of the transaction, so a mere suspicion does not justify it while committed
-/// records may be waiting for their marker.
+/// An abort reaches every partition of the transaction, so a mere suspicion does not justify it while
+/// committed records may be waiting for their marker.
 fn need_abort(open: &[OpenRecords]) -> bool {
     open.contains(&OpenRecords::Failed)
         || open.contains(&OpenRecords::Unidentified) && !open.contains(&OpenRecords::Committed)

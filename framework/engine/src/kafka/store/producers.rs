@@ -1,6 +1,7 @@
 //! The producers of a store, which are lent for one transaction at a time.
 //!
-//! Invariant: a transactional.id has one holder. The holder keeps it until the outcome of its transaction is known.
+//! Invariant: a transactional.id has one holder. The holder keeps it until the outcome of its transaction is
+//! known.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, Mutex};
@@ -48,8 +49,8 @@ struct IdleProducers {
 struct IdHistory {
     committed: Receipt,
     leftovers: Leftovers,
-    /// The input partitions of the last failed transaction. Their retry gets the same id, so that it writes to the
-    /// same output partitions and ends what is open there.
+    /// The input partitions of the last failed transaction. Their retry gets the same id, so that it writes
+    /// to the same output partitions and ends what is open there.
     retry: Vec<TopicPartition>,
 }
 
@@ -167,8 +168,9 @@ impl Lease {
         Ok(())
     }
 
-    /// Writes an abort marker into the consumer group's partition of `__consumer_offsets`. That releases offsets
-    /// of this id that the brokers left without a marker (KAFKA-20734), which would stay locked forever.
+    /// Writes an abort marker into the consumer group's partition of `__consumer_offsets`. That releases
+    /// offsets of this id that the brokers left without a marker (KAFKA-20734), which would stay locked
+    /// forever.
     pub(super) async fn abort_offsets(&mut self, places: &[TopicPartition]) -> Result<(), Failure> {
         let (Some(producer), Some(place)) = (self.back.take(), places.first()) else { return Ok(()) };
         let mut transaction = producer.begin().map_err(|trouble| self.failure(&trouble))?;

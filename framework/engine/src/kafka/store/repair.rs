@@ -23,7 +23,8 @@ pub(crate) const PARTIAL_COMMIT: &str = "Kafka committed only part of a transact
 /// The room for a receipt in the metadata of an offset. Brokers accept 4,096 characters by default, and the
 /// other fields need up to 1,800.
 const RECEIPT_CHARACTERS: usize = 2_200;
-/// How long one attempt to claim waits for open records. A claim that is busy for longer fences the last writer.
+/// How long one attempt to claim waits for open records. A claim that is busy for longer fences the last
+/// writer.
 const ATTEMPT_WAIT: Duration = Duration::from_secs(1);
 
 /// A receipt as it is stored with an offset. The names of the fields are stored data.

@@ -1,4 +1,5 @@
-//! Contexts, rules and permissions, against stand-ins that answer as Confluent's registry, Redpanda and Karapace do.
+//! Contexts, rules and permissions, against stand-ins that answer as Confluent's registry, Redpanda and
+//! Karapace do.
 
 use oncesink_test_support::web::Request;
 use serde_json::Value;
@@ -27,8 +28,8 @@ fn registry(answer: impl Fn(&Request) -> Answer + Send + 'static) -> Schemas {
     Schemas::registry(settings(&serve(None, answer))).unwrap()
 }
 
-/// Looks up a schema for a record of `topic`. The inner error is the message of a bad record, and the outer one
-/// is a reason to wait.
+/// Looks up a schema for a record of `topic`. The inner error is the message of a bad record, and the outer
+/// one is a reason to wait.
 async fn look_up(
     schemas: &Schemas,
     topic: &str,
@@ -133,7 +134,8 @@ async fn a_schema_with_a_rule_that_transforms_on_reading_is_refused_by_the_name_
 
 #[tokio::test]
 async fn an_id_that_the_registry_hides_is_unknown_and_the_message_names_the_permission() {
-    // Redpanda answers 403 and Karapace 404, both for an id that does not exist and for one that is not permitted.
+    // Redpanda answers 403 and Karapace 404, both for an id that does not exist and for one that is not
+    // permitted.
     for hidden in [forbidden, not_found] {
         let schemas = registry(move |request| match &*request.route {
             "GET /subjects" => found(json!(["t-value"])),
