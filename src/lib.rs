@@ -26,6 +26,7 @@ mod output;
 pub use operated::Operated;
 mod http;
 mod place;
+mod progress;
 mod registry;
 mod relays;
 mod signals;

@@ -7,8 +7,11 @@ mod outlet;
 
 use std::fmt;
 use std::io::{self, IsTerminal, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use indicatif::WeakProgressBar;
 use tracing::field::Field;
 use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::EnvFilter;
@@ -35,6 +38,12 @@ const JSON_ONLY_FIELDS: [&str; 3] = ["topic", "partition", "offset"];
 /// What this process says on standard error.
 static OUTLET: Outlet = Outlet::new();
 
+/// Whether the log is written as text rather than as JSON.
+static IS_TEXT: AtomicBool = AtomicBool::new(false);
+
+/// The progress bar that is redrawn below each new line.
+static BAR: Mutex<Option<WeakProgressBar>> = Mutex::new(None);
+
 /// How long the end of the process waits for its last lines to be read.
 const LAST: Duration = Duration::from_secs(1);
 
@@ -46,6 +55,7 @@ pub(crate) fn start(json: bool) -> Result<(), Failed> {
         .unwrap_or((VARIABLES[0], "info".to_owned()));
     let filter = filter(&directives).map_err(|error| Failed::configuration(format!("{name}: {error}")))?;
     let for_people = io::stderr().is_terminal() && !json;
+    IS_TEXT.store(for_people, Ordering::Relaxed);
     OUTLET
         .open(if for_people { missing_for_people } else { missing })
         .map_err(|error| Failed::preflight(format!("cannot start logging: {error}")))?;
@@ -66,7 +76,30 @@ pub(crate) fn start(json: bool) -> Result<(), Failed> {
 
 /// A line for people beside the log, whether that was started or not.
 pub(crate) fn say(line: &str) {
-    OUTLET.push(format!("{line}\n").as_bytes());
+    push_line(format!("{line}\n").as_bytes());
+}
+
+/// Returns whether the log is written as text rather than as JSON.
+pub(crate) fn is_text() -> bool {
+    IS_TEXT.load(Ordering::Relaxed)
+}
+
+/// Sets the progress bar that stays below the lines of the log.
+pub(crate) fn keep_below_the_log(bar: Option<WeakProgressBar>) {
+    *BAR.lock().unwrap_or_else(PoisonError::into_inner) = bar;
+}
+
+/// Writes a frame of the progress bar, in order with the lines of the log.
+pub(crate) fn draw(frame: &str) {
+    OUTLET.push(frame.as_bytes());
+}
+
+fn push_line(line: &[u8]) {
+    let bar = BAR.lock().unwrap_or_else(PoisonError::into_inner).as_ref().and_then(WeakProgressBar::upgrade);
+    match bar {
+        Some(bar) => bar.suspend(|| OUTLET.push(line)),
+        None => OUTLET.push(line),
+    }
 }
 
 /// Writes the last lines when it is dropped, if somebody reads them.
@@ -88,7 +121,7 @@ struct Pen;
 
 impl Write for Pen {
     fn write(&mut self, text: &[u8]) -> io::Result<usize> {
-        OUTLET.push(text);
+        push_line(text);
         Ok(text.len())
     }
 

@@ -2,6 +2,7 @@
 
 use std::marker::PhantomData;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use async_trait::async_trait;
 use oncesink::config::{Config, ConfigError, Environment, KafkaSection, Kind, SinkSection};
@@ -117,6 +118,7 @@ pub(crate) trait AnyKind: Send + Sync {
         who: &str,
         selection: &Selection,
         permissions: Permissions,
+        handled: Arc<AtomicU64>,
     ) -> Result<Report, VerbError>;
 
     /// What `run` does before it consumes anything, without waiting for what does not answer.
@@ -212,11 +214,13 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
         who: &str,
         selection: &Selection,
         permissions: Permissions,
+        handled: Arc<AtomicU64>,
     ) -> Result<Report, VerbError> {
         let store = Arc::new(S::of(sink, &sink.group, who)?);
         let (settings, config) = (SinkSettings::for_store(kafka, sink), config_of::<S, K>(sink));
         let (kept, mut reading) = (store.letters()?, Reading::default());
         (reading.dedupe, reading.schemas) = (sink.dedupe.clone(), sink.schemas.clone());
+        reading.handled = handled;
         Ok(letters::replay::<S, K>(&settings, &reading, &store, &*kept, &config, selection, permissions)
             .await)
     }

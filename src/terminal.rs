@@ -49,6 +49,11 @@ impl Terminal {
         }
     }
 
+    /// Returns the number of columns, or `None` for a pipe or a file.
+    pub(crate) fn width(self) -> Option<usize> {
+        self.width
+    }
+
     /// Returns the text in a colour, if the stream displays colours.
     pub(crate) fn paint(self, colour: Colour, text: &str) -> String {
         if self.has_colour { format!("\x1b[{}m{text}\x1b[0m", colour as u8) } else { text.to_owned() }

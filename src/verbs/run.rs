@@ -9,6 +9,7 @@ use oncesink::{Ended, LiveSink};
 use super::{Context, who};
 use crate::exit::{Exit, Failed};
 use crate::http::{self, Bound};
+use crate::progress::Progress;
 use crate::{signals, systemd};
 
 /// `any_port`: another than the configured one will do, where that is taken.
@@ -32,10 +33,22 @@ pub(crate) async fn run(context: Context, until_end: bool, any_port: bool) -> Re
     }
     let live = Arc::new(All(tasks.iter().map(oncesink::SinkTask::live).collect()));
     tokio::spawn(systemd::notify(live.clone(), stopped.clone()));
+    let sinks = live.0.clone();
     let serving = tokio::spawn(bound.serve(live, recorded, std::future::pending()));
-    let ended = oncesink::run(tasks, signals::stopped(stopped)).await;
+    let running = oncesink::run(tasks, signals::stopped(stopped));
+    let ended = match until_end {
+        true => Progress::start("processing", "records", None).follow(running, || progress(&sinks)).await,
+        false => running.await,
+    };
     serving.abort();
     Ok(exit(&ended))
+}
+
+/// Returns the records that all sinks have processed, and the total that is expected when they end.
+fn progress(sinks: &[Arc<LiveSink>]) -> (u64, Option<u64>) {
+    let processed = sinks.iter().map(|sink| sink.processed()).sum();
+    let remaining = sinks.iter().filter_map(|sink| sink.remaining()).reduce(u64::saturating_add);
+    (processed, remaining.map(|remaining| processed + remaining))
 }
 
 /// The worst that happened decides, also where other sinks did their work: whoever starts the process again must hear of it. Each said why when it ended.

@@ -1,12 +1,15 @@
 //! `dead-letters replay`: what was written, and why the others stay. It ends with 0 only when none of those that were meant is left.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use oncesink::letters::{Permissions, Report};
 use serde_json::{Value, json};
 
 use super::Chosen;
 use crate::exit::{Exit, Failed};
+use crate::progress::Progress;
 use crate::verbs::{answer, at, who};
 
 /// Letters that are named to people for each kind of obstacle.
@@ -18,8 +21,13 @@ impl Chosen<'_> {
         let mut permissions = Permissions::default();
         (permissions.force, permissions.write_again) = (force, write_again);
         let kind = context.registry.of(sink)?;
-        let mut report =
-            answer(sink, kind.replay(&context.config.kafka, sink, &who(), selection, permissions).await)?;
+        let (handled, who) = (Arc::new(AtomicU64::new(0)), who());
+        let counts = self.letters.count(selection).await.map_err(|failure| at(sink, failure))?;
+        let pending = counts.iter().map(|count| count.letters.unsigned_abs()).sum();
+        let progress = Progress::start("replaying", "dead letters", Some(pending));
+        let replay = kind.replay(&context.config.kafka, sink, &who, selection, permissions, handled.clone());
+        let report = progress.follow(replay, || (handled.load(Ordering::Relaxed), None)).await;
+        let mut report = answer(sink, report)?;
         let replayed = report.replayed;
         if let Some(failure) = report.failure.take() {
             let message = format!(

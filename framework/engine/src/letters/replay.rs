@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use super::order::Order;
@@ -51,6 +52,9 @@ pub struct Reading {
     pub dedupe: Option<Dedupe>,
     /// Where they get their schemas.
     pub schemas: Schemas,
+    /// Receives the number of dead letters that have been written or left so far.
+    #[doc(hidden)]
+    pub handled: Arc<AtomicU64>,
 }
 
 /// Writes the new letters of a selection through the sink as it is configured now. Safe to end at any moment, and to run again.
@@ -67,6 +71,7 @@ pub async fn replay<S: Store, K: Sink<S>>(
         settings,
         dedupe: reading.dedupe.as_ref(),
         schemas: &reading.schemas,
+        handled: &reading.handled,
         store,
         letters,
         config,
@@ -77,6 +82,7 @@ pub async fn replay<S: Store, K: Sink<S>>(
         report: Report::default(),
     };
     let failure = replay.all().await.err().map(|failure| failure.of_sink(&settings.name));
+    replay.publish_progress();
     Report { failure, ..replay.report }
 }
 
@@ -84,6 +90,7 @@ pub(super) struct Replay<'r, S: Store, K: Sink<S>> {
     pub(super) settings: &'r SinkSettings,
     pub(super) dedupe: Option<&'r Dedupe>,
     pub(super) schemas: &'r Schemas,
+    handled: &'r AtomicU64,
     pub(super) store: &'r Arc<S>,
     pub(super) letters: &'r dyn Replayable<S::Tx>,
     config: &'r ConfigSource<K::Config>,
@@ -173,8 +180,13 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
             }
             let contents = self.timed(self.letters.contents(place, offsets)).await?;
             self.write(&mut pass, contents).await?;
+            self.publish_progress();
         }
         Ok(())
+    }
+
+    fn publish_progress(&self) {
+        self.handled.store(self.report.replayed as u64 + self.report.left.len() as u64, Ordering::Relaxed);
     }
 
     /// Opens the sink, if the partition is its own.

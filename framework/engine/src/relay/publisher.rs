@@ -398,6 +398,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
             judged.iter().filter_map(|(event, address)| Some((event.position, address.as_ref().err()?)));
         let count = dead.clone().count();
         self.running.meter.published.increment((judged.len() - count) as u64);
+        self.running.live.add_processed(judged.len());
         if let Some((position, why)) = dead.next() {
             let name = &self.running.relay.settings.name;
             tracing::warn!(

@@ -129,6 +129,7 @@ impl<S: Store, K: Outbox<S>> Survey<'_, S, K> {
         meter.oldest.set(backlog.age_ms.map_or(seen_for, |age| age.max(0) as f64 / 1000.0));
         meter.waiting.set(backlog.events as f64);
         meter.dead.set(backlog.dead as f64);
+        self.running.live.set_waiting_events(backlog.events);
     }
 
     fn ended(&mut self, backlog: &Backlog) -> Option<Ended> {

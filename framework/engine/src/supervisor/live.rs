@@ -1,7 +1,7 @@
 //! What metrics and health checks see of a running sink: the partitions that are here now, and what does not move.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -50,6 +50,12 @@ pub struct LiveSink {
     pulse: Mutex<Option<Pulse>>,
     /// When something was last stored, of whatever partition.
     stored: Mutex<Option<Instant>>,
+    /// The records whose offsets this process has stored. A relay counts its events instead.
+    processed: AtomicU64,
+    /// The offsets at which a run until the end stops.
+    goal: Mutex<BTreeMap<TopicPartition, i64>>,
+    /// The events that a relay last counted in its outbox.
+    waiting_events: Mutex<Option<u64>>,
     joined: AtomicBool,
     ended: AtomicBool,
     /// Its first partition, which is all of a ledger. Only a relay listens.
@@ -74,6 +80,9 @@ impl LiveSink {
             buffered: Mutex::default(),
             pulse: Mutex::new(None),
             stored: Mutex::new(None),
+            processed: AtomicU64::new(0),
+            goal: Mutex::default(),
+            waiting_events: Mutex::default(),
             joined: AtomicBool::new(false),
             ended: AtomicBool::new(false),
             held: watch::Sender::new(None),
@@ -109,6 +118,38 @@ impl LiveSink {
 
     pub(crate) fn has_stored(&self, now: Instant) {
         *self.stored.lock().unwrap_or_else(PoisonError::into_inner) = Some(now);
+    }
+
+    pub(crate) fn add_processed(&self, records: usize) {
+        self.processed.fetch_add(records as u64, Ordering::Relaxed);
+    }
+
+    pub(crate) fn set_goal(&self, ends: &BTreeMap<TopicPartition, i64>) {
+        self.goal.lock().unwrap_or_else(PoisonError::into_inner).clone_from(ends);
+    }
+
+    pub(crate) fn set_waiting_events(&self, events: i64) {
+        *self.waiting_events.lock().unwrap_or_else(PoisonError::into_inner) = u64::try_from(events).ok();
+    }
+
+    /// Returns the number of records, or of a relay's events, that this process has completed.
+    #[doc(hidden)]
+    pub fn processed(&self) -> u64 {
+        self.processed.load(Ordering::Relaxed)
+    }
+
+    /// Estimates what a run until the end still has to process here, or returns `None` before any claim.
+    /// Transaction markers and compacted records make the estimate too high.
+    #[doc(hidden)]
+    pub fn remaining(&self) -> Option<u64> {
+        if self.is_of_relay() {
+            return *self.waiting_events.lock().unwrap_or_else(PoisonError::into_inner);
+        }
+        let goal = self.goal.lock().unwrap_or_else(PoisonError::into_inner);
+        let left = |(place, shown): (&TopicPartition, &Shown)| {
+            Some(u64::try_from(goal.get(place)? - shown.stored?).unwrap_or(0))
+        };
+        self.partitions().iter().filter_map(left).reduce(u64::saturating_add)
     }
 
     /// The loops have ended: nothing is expected of them.

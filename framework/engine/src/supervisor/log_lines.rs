@@ -9,6 +9,7 @@ use crate::kafka::Ends;
 use crate::plural::counted;
 use crate::position::Interval;
 use crate::record::TopicPartition;
+use crate::supervisor::catch_up::CatchUp;
 use crate::supervisor::live::LiveSink;
 use crate::supervisor::preflight::Checked;
 use crate::supervisor::settings::SinkSettings;
@@ -34,9 +35,7 @@ pub(crate) struct LogLines {
     claimed: BTreeMap<TopicPartition, i64>,
     live: Arc<LiveSink>,
     open_transactions: OpenTransactions,
-    rows: u64,
-    transactions: u64,
-    busy_since: Option<Instant>,
+    catch_up: CatchUp,
     /// How the sink is to end when it has drained.
     pub(crate) ending: Option<Ended>,
 }
@@ -48,6 +47,7 @@ impl LogLines {
             checked.targets.values().map(|target| target.strip_prefix(&prefix).unwrap_or(target)).collect();
         targets.sort_unstable();
         targets.dedup();
+        live.set_goal(&checked.ends);
         Self {
             name: Arc::clone(&settings.name),
             group: Arc::clone(&settings.group),
@@ -59,9 +59,7 @@ impl LogLines {
             claimed: BTreeMap::new(),
             live: Arc::clone(live),
             open_transactions: OpenTransactions::default(),
-            rows: 0,
-            transactions: 0,
-            busy_since: None,
+            catch_up: CatchUp::new(),
             ending: None,
         }
     }
@@ -149,17 +147,21 @@ impl LogLines {
     pub(crate) fn stored(&mut self, place: &TopicPartition, records: usize) {
         self.moves(place);
         self.live.has_stored(Instant::now());
-        self.busy_since.get_or_insert_with(Instant::now);
-        self.rows += records as u64;
-        self.transactions += 1;
+        self.catch_up.stored(records, Instant::now());
+        if !self.live.is_of_relay() {
+            self.live.add_processed(records);
+        }
     }
 
     /// Takes the ends into what metrics show, and says when everything here is caught up.
     pub(crate) fn ends(&mut self, ends: &[(TopicPartition, Option<i64>, Ends)]) {
         let live = Arc::clone(&self.live);
         let mut shown = live.partitions();
+        let mut is_behind = false;
         for (place, stored, ends) in ends {
             if let Some(shown) = shown.get_mut(place) {
+                let previous = shown.ends.zip(shown.stored).filter(|_| shown.state == "running");
+                is_behind |= previous.is_some_and(|((_, ends), stored)| stored < ends.last_stable);
                 shown.ends = Some((*stored, *ends));
             }
         }
@@ -186,14 +188,13 @@ impl LogLines {
                 held.offset
             );
         }
-        if let Some(since) = self.busy_since.filter(|_| caught_up && !live.is_of_relay()) {
-            tracing::info!(
-                "{}: caught up: {} in {:.1} s",
-                self.name,
-                counted(self.rows, "record"),
-                since.elapsed().as_secs_f64()
-            );
-            (self.rows, self.transactions, self.busy_since) = (0, 0, None);
+        self.catch_up.set_behind(is_behind, Instant::now());
+        if caught_up
+            && let Some((records, took)) = self.catch_up.reached_end(Instant::now())
+            && !live.is_of_relay()
+        {
+            let (records, seconds) = (counted(records, "record"), took.as_secs_f64());
+            tracing::info!("{}: caught up: {records} in {seconds:.1} s", self.name);
         }
     }
 

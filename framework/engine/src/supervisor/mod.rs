@@ -3,6 +3,7 @@
 //! [`state`] decides over partitions, [`run`] acts; [`claimer`], [`watch`], [`strangers`] and [`new_topics`] work beside it and decide nothing. Whatever does not move is in
 //! one table, [`standstill`], from which everybody who looks at a sink is told why.
 
+mod catch_up;
 mod claimer;
 mod completeness;
 mod expiry;
