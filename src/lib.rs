@@ -14,6 +14,8 @@ mod exit;
 pub use exit::Exit;
 mod arguments;
 mod demo;
+#[allow(dead_code)]
+mod diagnosis;
 #[cfg(test)]
 mod documented;
 mod dry;

@@ -1,12 +1,67 @@
-//! Lines of `oncesink_events`, written in the transaction that they tell of.
+//! Lines of `oncesink_events`, written in the transaction that they describe, and listed for operators.
 //!
-//! Must not: be written after the fact, or ever changed.
+//! An event must not be written after the fact, and is never changed.
 
 use oncesink_engine::Failure;
 use oncesink_engine::store::EventRow;
+use oncesink_engine::store::controls::{ALL_PARTITIONS, Event, EventFilter};
 use oncesink_engine::store::operator_rules::Moved;
 
-use super::{CHUNK, SqlStore, SqlTransaction, Value};
+use super::{CHUNK, Row, SqlStore, SqlTransaction, Value};
+
+/// Returns the latest `limit` events that the filter selects, the newest first. It needs only SELECT on
+/// `oncesink_events`, and is not limited to the store's own consumer group.
+pub async fn recent_events<S: SqlStore>(
+    store: &S,
+    filter: &EventFilter,
+    limit: usize,
+) -> Result<Vec<Event>, Failure> {
+    let mut values = Vec::new();
+    let statement = format!(
+        "SELECT id, {}, who, consumer_group, topic, partition_id, kind, old_offset, new_offset, reason
+         FROM @events@ AS e {}
+         ORDER BY id DESC LIMIT {}",
+        (S::Transaction::DIALECT.milliseconds)("e.at"),
+        where_clause(filter, &mut values),
+        i64::try_from(limit).unwrap_or(i64::MAX)
+    );
+    let mut transaction = store.reading().await?;
+    let rows = transaction.fetch(&statement, &values).await?;
+    store.finish(transaction).await?;
+    rows.iter().map(event).collect()
+}
+
+fn where_clause<'v>(filter: &'v EventFilter, values: &mut Vec<Value<'v>>) -> String {
+    let mut equals = |column: &str, text: &'v str| {
+        values.push(text.into());
+        format!("{column} = ${}", values.len())
+    };
+    let group = Vec::from_iter(filter.group.iter().map(|group| equals("consumer_group", group)));
+    let kinds = Vec::from_iter(filter.kinds.iter().map(|kind| equals("kind", kind)));
+    let mut places = Vec::from_iter(filter.places.iter().map(|(topic, partition)| match partition {
+        Some(partition) => {
+            format!("{} AND partition_id IN ({partition}, {ALL_PARTITIONS})", equals("topic", topic))
+        }
+        None => equals("topic", topic),
+    }));
+    if !places.is_empty() {
+        // An event of the whole sink applies to every topic.
+        places.push(equals("topic", ""));
+    }
+    let conditions = [group, kinds, places].into_iter().filter(|any| !any.is_empty());
+    let conditions = Vec::from_iter(conditions.map(|any| format!("({})", any.join(" OR "))));
+    if conditions.is_empty() { String::new() } else { format!("WHERE {}", conditions.join(" AND ")) }
+}
+
+fn event(row: &Row) -> Result<Event, Failure> {
+    let mut event = Event::default();
+    (event.id, event.at_ms, event.who, event.group) = (row.int(0)?, row.int(1)?, row.text(2)?, row.text(3)?);
+    event.topic = Some(row.text(4)?).filter(|topic| !topic.is_empty());
+    event.partition = Some(row.small(5)?).filter(|number| *number != ALL_PARTITIONS && event.topic.is_some());
+    (event.kind, event.reason) = (row.text(6)?, row.text(9)?);
+    (event.old_offset, event.new_offset) = (row.maybe_int(7)?, row.maybe_int(8)?);
+    Ok(event)
+}
 
 /// Writes an event.
 pub(super) async fn write_event<S: SqlStore>(

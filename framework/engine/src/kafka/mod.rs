@@ -43,13 +43,13 @@ mod monitor;
 #[doc(hidden)]
 pub mod offline;
 pub(crate) use login::http::proxy_for;
-#[doc(hidden)]
-pub use monitor::Transactions;
 pub use monitor::{
     ClusterFacts, Ends, Holder, IdAnswer, Monitor, MonitorError, Output, Oversized, PropertySource,
     TopicFacts, TopicState,
 };
 pub(crate) use monitor::{GroupClient, LogReader};
+#[doc(hidden)]
+pub use monitor::{GroupMember, GroupMembers, Transactions};
 mod store;
 pub use producer::Outgoing;
 #[cfg(feature = "testing")]

@@ -24,6 +24,10 @@ pub use driver::{Translation, translate_errors_of};
 mod mark;
 pub use mark::Mark;
 pub mod claim_rules;
+#[doc(hidden)]
+pub mod controls;
+#[doc(hidden)]
+pub mod halts;
 pub mod operator_rules;
 /// The names that these had at first.
 #[doc(hidden)]

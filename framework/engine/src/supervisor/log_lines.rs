@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 use crate::command_hints;
 use crate::kafka::Ends;
 use crate::plural::counted;
-use crate::position::Interval;
 use crate::record::TopicPartition;
 use crate::supervisor::catch_up::CatchUp;
 use crate::supervisor::live::LiveSink;
@@ -213,9 +212,6 @@ impl LogLines {
             1 => "1 other partition is still running".to_owned(),
             more => format!("{more} other partitions are still running"),
         };
-        let to_reset = |place: &dyn std::fmt::Display| {
-            command_hints::command(format_args!("reset {name} {place} --to earliest --reason \"...\""))
-        };
         let to_resume = command_hints::command(format_args!("resume {name} {place}"));
         let (topic, partition) = (&*place.topic, place.partition);
         match halt.state {
@@ -269,27 +265,18 @@ impl LogLines {
                 );
             }
             HaltState::Stopped => {
-                let (what_for, remedy) = match halt.gone {
-                    Some(Interval { from, to }) => {
-                        // What stands there now are other records than those that were written.
-                        let to_go_on = format_args!(
-                            "reset {name} {place} --to {from} --expect {to} --write-again --reason \"...\""
-                        );
-                        ("read the records that are now at those offsets", command_hints::command(to_go_on))
-                    }
-                    // Its rows are there, and the stored offset does not say how far they go.
-                    None if stored.is_none() || halt.read_to.is_some() => {
-                        let to = halt.read_to.map_or("OFFSET".to_owned(), |to| to.to_string());
-                        let to_go_on = format_args!("reset {name} {place} --to {to} --reason \"...\"");
-                        ("continue after the last record that was written", command_hints::command(to_go_on))
-                    }
-                    None => ("start over", to_reset(place)),
+                let (purpose, options) = match halt.needed_reset().zip(stored) {
+                    Some((needed, stored)) => (needed.purpose(), needed.options(stored)),
+                    // Without a stored offset, only the rows in the table show how far it was read.
+                    None => ("To continue after the last record that was written", "--to OFFSET".to_owned()),
                 };
+                let remedy =
+                    command_hints::command(format_args!("reset {name} {place} {options} --reason \"...\""));
                 tracing::error!(
                     topic,
                     partition,
                     offset = stored,
-                    "{place}{at} stopped: {}. {flow}. To {what_for}, run: {remedy}",
+                    "{place}{at} stopped: {}. {flow}. {purpose}, run: {remedy}",
                     halt.reason
                 );
             }

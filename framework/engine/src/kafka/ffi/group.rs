@@ -6,13 +6,15 @@ use std::ffi::{CStr, CString, c_char};
 use std::time::{Duration, Instant};
 
 use rdkafka::bindings as native;
+use rdkafka::bindings::rd_kafka_consumer_group_state_t as State;
 use rdkafka::consumer::{BaseConsumer, Consumer, ConsumerContext};
 use rdkafka::types::RDKafkaRespErr;
 
-use super::admin::{AdminError, Asked, Patience, options, queue};
+use super::admin::{AdminError, Asked, Patience, Permissions, options, queue};
 use super::record::text;
-use crate::kafka::ErrorCode;
 use crate::kafka::producer::Member;
+use crate::kafka::{ErrorCode, GroupMember};
+use crate::record::TopicPartition;
 
 /// A group as its coordinator describes it.
 #[derive(Clone, Debug, Default)]
@@ -23,7 +25,8 @@ pub(in crate::kafka) struct GroupAnswer {
     pub(in crate::kafka) is_classic: bool,
     /// Whether we may read in it; as far as the brokers tell.
     pub(in crate::kafka) readable: bool,
-    pub(in crate::kafka) members: usize,
+    pub(in crate::kafka) is_rebalancing: bool,
+    pub(in crate::kafka) members: Vec<GroupMember>,
 }
 
 /// The longest timeout that librdkafka accepts for an admin request.
@@ -39,10 +42,28 @@ pub(in crate::kafka) fn describe_group<C: Patience>(
     group: &str,
     timeout: Duration,
 ) -> Result<GroupAnswer, AdminError> {
+    describe(client, group, Permissions::Check, timeout)
+}
+
+/// Like [`describe_group`], but does not ask which operations we may perform.
+pub(in crate::kafka) fn describe_members<C: Patience>(
+    client: &BaseConsumer<C>,
+    group: &str,
+    timeout: Duration,
+) -> Result<GroupAnswer, AdminError> {
+    describe(client, group, Permissions::Skip, timeout)
+}
+
+fn describe<C: Patience>(
+    client: &BaseConsumer<C>,
+    group: &str,
+    permissions: Permissions,
+    timeout: Duration,
+) -> Result<GroupAnswer, AdminError> {
     use ErrorCode::{CoordinatorLoadInProgress, CoordinatorNotAvailable, NotCoordinator};
     let began = Instant::now();
     loop {
-        match describe_group_once(client, group, timeout) {
+        match describe_group_once(client, group, permissions, timeout) {
             Err(AdminError {
                 code: CoordinatorLoadInProgress | CoordinatorNotAvailable | NotCoordinator,
                 ..
@@ -56,11 +77,12 @@ pub(in crate::kafka) fn describe_group<C: Patience>(
 
 /// librdkafka 2.12.1 aborts the process with an assertion if it finds the group's coordinator after the
 /// request has timed out. The request therefore gets the longest possible timeout, and only our wait ends
-/// after `timeout`. Do not call this periodically: during a long outage, abandoned requests would pile up and
-/// expire.
+/// after `timeout`. A caller that polls must replace its client after a timeout. Otherwise abandoned requests
+/// would pile up during a long outage, and expire.
 fn describe_group_once<C: Patience>(
     client: &BaseConsumer<C>,
     group: &str,
+    permissions: Permissions,
     timeout: Duration,
 ) -> Result<GroupAnswer, AdminError> {
     let group =
@@ -69,9 +91,10 @@ fn describe_group_once<C: Patience>(
     let options = options(client, operation, LIBRDKAFKA_TIMEOUT_MAX);
     let asked = Asked { queue: queue(client), timeout, client, at: Instant::now() };
     let mut groups = [group.as_ptr()];
+    let include = (permissions == Permissions::Check).into();
     // SAFETY: the name lives beyond the call, which copies it; client, options and queue are valid; the error object is ours to destroy, null is allowed.
     unsafe {
-        let error = native::rd_kafka_AdminOptions_set_include_authorized_operations(options.0, 1);
+        let error = native::rd_kafka_AdminOptions_set_include_authorized_operations(options.0, include);
         native::rd_kafka_error_destroy(error);
         native::rd_kafka_DescribeConsumerGroups(
             client.client().native_ptr(),
@@ -121,12 +144,40 @@ unsafe fn group_answer(
             native::rd_kafka_ConsumerGroupDescription_authorized_operations(group, &raw mut count);
         let readable = may_read(operations, count);
         let kind = native::rd_kafka_ConsumerGroupDescription_type(group);
+        let state = native::rd_kafka_ConsumerGroupDescription_state(group);
+        let members = (0..native::rd_kafka_ConsumerGroupDescription_member_count(group))
+            .map(|index| group_member(native::rd_kafka_ConsumerGroupDescription_member(group, index)));
         Ok(GroupAnswer {
             assignor: text(native::rd_kafka_ConsumerGroupDescription_partition_assignor(group)),
             is_classic: kind != native::rd_kafka_consumer_group_type_t::RD_KAFKA_CONSUMER_GROUP_TYPE_CONSUMER,
             readable,
-            members: native::rd_kafka_ConsumerGroupDescription_member_count(group),
+            is_rebalancing: state == State::RD_KAFKA_CONSUMER_GROUP_STATE_PREPARING_REBALANCE
+                || state == State::RD_KAFKA_CONSUMER_GROUP_STATE_COMPLETING_REBALANCE,
+            members: members.collect(),
         })
+    }
+}
+
+/// # Safety
+/// `member` is valid.
+unsafe fn group_member(member: *const native::rd_kafka_MemberDescription_t) -> GroupMember {
+    // SAFETY: all pointers come from the description and are valid with it. The list has `cnt` elements, and
+    // strings are copied.
+    unsafe {
+        let assignment = native::rd_kafka_MemberDescription_assignment(member);
+        let list =
+            assignment.as_ref().and_then(|it| native::rd_kafka_MemberAssignment_partitions(it).as_ref());
+        let partitions = list.into_iter().flat_map(|list| {
+            (0..usize::try_from(list.cnt).unwrap_or(0)).map(move |index| {
+                let element = &*list.elems.add(index);
+                TopicPartition::new(text(element.topic), element.partition)
+            })
+        });
+        GroupMember {
+            client_id: text(native::rd_kafka_MemberDescription_client_id(member)),
+            host: text(native::rd_kafka_MemberDescription_host(member)).trim_start_matches('/').to_owned(),
+            partitions: partitions.collect(),
+        }
     }
 }
 

@@ -26,7 +26,9 @@ pub(super) use token::{Inlet, Owner, WithInlet};
 mod mock;
 pub(super) use mock::make_usable;
 mod group;
-pub(super) use group::{GroupAnswer, broker_setting, describe_group, member, topic_setting};
+pub(super) use group::{
+    GroupAnswer, broker_setting, describe_group, describe_members, member, topic_setting,
+};
 mod admin;
 pub(super) use admin::{
     AdminError, OffsetAnswer, OffsetQuery, Patience, Permissions, describe_cluster, describe_topics,

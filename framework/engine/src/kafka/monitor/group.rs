@@ -5,7 +5,8 @@ use std::sync::Arc;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::groups::GroupInfo;
 
-use super::{Client, Monitor, MonitorError, TIMEOUT, all_topics, locked};
+use super::topics::all_topics;
+use super::{Client, Monitor, MonitorError, TIMEOUT, locked};
 use crate::config::nearest;
 use crate::kafka::ffi::{self, AdminError, GroupAnswer};
 use crate::kafka::{ErrorCode, GroupProtocol, refusal};
@@ -70,7 +71,7 @@ impl Monitor {
         let found = self.ask(move |client| ffi::describe_group(client, &asked, TIMEOUT)).await?;
         found
             .readable
-            .then_some(found.members)
+            .then_some(found.members.len())
             .ok_or_else(|| MonitorError::Authorization(format!("group {group}")))
     }
 
@@ -166,7 +167,7 @@ fn number(rest: &mut &[u8]) -> Option<i32> {
 
 /// Whether members are there that agreed on another assignor than ours.
 fn is_foreign(found: &GroupAnswer) -> bool {
-    found.is_classic && found.members > 0 && !matches!(&*found.assignor, "" | ASSIGNOR)
+    found.is_classic && !found.members.is_empty() && !matches!(&*found.assignor, "" | ASSIGNOR)
 }
 
 #[cfg(test)]

@@ -93,7 +93,7 @@ impl Monitor {
 
     pub(in crate::kafka) async fn has_members(&self, group: &str) -> Result<bool, MonitorError> {
         let group = group.to_owned();
-        self.ask(move |client| Ok(ffi::describe_group(client, &group, TIMEOUT)?.members > 0)).await
+        self.ask(move |client| Ok(!ffi::describe_group(client, &group, TIMEOUT)?.members.is_empty())).await
     }
 
     /// Asks for the id with `check` behind it, which no producer of ours has, as a producer of ours would.

@@ -4,6 +4,7 @@ use super::*;
 use crate::config::show_duration;
 use crate::kafka::{ErrorCode, GroupProtocol, refusal};
 use crate::partition_log::log_partition;
+use crate::store::halts::REFUSED;
 use crate::store::operator_rules::waiting_at;
 use crate::supervisor::state::HaltState;
 use crate::writer::Break;
@@ -130,7 +131,7 @@ impl<S: Store> Supervisor<S> {
             HaltState::Paused => (None, String::new()),
             HaltState::Refused => {
                 let lead = halt.after_refusal(&self.settings.name, &place.topic);
-                (Some(Cause::Claim), format!("refused: {}. {lead}", halt.reason))
+                (Some(Cause::Claim), format!("{REFUSED}{}. {lead}", halt.reason))
             }
             HaltState::Stopped | HaltState::Flooded => {
                 let status = crate::command_hints::command("status");
@@ -142,7 +143,7 @@ impl<S: Store> Supervisor<S> {
         }
         let Some(fence) = self.partitions.get(place).and_then(|partition| partition.fence) else { return };
         let (store, place) = (Arc::clone(&self.store), place.clone());
-        let (reason, leader_epoch) = (halt.reason.clone(), halt.leader_epoch);
+        let (reason, leader_epoch) = (halt.stored_reason(), halt.leader_epoch);
         let Some(state) = halt.noted() else { return };
         let Some(claim) = self.partitions.get(&place).map(|partition| partition.claim) else { return };
         let current = self.claimer.current.clone();

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use crate::command_hints;
 use crate::error::BadRecord;
-use crate::kafka::{ClaimNumber, PARTIAL_COMMIT, Tenure};
+use crate::kafka::{ClaimNumber, Tenure};
 use crate::position::Interval;
 use crate::record::TopicPartition;
 use crate::store::Fence;
+use crate::store::halts::{HaltKind, NeededReset, TOO_MANY_BAD_RECORDS};
 use crate::writer::Gone;
 
 /// Where a partition stands.
@@ -46,9 +47,6 @@ pub(crate) enum Then {
     /// Leave it halted.
     Halt(Halt),
 }
-
-/// How the reason in a row begins where the limit on bad records wrote it: by this alone such a pause is told from a person's, after a restart.
-const FLOODED: &str = "bad_records_max is reached";
 
 /// Why a partition is halted. Its reason is for people.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -98,10 +96,9 @@ impl Halt {
     /// So many bad records that they are an outage and no data.
     pub(crate) fn flooded(bad: &BadRecord, records: u64) -> Self {
         let reason = format!(
-            "{FLOODED}: paused after {records} bad records in a row for the same reason ({}); the first \
+            "{TOO_MANY_BAD_RECORDS}: stopped after {records} bad records in a row for the same reason ({}); the first \
              unhandled one is at offset {}: {}. Fix the table, the configuration or the producer, or skip \
-             the bad range with reset --to TIME, and then resume. To handle all such records by \
-             on_bad_record instead, set bad_records_max = \"none\" and restart first",
+             the bad range with reset --to TIME",
             bad.code(),
             bad.offset,
             bad.message
@@ -130,17 +127,25 @@ impl Halt {
 
     /// Its row says so, and why. What a flood of bad records stopped before a restart is told as it was then; anything else is a person's order.
     pub(crate) fn paused(reason: Option<String>) -> Self {
-        let (state, reason) = match reason {
+        let state = match HaltKind::of(Some("paused"), reason.as_deref()) {
+            Some(HaltKind::Paused) => HaltState::Paused,
             // The sink wrote these pauses itself, so they count as a fault and not as an operator's order.
-            Some(reason) if reason.starts_with(FLOODED) || reason.starts_with(PARTIAL_COMMIT) => {
-                (HaltState::Flooded, reason)
-            }
-            Some(reason) if !reason.is_empty() => {
-                (HaltState::Paused, format!("set in the offsets table ({reason})"))
-            }
-            _ => (HaltState::Paused, "set in the offsets table".to_owned()),
+            _ => HaltState::Flooded,
         };
-        Self { state, ..Self::in_place(reason) }
+        let reason = reason.filter(|reason| !reason.is_empty());
+        Self { state, ..Self::in_place(reason.as_deref().unwrap_or("set in the offsets table")) }
+    }
+
+    /// Returns the reset that ends this stop, if `resume` cannot end it.
+    pub(crate) fn needed_reset(&self) -> Option<NeededReset> {
+        let moved =
+            self.gone.map(|gone| NeededReset::Back(gone.from)).or(self.read_to.map(NeededReset::Forward));
+        (self.state == HaltState::Stopped && !self.in_place).then_some(moved.unwrap_or(NeededReset::Earliest))
+    }
+
+    /// Returns the reason to store in the row, which includes the kind of the halt.
+    pub(crate) fn stored_reason(&self) -> String {
+        self.needed_reset().map_or_else(|| self.reason.clone(), |needed| needed.stored_reason(&self.reason))
     }
 
     /// The word in the row; none where a person's own stands there already. `stopped` is before a record that can be left out, and `stuck` is anywhere else; both are tried

@@ -1,0 +1,313 @@
+//! Decides what to show for one partition: its state, its lag, the reason, and the command that helps.
+//!
+//! [`diagnose`] is a pure function, which everything that shows a state shares. The states have the same names
+//! as in the log and in the metric `oncesink_partition_state`. A partition is `running` only if its row and its
+//! consumer group both say so.
+
+use std::fmt;
+use std::time::Duration;
+
+use oncesink::kafka::{Ends, GroupMembers, TopicState};
+use oncesink::store::halts::{HaltKind, NeededReset};
+use oncesink::store::operator_rules::{Standing, StatusRow, waits_at_record};
+use oncesink::{TopicPartition, command_hints};
+use serde::{Deserialize, Serialize};
+
+use crate::verbs::cluster::TopicNow;
+
+/// Everything that is known about a partition. `None` means that Kafka did not say.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Facts<'f> {
+    /// The name of the sink in suggested commands. It is left out if it is not known.
+    pub(crate) sink: Option<&'f str>,
+    pub(crate) place: &'f TopicPartition,
+    /// `None` if the partition has no stored offset yet.
+    pub(crate) row: Option<&'f StatusRow>,
+    /// Where a partition without a stored offset is going to start.
+    pub(crate) start: Option<i64>,
+    pub(crate) topic: Option<&'f TopicState>,
+    /// The ends must be read after the row, so that the lag is never negative.
+    pub(crate) ends: Option<&'f Ends>,
+    pub(crate) group: Option<&'f GroupMembers>,
+    /// Set by an observer that has seen readable records wait this long without a commit, if it considers
+    /// that too long.
+    pub(crate) stalled_for: Option<Duration>,
+    /// Whether the sink supports `resume --dead-letter`.
+    pub(crate) can_dead_letter: bool,
+}
+
+impl<'f> Facts<'f> {
+    /// Nothing is known about the partition.
+    pub(crate) fn new(place: &'f TopicPartition) -> Self {
+        Self {
+            sink: None,
+            place,
+            row: None,
+            start: None,
+            topic: None,
+            ends: None,
+            group: None,
+            stalled_for: None,
+            can_dead_letter: false,
+        }
+    }
+
+    fn advice(&self, purpose: &str, command: &str, target: impl fmt::Display, options: &str) -> Advice {
+        let sink = self.sink.map(|sink| format!("{sink} ")).unwrap_or_default();
+        let line = format!("{command} {sink}{target} {options}");
+        Advice { purpose: purpose.to_owned(), command: command_hints::command(line.trim_end()) }
+    }
+
+    fn resume(&self, purpose: &str) -> Advice {
+        self.advice(purpose, "resume", self.place, "")
+    }
+
+    fn skip(&self, row: &StatusRow) -> Advice {
+        let options = format!("--expect {} {REASON}", row.offset);
+        self.advice("To skip the bad record", "skip", self.place, &options)
+    }
+
+    fn reset(&self, needed: NeededReset, row: &StatusRow) -> Advice {
+        self.advice(
+            needed.purpose(),
+            "reset",
+            self.place,
+            &format!("{} {REASON}", needed.options(row.offset)),
+        )
+    }
+
+    fn reset_topic(&self, purpose: &str, to: &str) -> Advice {
+        self.advice(purpose, "reset", &self.place.topic, &format!("--to {to} {REASON}"))
+    }
+
+    fn dead_letter(&self) -> Option<Advice> {
+        let purpose = "To save the bad records as dead letters and continue";
+        self.can_dead_letter.then(|| self.advice(purpose, "resume", self.place, "--dead-letter"))
+    }
+}
+
+const REASON: &str = "--reason \"...\"";
+
+/// The state to show.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum State {
+    /// It needs an operator, because of a bad record or a stored offset that cannot be read from.
+    Stopped,
+    /// The stored offset belongs to another sink, table, topic or cluster.
+    Refused,
+    /// No live process has it.
+    #[serde(rename = "no process")]
+    NoProcess,
+    /// Its process keeps retrying.
+    Blocked,
+    /// It has a process and readable records, but nothing is committed.
+    Stalled,
+    /// Its topic does not exist.
+    #[serde(rename = "no topic")]
+    NoTopic,
+    /// Kafka did not say whether it has a process.
+    Unknown,
+    /// An operator paused it.
+    Paused,
+    /// The consumer group is assigning its partitions.
+    Rebalancing,
+    /// It is assigned to a process that has not taken ownership of it yet.
+    Claiming,
+    Running,
+}
+
+impl State {
+    pub(crate) fn word(self) -> &'static str {
+        match self {
+            Self::Stopped => "stopped",
+            Self::Refused => "refused",
+            Self::NoProcess => "no process",
+            Self::Blocked => "blocked",
+            Self::Stalled => "stalled",
+            Self::NoTopic => "no topic",
+            Self::Unknown => "unknown",
+            Self::Paused => "paused",
+            Self::Rebalancing => "rebalancing",
+            Self::Claiming => "claiming",
+            Self::Running => "running",
+        }
+    }
+
+    /// Whether records are written as they arrive.
+    pub(crate) fn is_flowing(self) -> bool {
+        self == Self::Running
+    }
+}
+
+impl fmt::Display for State {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.word())
+    }
+}
+
+/// A command to suggest. It is displayed as "PURPOSE, run: COMMAND".
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Advice {
+    pub(crate) purpose: String,
+    pub(crate) command: String,
+}
+
+impl fmt::Display for Advice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}, run: {}", self.purpose, self.command)
+    }
+}
+
+/// What to show for a partition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Diagnosis {
+    pub(crate) state: State,
+    pub(crate) topic_now: TopicNow,
+    /// `None` if it is not known, or if the stored offset belongs to a deleted topic of the same name.
+    pub(crate) high_watermark: Option<i64>,
+    /// The distance from the stored offset, or from the future start, to the high watermark.
+    pub(crate) lag: Option<i64>,
+    /// Why the partition is not flowing.
+    pub(crate) reason: Option<String>,
+    /// The command that helps, if there is one.
+    pub(crate) advice: Option<Advice>,
+    /// Ways to get past bad records without fixing their cause.
+    pub(crate) alternatives: Vec<Advice>,
+}
+
+impl Diagnosis {
+    fn set(&mut self, state: State, reason: Option<&str>, advice: Option<Advice>) {
+        (self.state, self.reason, self.advice) = (state, reason.map(str::to_owned), advice);
+    }
+}
+
+pub(crate) fn diagnose(facts: &Facts<'_>) -> Diagnosis {
+    let topic_now = facts.topic.map_or(TopicNow::Unknown, |topic| TopicNow::of(topic, facts.row));
+    // An offset says nothing about the log of another topic.
+    let ends = facts.ends.filter(|_| topic_now != TopicNow::Recreated);
+    let position = facts.row.map(|row| row.offset).or(facts.start);
+    let mut diagnosis = Diagnosis {
+        state: State::Unknown,
+        topic_now,
+        high_watermark: ends.map(|ends| ends.high_watermark),
+        lag: ends.zip(position).map(|(ends, position)| (ends.high_watermark - position).max(0)),
+        reason: None,
+        advice: None,
+        alternatives: Vec::new(),
+    };
+    if !facts.row.is_some_and(|row| needs_operator(facts, row, ends, &mut diagnosis)) {
+        judge_process(facts, &mut diagnosis);
+    }
+    diagnosis
+}
+
+/// Diagnoses a partition that no process would continue by itself. Returns whether it is one.
+fn needs_operator(
+    facts: &Facts<'_>,
+    row: &StatusRow,
+    ends: Option<&Ends>,
+    diagnosis: &mut Diagnosis,
+) -> bool {
+    let reason = row.state_reason.as_deref();
+    let kind = HaltKind::of(row.state.as_deref(), reason);
+    let start_over = || Some(facts.reset_topic("To start over", "earliest"));
+    let is_beyond = ends.is_some_and(|ends| row.offset > ends.high_watermark);
+    let is_expired = ends.is_some_and(|ends| row.offset < ends.log_start);
+    match (kind, diagnosis.topic_now) {
+        (Some(HaltKind::Paused), _) => {
+            diagnosis.set(State::Paused, reason, Some(facts.resume("To continue")))
+        }
+        (_, TopicNow::Absent) => {
+            let reason = "the topic does not exist any more";
+            let advice = facts.reset_topic("If it is created again", "earliest");
+            diagnosis.set(State::NoTopic, Some(reason), Some(advice));
+        }
+        (Some(HaltKind::OtherLog), _) => diagnosis.set(State::Refused, reason, start_over()),
+        (_, TopicNow::Recreated) => {
+            // A process that was reading the topic stops, and one that claims it later is refused.
+            let state = if row.state.as_deref() == Some("stuck") { State::Stopped } else { State::Refused };
+            let reason = "the topic was deleted and created again since its offsets were stored";
+            diagnosis.set(state, Some(reason), start_over());
+        }
+        (Some(HaltKind::Renamed), _) => {
+            let advice = facts.reset_topic("If the sink or its table was renamed", "stored");
+            diagnosis.set(State::Refused, reason, Some(advice));
+        }
+        (Some(HaltKind::NeedsReset(needed)), _) => {
+            diagnosis.set(State::Stopped, reason, Some(facts.reset(needed, row)));
+        }
+        _ if is_beyond => {
+            let options = format!("--to OFFSET --expect {} {REASON}", row.offset);
+            let advice = facts.advice("To continue from another offset", "reset", facts.place, &options);
+            let reason = reason.filter(|_| kind.is_some()).unwrap_or("its log ends before the stored offset");
+            diagnosis.set(State::Stopped, Some(reason), Some(advice));
+        }
+        (Some(_), _) if is_expired => {
+            let mut advice = facts.reset(NeededReset::Earliest, row);
+            "The stored offset has expired. To continue at the oldest record".clone_into(&mut advice.purpose);
+            diagnosis.set(State::Stopped, reason, Some(advice));
+        }
+        (Some(HaltKind::PartialCommit), _) => {
+            diagnosis.set(State::Stopped, reason, Some(facts.resume("To accept the gap")));
+        }
+        (Some(kind @ (HaltKind::BadRecord | HaltKind::TooManyBadRecords | HaltKind::Other)), _) => {
+            diagnosis.set(State::Stopped, reason, Some(facts.resume("After fixing the cause")));
+            diagnosis.alternatives.extend((kind == HaltKind::BadRecord).then(|| facts.skip(row)));
+            diagnosis.alternatives.extend(facts.dead_letter().filter(|_| kind != HaltKind::Other));
+        }
+        (None, _) => return false,
+    }
+    true
+}
+
+/// Diagnoses a partition that flows if a process has it.
+fn judge_process(facts: &Facts<'_>, diagnosis: &mut Diagnosis) {
+    let stored = facts.row.and_then(|row| row.state.as_deref());
+    // The reason of a row that waits for its claim is the operator's explanation, and not a problem.
+    let reason = facts.row.and_then(|row| row.state_reason.as_deref()).filter(|_| stored != Some("waiting"));
+    let run =
+        || Some(Advice { purpose: "To start a process".to_owned(), command: command_hints::command("run") });
+    match (facts.group, stored) {
+        (Some(group), _) if group.members.is_empty() => diagnosis.set(State::NoProcess, reason, run()),
+        (_, Some("blocked")) => {
+            let waits = |row: &&StatusRow| {
+                waits_at_record(&Standing { offset: row.offset, state: row.state.clone() }, reason)
+            };
+            diagnosis.set(State::Blocked, reason, facts.row.filter(waits).map(|row| facts.skip(row)));
+        }
+        (Some(group), _) if group.is_rebalancing => {
+            let reason = "the consumer group is waiting for its members to join. A member that was killed \
+                          is waited for until its session times out";
+            diagnosis.set(State::Rebalancing, Some(reason), None);
+        }
+        // A static member stays in its group after it has shut down.
+        (_, Some("ended")) => diagnosis.set(State::NoProcess, reason, run()),
+        (None, _) => {
+            diagnosis.set(
+                State::Unknown,
+                Some("Kafka did not report the members of the consumer group"),
+                None,
+            );
+        }
+        (Some(group), _) if group.owner(facts.place).is_none() => {
+            let reason = "it is not assigned to any member of the consumer group";
+            diagnosis.set(State::NoProcess, Some(reason), None);
+        }
+        (Some(_), Some("running")) => match facts.stalled_for {
+            Some(duration) => {
+                let reason = format!(
+                    "records are waiting, but none was committed for {} s. Its process is slow or hangs, or it \
+                     was killed and its session has not timed out yet",
+                    duration.as_secs()
+                );
+                diagnosis.set(State::Stalled, Some(&reason), None);
+            }
+            None => diagnosis.set(State::Running, None, None),
+        },
+        (Some(_), _) => diagnosis.set(State::Claiming, None, None),
+    }
+}
+
+#[cfg(test)]
+mod tests;
