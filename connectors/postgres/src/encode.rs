@@ -18,6 +18,8 @@ pub struct Plan {
     pub(crate) truncates: Vec<(Arc<Table>, RecordAt)>,
     /// A COPY with as many rows as the batch has records has them in their order.
     pub(crate) is_one_each: bool,
+    /// The server parses some of the values.
+    pub(crate) has_parsed: bool,
     pub(crate) written: Written,
 }
 
@@ -33,6 +35,7 @@ pub(crate) fn encode(batch: &Batch, mappings: &Mappings<Table>) -> Result<Plan, 
         distinct: Vec::new(),
         truncates: Vec::new(),
         is_one_each,
+        has_parsed: false,
         written: planned.written,
     };
     // By table: its turns so far that staged rows.
@@ -46,6 +49,7 @@ pub(crate) fn encode(batch: &Batch, mappings: &Mappings<Table>) -> Result<Plan, 
         });
         let statements = statement::plan(target, changes, *nth);
         *nth += usize::from(statements.iter().any(|statement| matches!(statement, Statement::Staged { .. })));
+        plan.has_parsed |= statement::parsed_columns(&target.table, changes).next().is_some();
         plan.truncates.extend(changes.truncate().map(|from| (table(), from)));
         plan.tables.push((table(), statements));
     }

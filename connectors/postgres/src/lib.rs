@@ -24,6 +24,7 @@ mod statement;
 
 mod find_refused;
 mod run;
+mod unparsable;
 mod write;
 
 #[cfg(feature = "testing")]

@@ -6,7 +6,7 @@ use oncesink_sql::plan::{Column, Mapping, Mappings, Section};
 use sqlx::postgres::types::Oid;
 
 use crate::Tables;
-use crate::catalog::{BUILT_IN, Kind, Table, Type};
+use crate::catalog::{BUILT_IN, Currency, Kind, Parsed, Syntax, Table, Type};
 use crate::value;
 
 /// Types with a modifier, as the catalog has it.
@@ -47,17 +47,20 @@ fn table(key: &[String]) -> Table {
     };
     for (name, oid, modifier) in BUILT_IN.map(|(name, oid)| (name, oid, -1)).into_iter().chain(BOUNDED) {
         let kind = if name == "citext" { Some(Kind::Citext) } else { Kind::of(oid, modifier) };
+        let Some(kind) = kind else { continue };
         // Which number an array has matters to nobody here, but that there is one.
-        let one = Type {
-            kind: kind.unwrap_or(Kind::Unwritten),
-            element: None,
-            oid,
-            array_oid: 1,
-            sql: format!("pg_catalog.{name}"),
-        };
+        let one =
+            Type { kind, cast: None, element: None, oid, array_oid: 1, sql: format!("pg_catalog.{name}") };
         let array = Type { element: Some(oid), oid: 1, array_oid: 0, ..one.clone() };
         add(&mut table, name.to_owned(), one);
         add(&mut table, format!("{name}[]"), array);
+    }
+    for name in ["money", "point", "hstore", "vector", "sparsevec", "geometry", "int4range"] {
+        for (suffix, delimiter) in [("", None), ("[]", Some(','))] {
+            let parsed = Parsed { syntax: Syntax::named(name, Currency::DEFAULT), delimiter };
+            let name = format!("{name}{suffix}");
+            add(&mut table, name.clone(), Type::parsed(parsed, "public", name));
+        }
     }
     table
 }

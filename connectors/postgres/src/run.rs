@@ -45,7 +45,8 @@ pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, 
 impl Loop {
     fn of(statement: &Statement, table: &Table, has_answer: bool) -> Self {
         let declare = |(index, sort): (usize, &crate::catalog::Type)| {
-            format!("oncesink_{index} {0} := oncesink_row[{1}]::{0}; ", sort.sql, index + 1)
+            let name = sort.cast.as_ref().map_or(&sort.sql, |cast| &cast.sql);
+            format!("oncesink_{index} {name} := oncesink_row[{}]::{name}; ", index + 1)
         };
         let variables: String = table.types.iter().flatten().enumerate().map(declare).collect();
         let text = statement.text(|index| format!("oncesink_{index}"));

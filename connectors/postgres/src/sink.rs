@@ -11,7 +11,7 @@ use oncesink_sql::{Database, sink};
 use crate::catalog::{self, Needs, Table};
 use crate::encode::{self, Plan};
 use crate::store::Tx;
-use crate::{run, write};
+use crate::{run, unparsable, write};
 
 /// JSON objects as rows of the tables that their topics name; opened with a [`Config`], as programs make it.
 pub type Tables = TableSink<Config>;
@@ -73,9 +73,16 @@ impl Database for Postgres {
     async fn write(
         tx: &mut Tx,
         batch: &Batch,
-        _: &Mappings<Table>,
+        mappings: &Mappings<Table>,
         plan: &Plan,
     ) -> Result<Written, SinkError> {
-        write::write(tx, batch, plan).await
+        if !plan.has_parsed {
+            return write::write(tx, batch, plan).await;
+        }
+        unparsable::prepare(tx).await?;
+        match write::write(tx, batch, plan).await {
+            Err(error) => Err(unparsable::explain(tx, batch, mappings, error).await),
+            written => written,
+        }
     }
 }

@@ -10,6 +10,7 @@ pub(crate) struct Column {
     mysql: &'static str,
     /// `#` stands for six digits that differ from change to change. Bytes are hex digits, arrays JSON.
     values: Vec<String>,
+    is_verbatim: bool,
 }
 
 pub(crate) fn column(
@@ -18,7 +19,13 @@ pub(crate) fn column(
     mysql: &'static str,
     values: &[&str],
 ) -> Column {
-    Column { name, postgres, mysql, values: values.iter().map(|value| (*value).to_owned()).collect() }
+    let values = values.iter().map(|value| (*value).to_owned()).collect();
+    Column { name, postgres, mysql, values, is_verbatim: false }
+}
+
+/// Returns a column that only Postgres has. Its values are literals, and are compared as Postgres prints them.
+pub(crate) fn postgres_only(name: &'static str, postgres: &'static str, values: &[&str]) -> Column {
+    Column { is_verbatim: true, ..column(name, postgres, "", values) }
 }
 
 impl Column {
@@ -28,7 +35,9 @@ impl Column {
 
     /// The type of Postgres without its lengths.
     fn family(&self) -> &str {
-        if self.postgres.ends_with("[]") {
+        if self.is_verbatim {
+            "verbatim"
+        } else if self.postgres.ends_with("[]") {
             "array"
         } else {
             self.postgres.split('(').next().unwrap_or_default()
@@ -48,10 +57,10 @@ impl Column {
         }
     }
 
-    /// What is selected for EXCEPT: `json` of Postgres has no equality.
+    /// What is selected for EXCEPT: several types of Postgres, such as `json`, have no equality.
     pub(crate) fn comparable(&self, kind: Kind) -> String {
         match (self.family(), kind) {
-            ("json", Kind::Postgres) => format!("{}::text", self.name),
+            ("json" | "verbatim", Kind::Postgres) => format!("{}::text", self.name),
             _ => self.name.to_owned(),
         }
     }

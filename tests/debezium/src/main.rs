@@ -11,6 +11,7 @@ mod handover;
 mod place;
 mod sink;
 mod source;
+mod special;
 mod tables;
 
 use std::path::PathBuf;
@@ -61,7 +62,7 @@ async fn main() -> ExitCode {
 /// What is wrong in the end, or why the end was not reached.
 async fn run(arguments: &Arguments) -> Result<Vec<String>, String> {
     let (kafka, servers) =
-        tokio::join!(KafkaCluster::start(KafkaOptions::one().heap_mb(256)), Servers::start());
+        tokio::join!(KafkaCluster::start(KafkaOptions::one().heap_mb(256)), Servers::start(!arguments.moves));
     if arguments.moves {
         handover::run(&kafka, &servers).await;
         return Ok(Vec::new());

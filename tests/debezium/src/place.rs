@@ -28,14 +28,22 @@ pub(crate) struct Servers {
 }
 
 impl Servers {
-    pub(crate) async fn start() -> Self {
-        let (postgres, mysql) = tokio::join!(
-            PostgresServer::start_with(&[("wal_level", "logical")]),
-            MysqlServer::start_with(&[("log-bin", "binlog")])
-        );
+    /// With `extensions`, Postgres has pgvector and PostGIS.
+    pub(crate) async fn start(extensions: bool) -> Self {
+        let settings = [("wal_level", "logical")];
+        let postgres = async {
+            match extensions {
+                true => PostgresServer::start_with_extensions(&settings).await,
+                false => PostgresServer::start_with(&settings).await,
+            }
+        };
+        let (postgres, mysql) = tokio::join!(postgres, MysqlServer::start_with(&[("log-bin", "binlog")]));
         println!("versions: postgres {}, {}", postgres.version().await, mysql.version().await);
         let mut session = Session::open(postgres.url()).await.expect("a session");
         session.execute(tables::POSTGRES_TYPES).await.expect("making types");
+        if extensions {
+            session.execute(tables::POSTGRES_EXTENSIONS).await.expect("creating extensions");
+        }
         Self { postgres, mysql }
     }
 

@@ -71,6 +71,7 @@ impl<'a> Source<'a> {
                  slot.name={name}
                  publication.name={name}
                  publication.autocreate.mode=filtered
+                 include.unknown.datatypes=true
                  interval.handling.mode=string"
             ),
             Kind::Mysql => format!(

@@ -5,10 +5,14 @@
 use crate::column::{Column, column};
 use crate::place::Kind;
 use crate::source::Stream;
+use crate::special;
 
 /// In `public`, so that a source and its copy have the same ones.
 pub(crate) const POSTGRES_TYPES: &str = "CREATE TYPE mood AS ENUM ('calm', 'rough sea');
     CREATE DOMAIN positive AS integer CHECK (VALUE > 0); CREATE EXTENSION citext";
+/// For a server that has pgvector and PostGIS.
+pub(crate) const POSTGRES_EXTENSIONS: &str = "CREATE EXTENSION hstore; CREATE EXTENSION ltree;
+    CREATE EXTENSION vector; CREATE EXTENSION postgis; CREATE TYPE berth AS (pier text, place integer)";
 
 /// Changed in the middle of the run.
 const ALTERED: &str = "accounts";
@@ -20,6 +24,8 @@ pub(crate) const TRUNCATED: &str = "carts";
 pub(crate) const LARGE: &str = "documents";
 /// Values of Postgres that MySQL does not have.
 const ENDLESS: &str = "endless";
+/// Types that only Postgres has, including those of extensions.
+const SPECIAL: &str = "special";
 
 const TEXTS: &[&str] = &["no. #", "", "null", "1234", "it's \"so\" \\ \t\n ", "Åsa 港 ⛵ 🦀 #"];
 const BYTES: &[&str] = &["", "00", "ff00#80"];
@@ -45,7 +51,7 @@ impl Table {
     }
 
     pub(crate) fn fits(&self, kind: Kind) -> bool {
-        self.name != ENDLESS || kind == Kind::Postgres
+        ![ENDLESS, SPECIAL].contains(&self.name) || kind == Kind::Postgres
     }
 
     /// The names of the key's columns.
@@ -97,6 +103,7 @@ pub(crate) fn of(stream: Stream, altered: bool) -> Vec<Table> {
         (true, Kind::Postgres) => {
             tables.push(Table::new("kinds", 5, common_types().into_iter().chain(postgres_types())));
             tables.push(Table::new(ENDLESS, 1, endless()));
+            tables.push(Table::new(SPECIAL, 5, special::columns()));
         }
     }
     tables

@@ -12,22 +12,27 @@ use crate::cache;
 /// The folder with the programs of `package`, in the newest release of `version`, such as `8.4`. `otherwise` says what a person can do who has no
 /// `micromamba`.
 pub(crate) fn programs(package: &str, version: &str, otherwise: &str) -> PathBuf {
-    let name = format!("{package}-{version}");
+    programs_with(package, version, &[], otherwise)
+}
+
+/// Like [`programs`], with more packages in the same installation.
+pub(crate) fn programs_with(package: &str, version: &str, extras: &[&str], otherwise: &str) -> PathBuf {
+    let name = [&[package, version], extras].concat().join("-");
     let installed = cache::entry(&name, |place| {
         eprintln!("{package} {version}: installing it from conda-forge, once");
         let home = cache::folder().join("conda").join(&name);
         if home.exists() {
             fs::remove_dir_all(&home).expect("removing what an earlier run left half installed");
         }
-        install(&format!("{package}={version}"), &home, otherwise);
+        install(&format!("{package}={version}"), extras, &home, otherwise);
         symlink(&home, place).expect("naming an installed server");
     });
     installed.join("bin")
 }
 
-fn install(what: &str, home: &Path, otherwise: &str) {
+fn install(what: &str, extras: &[&str], home: &Path, otherwise: &str) {
     let mut micromamba = Command::new("micromamba");
-    micromamba.args(["create", "-y", "-q", "-c", "conda-forge", "-p"]).arg(home).arg(what);
+    micromamba.args(["create", "-y", "-q", "-c", "conda-forge", "-p"]).arg(home).arg(what).args(extras);
     let output = micromamba.stdin(Stdio::null()).output().unwrap_or_else(|error| {
         panic!("{what} comes from conda-forge by micromamba, which cannot be run: {error}. Install it, or {otherwise}")
     });

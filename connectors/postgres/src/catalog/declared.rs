@@ -4,7 +4,7 @@ use oncesink_sql::plan::capability::Target;
 use oncesink_sql::plan::dry::{Declared, DeclaredType, Declarer, Dry};
 
 use super::kind::BUILT_IN;
-use super::{Kind, NumericBounds, Table, Type};
+use super::{Currency, Kind, NumericBounds, Parsed, Syntax, Table, Type};
 use crate::value;
 
 /// This connector without a server.
@@ -28,14 +28,20 @@ fn table(declared: &Declared) -> Table {
         ..Table::default()
     };
     for column in &declared.columns {
-        let kind = kind(&column.of).unwrap_or(Kind::Unwritten);
-        // Nothing is sent, so any object id will do.
-        let sort =
-            Type { kind, element: column.of.is_array.then_some(1), oid: 1, array_oid: 1, sql: String::new() };
+        let sort = sort(&column.of);
         table.columns.push(declared.column(column, value::takes(&sort)));
         table.types.push(Some(sort));
     }
     table
+}
+
+/// Nothing is sent, so any object id and any name will do.
+fn sort(of: &DeclaredType) -> Type {
+    let Some(kind) = kind(of) else {
+        let syntax = Syntax::named(of.name.rsplit('.').next().unwrap_or_default(), Currency::DEFAULT);
+        return Type::parsed(Parsed { syntax, delimiter: of.is_array.then_some(',') }, "", String::new());
+    };
+    Type { kind, element: of.is_array.then_some(1), oid: 1, array_oid: 1, sql: String::new(), cast: None }
 }
 
 fn kind(of: &DeclaredType) -> Option<Kind> {

@@ -2,6 +2,8 @@
 //!
 //! Object ids of built-in types are fixed in every Postgres (src/include/catalog/pg_type.dat); type modifiers are read as `format_type` reads them.
 
+use super::Parsed;
+
 /// How one value of a column is read and encoded, with the type's modifier.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
@@ -67,8 +69,8 @@ pub(crate) enum Kind {
     Json,
     /// JSON taken apart.
     Jsonb,
-    /// What this version does not write, but for NULL.
-    Unwritten,
+    /// Any other type. The server parses the text of its values.
+    Parsed(Parsed),
 }
 
 /// `numeric(precision, scale)`; the scale may be negative from Postgres 15 on.
@@ -211,6 +213,7 @@ mod tests {
     use oncesink_sql::plan::capability::{self, Class, Target};
 
     use super::*;
+    use crate::catalog::{Currency, Syntax};
     use crate::value::class_of_one;
 
     #[test]
@@ -249,7 +252,9 @@ mod tests {
         for wanted in Class::ALL {
             let listed: Vec<_> = wanted.types(Target::Postgres).iter().filter(made).copied().collect();
             let known = BUILT_IN.iter().filter(|(name, oid)| class(name, *oid) == Some(*wanted));
-            let known: Vec<_> = known.map(|(name, _)| *name).collect();
+            let mut known: Vec<_> = known.map(|(name, _)| *name).collect();
+            let parsed = |name| Parsed { syntax: Syntax::named(name, Currency::DEFAULT), delimiter: None };
+            known.extend(listed.iter().copied().filter(|name| parsed(name).class() == Some(*wanted)));
             let written = capability::written(*wanted).on(Target::Postgres).holds();
             assert_eq!(known, if written { listed } else { Vec::new() }, "{wanted:?}");
         }

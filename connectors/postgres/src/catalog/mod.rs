@@ -7,6 +7,7 @@ pub(crate) mod declared;
 mod identity;
 mod kind;
 mod read;
+mod syntax;
 mod types;
 
 use std::sync::Arc;
@@ -23,7 +24,8 @@ pub(crate) use identity::check_identity;
 pub(crate) use kind::BUILT_IN;
 pub(crate) use kind::{IntervalBounds, IntervalField, Kind, NumericBounds};
 pub(crate) use read::{FINGERPRINTS, Needs, Present, fingerprints, read, vacancy};
-pub(crate) use types::{Type, Types};
+pub(crate) use syntax::{Currency, Parsed, Syntax};
+pub(crate) use types::{Cast, Type, Types};
 
 use crate::value;
 
@@ -89,6 +91,11 @@ impl Table {
         self.types.get(column).and_then(Option::as_ref)
     }
 
+    /// Returns the type to which the text of a column's values must be cast, if the server parses them.
+    pub(crate) fn cast(&self, column: usize) -> Option<&Cast> {
+        self.sort(column)?.cast.as_ref()
+    }
+
     /// The types of columns.
     pub(crate) fn sorts<'t>(&'t self, columns: &'t [usize]) -> impl Iterator<Item = &'t Type> + 't {
         columns.iter().filter_map(|index| self.sort(*index))
@@ -144,6 +151,10 @@ impl plan::Table for Table {
 
     fn primary_key(&self) -> Vec<String> {
         self.primary.clone()
+    }
+
+    fn knows_equal_keys(&self, column: usize) -> bool {
+        !matches!(self.sort(column), Some(Type { kind: Kind::Parsed(parsed), .. }) if !parsed.has_one_spelling())
     }
 
     fn key_form(&self, column: usize, encoded: &[u8], out: &mut Vec<u8>) {

@@ -10,7 +10,7 @@ use sqlx::Row;
 use sqlx::postgres::PgRow;
 use sqlx::postgres::types::Oid;
 
-use super::Kind;
+use super::{Currency, Kind, Parsed, Syntax};
 use crate::quote;
 
 /// Every type that a table's columns need, itself, what domains are made of, elements of arrays. What else has elements (a point, an oidvector) is no array.
@@ -23,10 +23,13 @@ const TYPES: &str = "
     SELECT t.oid AS oid, n.nspname::text AS schema, t.typname::text AS name, t.typtype::text AS class, t.typarray AS array,
            t.typbasetype AS base, t.typtypmod AS base_modifier,
            CASE WHEN t.typinput = 'pg_catalog.array_in'::regproc THEN t.typelem END AS element,
-           t.typname = 'citext' AND EXISTS (
+           t.typdelim::text AS delimiter,
+           CASE WHEN t.oid = 'pg_catalog.money'::regtype THEN 1::pg_catalog.money::text END AS one,
+           t.typtype = 'b' AND n.nspname <> 'pg_catalog' AND EXISTS (
                SELECT FROM pg_catalog.pg_depend d JOIN pg_catalog.pg_extension e ON e.oid = d.refobjid
                 WHERE d.classid = 'pg_catalog.pg_type'::regclass AND d.objid = t.oid AND d.deptype = 'e'
-                  AND d.refclassid = 'pg_catalog.pg_extension'::regclass AND e.extname = 'citext') AS is_text
+                  AND d.refclassid = 'pg_catalog.pg_extension'::regclass
+                  AND e.extname IN ('citext', 'hstore', 'ltree', 'postgis', 'vector')) AS is_known_extension
       FROM pg_catalog.pg_type t JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace
      WHERE t.oid = ANY (ARRAY(SELECT oid FROM needed))";
 
@@ -44,6 +47,34 @@ pub(crate) struct Type {
     pub(crate) array_oid: u32,
     /// Schema and name in SQL, without a modifier, and what tells types of one name apart.
     pub(crate) sql: String,
+    /// Set if the server parses the values. The other fields then describe `text`.
+    pub(crate) cast: Option<Cast>,
+}
+
+/// The type to which a statement casts the text of a value.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Cast {
+    /// The type in SQL. It is never a domain and has no modifier, because an explicit cast may truncate a
+    /// value where the assignment to the column rejects it.
+    pub(crate) sql: String,
+    /// The type's equality operator, which need not be on the search path.
+    pub(crate) equals: String,
+}
+
+impl Type {
+    /// Returns the type for values that are sent as text and cast to the type with this name in SQL.
+    pub(crate) fn parsed(parsed: Parsed, schema: &str, sql: String) -> Self {
+        const TEXT: u32 = 25;
+        const TEXT_ARRAY: u32 = 1009;
+        Self {
+            kind: Kind::Parsed(parsed),
+            element: None,
+            oid: TEXT,
+            array_oid: TEXT_ARRAY,
+            sql: "pg_catalog.text".to_owned(),
+            cast: Some(Cast { sql, equals: format!("OPERATOR({}.=)", quote::identifier(schema)) }),
+        }
+    }
 }
 
 /// A row of [`TYPES`].
@@ -56,7 +87,10 @@ struct Entry {
     base: u32,
     base_modifier: i32,
     element: Option<u32>,
-    is_text: bool,
+    delimiter: Option<char>,
+    currency: Currency,
+    /// It belongs to an extension whose types are recognized by their names.
+    is_known_extension: bool,
 }
 
 /// The first object id that is given out to what users make (FirstNormalObjectId).
@@ -68,6 +102,14 @@ impl Entry {
     fn sql(&self, oid: u32) -> String {
         let name = format!("{}.{}", quote::identifier(&self.schema), quote::identifier(&self.name));
         if oid < FIRST_OF_USERS { name } else { format!("{name} /*{oid}*/") }
+    }
+
+    fn syntax(&self) -> Syntax {
+        if self.is_known_extension || self.schema == "pg_catalog" {
+            Syntax::named(&self.name, self.currency)
+        } else {
+            Syntax::Other
+        }
     }
 }
 
@@ -86,20 +128,14 @@ impl Types {
     pub(crate) fn of(&self, oid: u32, modifier: i32) -> Option<Type> {
         let (oid, modifier) = self.made_of(oid, modifier);
         let entry = self.0.get(&oid)?;
-        let kind = match entry.element {
-            None => self.scalar(oid, modifier),
-            Some(element) => {
-                let (element, modifier) = self.made_of(element, modifier);
-                self.scalar(element, modifier)
-            }
+        let (scalar, modifier) = self.made_of(entry.element.unwrap_or(oid), modifier);
+        let sql = entry.sql(oid);
+        let Some(kind) = self.scalar(scalar, modifier) else {
+            let delimiter = entry.element.and(entry.delimiter);
+            let parsed = Parsed { syntax: self.0.get(&scalar)?.syntax(), delimiter };
+            return Some(Type::parsed(parsed, &entry.schema, sql));
         };
-        Some(Type {
-            kind: kind.unwrap_or(Kind::Unwritten),
-            element: entry.element,
-            oid,
-            array_oid: entry.array,
-            sql: entry.sql(oid),
-        })
+        Some(Type { kind, element: entry.element, oid, array_oid: entry.array, sql, cast: None })
     }
 
     /// What a domain is made of in the end; only the last one has a modifier.
@@ -113,7 +149,7 @@ impl Types {
     fn scalar(&self, oid: u32, modifier: i32) -> Option<Kind> {
         match self.0.get(&oid)? {
             entry if entry.class == "e" => Some(Kind::Label),
-            entry if entry.is_text => Some(Kind::Citext),
+            entry if entry.is_known_extension && entry.name == "citext" => Some(Kind::Citext),
             _ => Kind::of(oid, modifier),
         }
     }
@@ -129,7 +165,9 @@ fn entry(row: &PgRow) -> Result<(u32, Entry), sqlx::Error> {
         base: oid("base")?,
         base_modifier: row.try_get("base_modifier")?,
         element: row.try_get::<Option<Oid>, _>("element")?.map(|oid| oid.0),
-        is_text: row.try_get("is_text")?,
+        delimiter: row.try_get::<&str, _>("delimiter")?.chars().next(),
+        currency: row.try_get::<Option<&str>, _>("one")?.map_or(Currency::DEFAULT, Currency::from_one),
+        is_known_extension: row.try_get("is_known_extension")?,
     };
     Ok((oid("oid")?, entry))
 }

@@ -10,6 +10,8 @@ use crate::catalog::{Table, Type};
 pub(super) struct Source {
     /// What stands behind FROM, without an alias.
     pub(super) from: String,
+    /// The same before the casts of the columns that the server parses.
+    uncast: String,
     /// Which of the chosen rows.
     pub(super) rows: std::ops::Range<usize>,
     parameters: Vec<Parameter>,
@@ -26,6 +28,9 @@ impl Source {
     /// Returns a condition such as `= ANY ($1::int8[])` that holds for this source's values of one of its
     /// `columns`.
     pub(super) fn values_of(&self, table: &Table, columns: &[usize], column: usize) -> Option<String> {
+        if table.cast(column).is_some() {
+            return None;
+        }
         let nth =
             columns.iter().filter(|other| table.sort(**other).is_some()).position(|at| *at == column)?;
         if self.prepared == Prepared::Named {
@@ -33,6 +38,12 @@ impl Source {
         }
         let of_column = (nth..self.parameters.len()).step_by(table.sorts(columns).count());
         Some(format!("IN ({})", of_column.map(|at| format!("${}", at + 1)).collect::<Vec<_>>().join(", ")))
+    }
+
+    /// Returns [`Self::from`] with one more column, which numbers the rows from 1. The source must consist
+    /// of arrays.
+    pub(super) fn numbered(&self, table: &Table, columns: &[usize]) -> String {
+        cast(table, columns, &format!("{} WITH ORDINALITY", self.uncast), 1)
     }
 
     /// The same, not yet called a statement.
@@ -90,8 +101,37 @@ pub(super) fn arrays<'c>(
             array(sort, cells, &mut bytes);
             parameters.push(Parameter { oid: sort.array_oid, value: Some(start..bytes.len()) });
         }
-        Source { from: unnest(table, columns), rows, parameters, bytes, prepared: Prepared::Named }
+        let uncast = unnest(table, columns);
+        let from = cast(table, columns, &uncast, 0);
+        Source { from, uncast, rows, parameters, bytes, prepared: Prepared::Named }
     })
+}
+
+/// Returns statements that only parse the values of one column, and write nothing.
+pub(crate) fn parse_only(table: &Table, chosen: Chosen<'_>, column: usize) -> Vec<Bound> {
+    let Some(cast) = table.cast(column) else { return Vec::new() };
+    // The modifier of a column is checked too, such as the dimensions of a vector.
+    let name = if table.statement.is_some() { &cast.sql } else { &table.columns[column].type_name };
+    let bound = |source: Source| {
+        let sql = format!("SELECT count(v::{name}) FROM {} AS k (v) WHERE v IS NOT NULL", source.uncast);
+        source.bound(sql)
+    };
+    arrays(table, chosen, &[column], UNNEST_CHUNK).map(bound).collect()
+}
+
+/// Wraps a source in a query that casts the columns that the server parses. Returns the source itself if
+/// there are none. It has `extra` more columns after `columns`.
+fn cast(table: &Table, columns: &[usize], from: &str, extra: usize) -> String {
+    if table.sorts(columns).all(|sort| sort.cast.is_none()) {
+        return from.to_owned();
+    }
+    let casts = table.sorts(columns).map(|sort| sort.cast.as_ref()).chain(std::iter::repeat_n(None, extra));
+    let (mut names, mut selected) = (Vec::new(), Vec::new());
+    for (nth, cast) in casts.enumerate() {
+        names.push(format!("c{nth}"));
+        selected.push(cast.map_or_else(|| format!("c{nth}"), |cast| format!("c{nth}::{}", cast.sql)));
+    }
+    format!("(SELECT {} FROM {from} AS u ({}))", selected.join(", "), names.join(", "))
 }
 
 /// `UNNEST($1::type[], ...)` of some columns.
@@ -119,8 +159,10 @@ fn values(table: &Table, chosen: Chosen<'_>, columns: &[usize], rows: std::ops::
         let names: Vec<_> = (first..parameters.len()).map(|nth| format!("${}", nth + 1)).collect();
         lines.push(format!("({})", names.join(", ")));
     }
+    let uncast = format!("(VALUES {})", lines.join(", "));
     Source {
-        from: format!("(VALUES {})", lines.join(", ")),
+        from: cast(table, columns, &uncast, 0),
+        uncast,
         rows,
         parameters,
         bytes,

@@ -23,7 +23,7 @@ pub(super) fn deletes(target: &Target<Table>, merge: &Merge, chosen: Chosen<'_>)
     let columns = &chosen.group.columns;
     let delete = |source: array::Source| {
         let sql = match (columns.as_slice(), columns.first().and_then(|column| table.sort(*column))) {
-            ([column], Some(sort)) => {
+            ([column], Some(sort)) if sort.cast.is_none() => {
                 let name = quote::list(table.names(&[*column]));
                 format!("DELETE FROM {} WHERE {name} = ANY ($1::{}[])", table.sql(), sort.sql)
             }
@@ -130,8 +130,8 @@ fn on_conflict(target: &Target<Table>, merge: &Merge, columns: &[usize]) -> Stri
 pub(super) fn probe(table: &Table, key: &[usize], chosen: Chosen<'_>) -> Option<Statement> {
     let source = array::arrays(table, chosen, key, usize::MAX).next()?;
     let sql = format!(
-        "SELECT k.\"oncesink place\" FROM {} WITH ORDINALITY AS k ({}, \"oncesink place\") JOIN {} AS t ON {} ORDER BY 1",
-        source.from,
+        "SELECT k.\"oncesink place\" FROM {} AS k ({}, \"oncesink place\") JOIN {} AS t ON {} ORDER BY 1",
+        source.numbered(table, key),
         quote::list(table.names(key)),
         table.sql(),
         same_key(table, key, "k")
@@ -201,9 +201,9 @@ fn unless_older(table: &Table, merge: &Merge, columns: &[usize], word: &str, fro
 }
 
 fn same_key(table: &Table, key: &[usize], other: &str) -> String {
-    let same = |name: &str| {
-        let name = quote::identifier(name);
-        format!("t.{name} = {other}.{name}")
+    let same = |(name, column): (&str, &usize)| {
+        let (name, equals) = (quote::identifier(name), table.cast(*column).map_or("=", |cast| &cast.equals));
+        format!("t.{name} {equals} {other}.{name}")
     };
-    table.names(key).map(same).collect::<Vec<_>>().join(" AND ")
+    table.names(key).zip(key).map(same).collect::<Vec<_>>().join(" AND ")
 }

@@ -26,7 +26,7 @@ pub(super) fn plan(table: &Table, changes: &Changes, statements: &mut Vec<Statem
         let columns = &chosen.group.columns;
         if columns.is_empty() {
             values(table, &[chosen], statements);
-        } else if chosen.len() > UNNEST_ROWS_MAX && !table.row_security {
+        } else if chosen.len() > UNNEST_ROWS_MAX && !table.row_security && !has_cast(table, columns) {
             let sql = format!(
                 "COPY {} ({}) FROM STDIN (FORMAT binary)",
                 table.sql(),
@@ -41,6 +41,11 @@ pub(super) fn plan(table: &Table, changes: &Changes, statements: &mut Vec<Statem
             }));
         }
     }
+}
+
+/// Whether the server parses some of these columns, which a binary COPY cannot ask it to do.
+fn has_cast(table: &Table, columns: &[usize]) -> bool {
+    columns.iter().any(|column| table.cast(*column).is_some())
 }
 
 /// Table, columns, and what lets an identity column take our values.
@@ -151,6 +156,9 @@ impl Values {
         self.parameters.push(Parameter { oid: sort.oid, value });
         // Writing to a String cannot fail.
         let _ = write!(self.sql, "${}", self.parameters.len());
+        if let Some(cast) = &sort.cast {
+            let _ = write!(self.sql, "::{}", cast.sql);
+        }
     }
 
     fn finish(self, clause: &str) -> Statement {

@@ -8,6 +8,7 @@ mod by_key;
 mod insert;
 mod stage;
 
+pub(crate) use array::parse_only;
 pub(crate) use insert::{COPY_HEADER, COPY_TRAILER};
 
 use std::ops::Range;
@@ -103,6 +104,18 @@ pub(crate) fn plan(target: &Target<Table>, changes: &Changes, nth: usize) -> Vec
         by_key::update(target, merge, chosen, 2 * nth + 1, &mut statements);
     }
     statements
+}
+
+/// Lists the rows and columns of these changes whose values the server parses.
+pub(crate) fn parsed_columns<'c>(
+    table: &'c Table,
+    changes: &'c Changes,
+) -> impl Iterator<Item = (Chosen<'c>, usize)> {
+    let all = changes.groups().chain(changes.updates()).chain([changes.deletes()]);
+    all.filter(|chosen| !chosen.is_empty()).flat_map(move |chosen| {
+        let columns = chosen.group.columns.iter().copied();
+        columns.filter(move |column| table.cast(*column).is_some()).map(move |column| (chosen, column))
+    })
 }
 
 /// A statement of the file for each of these rows.

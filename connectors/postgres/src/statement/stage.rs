@@ -11,6 +11,7 @@ use crate::quote;
 
 /// Stages rows; `merge` makes the statement that takes them from this source. Lengths and scales are the target's to apply, as for parameters. Labels of enums
 /// are staged as text: a table of ours must not stand in the way of whoever drops the type. `nth` is the table's turn in this transaction.
+/// Values that the server parses are staged as text too.
 pub(super) fn statement(
     table: &Table,
     chosen: Chosen<'_>,
@@ -21,9 +22,10 @@ pub(super) fn statement(
     let staged = format!("pg_temp.{}", quote::identifier(&name(table, columns, nth)));
     let (mut described, mut selected, mut cast) = (Vec::new(), Vec::new(), false);
     for (name, sort) in table.names(columns).map(quote::identifier).zip(table.sorts(columns)) {
-        if sort.kind == Kind::Label && sort.element.is_none() {
+        let label = (sort.kind == Kind::Label && sort.element.is_none()).then_some(&sort.sql);
+        if let Some(target) = label.or(sort.cast.as_ref().map(|cast| &cast.sql)) {
             described.push(format!("{name} pg_catalog.text"));
-            selected.push(format!("{name}::{} AS {name}", sort.sql));
+            selected.push(format!("{name}::{target} AS {name}"));
             cast = true;
         } else {
             described.push(format!("{name} {}", sort.sql));

@@ -8,6 +8,7 @@ mod interval;
 mod json;
 mod network;
 mod numeric;
+mod parsed;
 pub(crate) mod typed;
 
 use oncesink_engine::Reason;
@@ -15,7 +16,7 @@ use oncesink_sql::plan::capability::Class;
 use oncesink_sql::plan::{Cell, Detail, NonFinite, Takes};
 use oncesink_sql::value::{self, Fault, Form, TextRule};
 
-use crate::catalog::{Kind, Type};
+use crate::catalog::{Kind, Syntax, Type};
 
 /// Days and microseconds from 1970-01-01 to 2000-01-01, where Postgres begins to count.
 const DAYS: i64 = 10_957;
@@ -84,7 +85,7 @@ fn scalar(kind: Kind, raw: &str, form: &Form, out: &mut Vec<u8>) -> Result<(), F
             out.push(1);
             out.extend_from_slice(raw.as_bytes());
         }
-        Kind::Unwritten => return Err(value::wrong_type(raw)),
+        Kind::Parsed(parsed) => parsed::encode(parsed, raw, form, out)?,
     }
     Ok(())
 }
@@ -124,7 +125,6 @@ pub(crate) fn takes(sort: &Type) -> Takes {
 /// The same of one value.
 pub(crate) const fn takes_one(kind: Kind) -> Takes {
     match kind {
-        Kind::Unwritten => Takes::Unsupported,
         Kind::TimestampTz(_) | Kind::Timestamp(_) | Kind::Date | Kind::Time(_) => Takes::Time,
         Kind::Text | Kind::Citext | Kind::Varchar(_) | Kind::Char(_) => Takes::Text,
         Kind::Bytea => Takes::Bytes,
@@ -133,7 +133,7 @@ pub(crate) const fn takes_one(kind: Kind) -> Takes {
     }
 }
 
-/// The class of a type; none for one that this version does not write. A domain is what it is made of.
+/// Returns the class of a type, if it has one. A domain has the class of its base type.
 pub(crate) fn class(sort: &Type) -> Option<Class> {
     match class_of_one(sort.kind) {
         Some(_) if sort.element.is_some() => Some(Class::Array),
@@ -163,7 +163,7 @@ pub(crate) const fn class_of_one(kind: Kind) -> Option<Class> {
         Kind::Inet | Kind::Cidr | Kind::MacAddr | Kind::MacAddr8 => Class::Network,
         Kind::Bit(_) | Kind::Varbit(_) => Class::Bits,
         Kind::Json | Kind::Jsonb => Class::Json,
-        Kind::Unwritten => return None,
+        Kind::Parsed(parsed) => return parsed.class(),
     })
 }
 
@@ -174,6 +174,11 @@ pub(crate) fn detail(sort: &Type) -> Detail {
     (detail.is_single, detail.is_varying) = (sort.kind == Kind::Real, matches!(sort.kind, Kind::Varbit(_)));
     if let Kind::TimestampTz(digits) | Kind::Timestamp(digits) | Kind::Time(digits) = sort.kind {
         detail.digits = digits;
+    }
+    if let Kind::Parsed(parsed) = sort.kind {
+        detail.is_parsed = true;
+        detail.is_sent_as_text = parsed.delimiter.is_none()
+            && matches!(parsed.syntax, Syntax::Xml | Syntax::Ltree | Syntax::Money(_));
     }
     detail
 }

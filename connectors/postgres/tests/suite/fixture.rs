@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use oncesink::plan::Config;
+use oncesink::plan::{Config, Keys};
 use oncesink::postgres::{Postgres, PostgresConfig, Session, Tx};
 use oncesink::store::Store;
 use oncesink::{BadRecord, Batch, Failure, Part, SinkError, SliceBuilder, TopicPartition, Written};
-use oncesink_postgres::Tables;
+use oncesink_postgres::{TableSink, Tables};
 use oncesink_test_support::Servers;
 use oncesink_test_support::postgres::Schema;
 
@@ -19,7 +19,16 @@ pub(crate) struct Fixture {
 impl Fixture {
     /// A fresh schema in which these statements were run.
     pub(crate) async fn new(stem: &str, sql: &str) -> Self {
-        let schema = Servers::shared().await.postgres().schema(stem).await;
+        Self::on(Servers::shared().await.postgres(), stem, sql).await
+    }
+
+    /// Like [`Self::new`], on another server.
+    pub(crate) async fn on(
+        server: &oncesink_test_support::postgres::Postgres,
+        stem: &str,
+        sql: &str,
+    ) -> Self {
+        let schema = server.schema(stem).await;
         schema.execute(sql).await;
         let store = store(schema.url());
         Self { schema, store }
@@ -60,7 +69,11 @@ impl Fixture {
     }
 
     /// Encodes, writes, guards and commits.
-    pub(crate) async fn write(&self, sink: &Tables, batch: &mut Batch) -> Result<Written, SinkError> {
+    pub(crate) async fn write<C>(
+        &self,
+        sink: &TableSink<C>,
+        batch: &mut Batch,
+    ) -> Result<Written, SinkError> {
         batch.set_encoded(sink.encode(batch)?);
         let mut tx = self.begin().await;
         match sink.write(&mut tx, batch).await {
@@ -110,6 +123,15 @@ impl Fixture {
     pub(crate) async fn put(&self, config: &str, values: &[&str]) -> Result<Written, SinkError> {
         let sink = self.open(config, &["t"]).await?;
         self.write(&sink, &mut batch(values)).await
+    }
+
+    /// Writes a batch of topic `t` with a table mapping in JSON, which may use every option.
+    pub(crate) async fn put_with(&self, table: &str, mut batch: Batch) -> Result<Written, SinkError> {
+        let keys: Keys = serde_json::from_str(&format!(r#"{{"table":{table}}}"#)).unwrap();
+        let mut tx = self.begin().await;
+        let opened = TableSink::open(&keys, &["t".to_owned()], &mut tx).await;
+        self.store.rollback(tx).await;
+        self.write(&opened?, &mut batch).await
     }
 
     /// The bad records that these values are.

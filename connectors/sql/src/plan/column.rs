@@ -82,6 +82,11 @@ pub struct Detail {
     pub is_single: bool,
     /// Bits whose number is a part of the value.
     pub is_varying: bool,
+    /// The connector sends the text of a value, and the database parses it. An array of such a type has no
+    /// [`Detail::element`].
+    pub is_parsed: bool,
+    /// Debezium never sends values of this parsed type as encoded text.
+    pub is_sent_as_text: bool,
 }
 
 /// A time or a number that JSON has no word for, and a schema or a change event does.
@@ -118,7 +123,8 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
         None
     }
 
-    /// The class of a column's type; none for a type that is not written. Only asked where there is a [`Table::target`].
+    /// Returns the class of a column's type. A type that is not written has none, and a type that the
+    /// database parses may have none. Only asked where there is a [`Table::target`].
     fn class(&self, column: usize) -> Option<Class> {
         let _ = column;
         None

@@ -97,6 +97,7 @@ impl Converter {
         }
         let converted = match self.form.reading {
             Some(Reading::JsonText) => document(raw, schema).map(RowCell::json),
+            _ if self.detail.is_parsed => self.parsed(raw, schema, writer),
             _ if self.detail.element.is_some() && raw.starts_with('[') => self.array(raw, schema, writer),
             _ => self.one(raw, schema, writer),
         };

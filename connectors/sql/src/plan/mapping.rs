@@ -330,6 +330,9 @@ fn check_key_column<T: Table>(table: &T, target: Target, index: usize) -> Result
     let Some(column) = table.columns().get(index) else { return Ok(()) };
     let why = match table.class(index) {
         Some(class) => capability::as_key(class).on(target).refusal().map(ToOwned::to_owned),
+        None if table.detail(index).is_parsed => {
+            (!table.knows_equal_keys(index)).then(|| capability::UNKNOWN_EQUALITY.to_owned())
+        }
         None => Some(capability::unwritten(Some(target), &column.type_name)),
     };
     match why {

@@ -48,6 +48,7 @@ pub use changes::{Changes, Chosen, RecordAt};
 mod encode;
 mod equal_keys;
 pub use equal_keys::Same;
+mod parsed;
 mod preview;
 pub mod quote;
 pub use encode::{Mappings, Planned, Target, missing_rows, none_unmatched};

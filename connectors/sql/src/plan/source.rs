@@ -153,7 +153,9 @@ impl<T: Table> Mapping<T> {
                 column.type_name
             ))
         };
-        let takes_numbers = converter.is_number() || matches!(column.takes, Takes::Text | Takes::Json);
+        let takes_numbers = converter.is_number()
+            || converter.class == Class::Money
+            || matches!(column.takes, Takes::Text | Takes::Json);
         let has_hours = matches!(converter.class, Class::Instant | Class::WallTime | Class::TimeOfDay);
         let is_bytes = |place: &Place| {
             matches!(place, Place::Record(Path::Header(_))) || *place == Place::Record(Path::Key(Vec::new()))
@@ -162,6 +164,7 @@ impl<T: Table> Mapping<T> {
             _ if keys.has_place() && column.takes == Takes::Generated => {
                 return Err("the column is computed by the database".to_owned());
             }
+            (Some(Reading::Base64 | Reading::Hex | Reading::Utf8), _) if converter.detail.is_parsed => {}
             (Some(reading), _) if !column.takes.allows(reading) => return unsuited(reading.name()),
             (Some(reading @ Reading::Epoch(Unit::Days)), _) if has_hours => return unsuited(reading.name()),
             (_, Some(Conversion::Time)) if column.takes != Takes::Time => return unsuited("time"),

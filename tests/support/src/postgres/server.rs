@@ -36,6 +36,8 @@ pub struct PostgresServer {
 pub(super) struct Instance {
     url: String,
     pub(super) port: u16,
+    /// The `postgres` program that it runs.
+    program: PathBuf,
     settings: Vec<(String, String)>,
     /// The library of its disk, where that can be full.
     disk: Option<PathBuf>,
@@ -56,7 +58,20 @@ impl PostgresServer {
         tokio::task::spawn_blocking(move || Self::launch(settings)).await.expect("starting Postgres")
     }
 
-    /// The same on this disk.
+    /// Like [`Self::start_with`], for a server from conda-forge that has pgvector and PostGIS.
+    pub async fn start_with_extensions(settings: &[(&str, &str)]) -> Self {
+        let settings = owned(settings);
+        let launch = move || {
+            let otherwise = "leave out the tests that need pgvector and PostGIS";
+            let folder = conda::programs_with("postgresql", "18", &["pgvector", "postgis"], otherwise);
+            let postgres = folder.join("postgres");
+            let template = template(&postgres);
+            Self::launch_program(postgres, None, settings, |folder| lay_out_from(&template, folder))
+        };
+        tokio::task::spawn_blocking(launch).await.expect("starting Postgres")
+    }
+
+    /// Like [`Self::start_with`], on this disk.
     pub async fn start_on(disk: &Disk, settings: &[(&str, &str)]) -> Self {
         let (disk, settings) = (Some(disk.library()), owned(settings));
         let launch = move || Self::launch_on(disk, settings, lay_out);
@@ -78,12 +93,21 @@ impl PostgresServer {
         settings: Vec<(String, String)>,
         lay_out: impl FnOnce(&Workdir),
     ) -> Self {
+        Self::launch_program(program("postgres"), disk, settings, lay_out)
+    }
+
+    fn launch_program(
+        program: PathBuf,
+        disk: Option<PathBuf>,
+        settings: Vec<(String, String)>,
+        lay_out: impl FnOnce(&Workdir),
+    ) -> Self {
         let folder = Workdir::new("postgres");
         lay_out(&folder);
         let port = ports::free();
         let url = format!("postgres://postgres@127.0.0.1:{port}/postgres");
         let postgres = Postgres::connect(&url);
-        let instance = Instance { url, port, settings, disk, process: Mutex::new(None), folder };
+        let instance = Instance { url, port, program, settings, disk, process: Mutex::new(None), folder };
         instance.start();
         Self { postgres, instance: Arc::new(instance) }
     }
@@ -225,7 +249,7 @@ impl Instance {
             .append(true)
             .open(folder.join("server.log"))
             .expect("opening the server's log");
-        let mut command = unprivileged(&program("postgres"));
+        let mut command = unprivileged(&self.program);
         command.envs(self.disk.iter().map(|library| ("LD_PRELOAD", library)));
         command.arg("-D").arg(folder.join("data"));
         command.arg("-c").arg(format!("port={}", self.port));
@@ -271,9 +295,13 @@ const WITH_PASSWORD: &str = "oncesink_with_password";
 
 /// Lays out an initialised data folder that belongs to the server's account.
 fn lay_out(folder: &Workdir) {
+    lay_out_from(&template(&program("postgres")), folder);
+}
+
+fn lay_out_from(template: &Path, folder: &Workdir) {
     let data = folder.path().join("data");
     let mut copy = Command::new("cp");
-    copy.arg("-r").arg(template()).arg(&data);
+    copy.arg("-r").arg(template).arg(&data);
     run(copy);
     // The first line that fits decides.
     let rules = data.join("pg_hba.conf");
@@ -361,9 +389,8 @@ fn installed() -> BTreeMap<u32, PathBuf> {
 }
 
 /// An initialised data folder, made once for each version of the server.
-fn template() -> PathBuf {
-    let version =
-        Command::new(program("postgres")).arg("--version").output().expect("running postgres").stdout;
+fn template(postgres: &Path) -> PathBuf {
+    let version = Command::new(postgres).arg("--version").output().expect("running postgres").stdout;
     let version = String::from_utf8_lossy(&version);
     let number = version.split_whitespace().nth(2).expect("a version");
     cache::entry(&format!("postgres-{number}"), |place| {
@@ -372,7 +399,7 @@ fn template() -> PathBuf {
         if let Some(user) = account() {
             nix::unistd::chown(folder.path(), Some(user.uid), Some(user.gid)).expect("giving away a folder");
         }
-        let mut initdb = unprivileged(&program("initdb"));
+        let mut initdb = unprivileged(&postgres.with_file_name("initdb"));
         initdb.args([
             "--no-sync",
             "--auth=trust",

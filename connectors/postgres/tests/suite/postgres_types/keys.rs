@@ -105,7 +105,9 @@ async fn what_has_no_one_form_is_refused_as_a_key() {
     for (sort, why) in [
         ("jsonb", DIFFER),
         ("integer[]", DIFFER),
-        ("money", "does not write: its format depends on the server's locale"),
+        ("money", DIFFER),
+        ("int4range", DIFFER),
+        ("pg_lsn", DIFFER),
     ] {
         let fixture = Fixture::new("nokey", &format!("CREATE TABLE t (id {sort} PRIMARY KEY)")).await;
         let message =

@@ -5,6 +5,8 @@ mod documented;
 mod domains;
 mod enums;
 mod every_path;
+mod extensions;
 mod keys;
+mod parsed;
 mod times;
 mod values;

@@ -63,8 +63,8 @@ async fn what_would_be_altered_or_guessed_is_bad() {
         ("ai", "[[[[[[[1]]]]]]]", WrongType),
         ("at", r#"["\u0000"]"#, NullCharacter),
         ("at", r#"[{"hush":1}]"#, WrongType),
-        ("cash", r#""1""#, WrongType),
-        ("doc", r#""<hush/>""#, WrongType),
+        ("cash", "1.005", Inexact),
+        ("doc", r#"{"hush":1}"#, WrongType),
         ("mood", r#""a\u0000""#, NullCharacter),
         ("mood", "1", WrongType),
     ];
@@ -151,23 +151,6 @@ async fn a_longer_name_is_never_taken_for_the_63_bytes_that_it_begins_with() {
     fixture.schema.execute(&format!("CREATE TABLE \"{}\" (n integer)", "t".repeat(63))).await;
     let message = fixture.refusal("{}", &"t".repeat(64)).await;
     assert!(message.contains("no table"), "{message}");
-}
-
-#[tokio::test]
-async fn null_goes_into_a_column_that_is_not_written_and_values_do_not() {
-    for rows in [1, 300] {
-        let fixture =
-            Fixture::new("unwritten", "CREATE TABLE t (id integer, cash money, spot point, r int4range)")
-                .await;
-        let values = vec![r#"{"id":1,"cash":null,"spot":null,"r":null}"#; rows];
-        fixture.put("{}", &values).await.unwrap();
-        assert_eq!(fixture.schema.count("t").await, rows as i64);
-        let bad = fixture.bad("{}", &[r#"{"id":1,"cash":1}"#, r#"{"spot":"(1,2)"}"#]).await;
-        assert!(
-            bad.iter().all(|bad| bad.message.contains("is of a type that this version does not write")),
-            "{bad:?}"
-        );
-    }
 }
 
 #[tokio::test]

@@ -5,6 +5,7 @@
 //! themselves. Must not: look at a database.
 
 mod table;
+pub(super) use table::UNKNOWN_EQUALITY;
 pub use table::{as_key, mode, option, rules, written};
 
 pub use oncesink_engine::config::{Choice, ONE_WRITER};
@@ -316,7 +317,7 @@ mod tests {
 
     #[test]
     fn refused_types_are_found_by_the_catalogs_names() {
-        assert_eq!(Class::refused(Target::Postgres, "money"), Some(Class::Money));
+        assert_eq!(Class::refused(Target::Mysql, "point"), Some(Class::Geometry));
         assert_eq!(Class::refused(Target::Sqlite, "String"), Some(Class::Misread));
         assert_eq!(Class::refused(Target::Sqlite, "UNSIGNED BIG INT (20)"), Some(Class::Unsigned));
         assert_eq!(Class::refused(Target::Sqlite, "INTEGER"), None);

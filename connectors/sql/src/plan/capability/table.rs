@@ -219,19 +219,19 @@ pub const fn written(class: Class) -> Row {
             With("`ANY` is supported only in STRICT tables"),
         ),
         Class::Money => row(
-            No("its format depends on the server's locale. Use a numeric column"),
+            With("the value is a number, or a string in the format of the server's locale"),
             Absent("use a decimal column"),
             Absent("use a DECIMAL column"),
         ),
-        Class::Xml => row(No("use a text column"), Absent("use a text column"), Absent("use a TEXT column")),
+        Class::Xml => row(With(PARSED), Absent("use a text column"), Absent("use a TEXT column")),
         Class::Range => row(
-            No("write the two bounds to separate columns, and compute the range in a generated column"),
+            With(PARSED),
             Absent("use one column for each bound"),
             Absent("use one column for each bound"),
         ),
         Class::Geometry => row(
-            No(
-                "write the data to numeric, text or jsonb columns, and compute the geometry in a generated column",
+            With(
+                "the value is a string that the server parses. A point can also be an object with `x` and `y`",
             ),
             No(
                 "write the data to numeric, text or json columns, and compute the geometry in a generated column",
@@ -239,7 +239,7 @@ pub const fn written(class: Class) -> Row {
             Absent("use numeric columns"),
         ),
         Class::Search => row(
-            No("write the text to a text column, and compute this value in a generated column"),
+            With(PARSED),
             Absent("use a FULLTEXT index"),
             Absent("use a virtual table that is filled by triggers"),
         ),
@@ -253,8 +253,10 @@ pub const fn written(class: Class) -> Row {
     }
 }
 
+const PARSED: &str = "the value is a string that the server parses";
 const NO_TYPE: &str = "there is no such type";
-const DOCUMENTS: &str = "oncesink cannot tell reliably whether two values of this type are equal";
+pub(in crate::plan) const UNKNOWN_EQUALITY: &str =
+    "oncesink cannot tell reliably whether two values of this type are equal";
 
 /// Whether a column of a class can be a key column: then it is certain when two of its values are one key.
 pub const fn as_key(class: Class) -> Row {
@@ -264,9 +266,12 @@ pub const fn as_key(class: Class) -> Row {
             With("key values are compared using the column's collation"),
             With("the unique index of a key column must use the BINARY collation"),
         ),
-        Class::FoldedText => row(No(DOCUMENTS), Absent(NO_TYPE), Absent(NO_TYPE)),
-        Class::Json => row(No(DOCUMENTS), No(DOCUMENTS), No(DOCUMENTS)),
-        Class::Array => row(No(DOCUMENTS), Absent(NO_TYPE), Absent(NO_TYPE)),
+        Class::FoldedText => row(No(UNKNOWN_EQUALITY), Absent(NO_TYPE), Absent(NO_TYPE)),
+        Class::Json => row(No(UNKNOWN_EQUALITY), No(UNKNOWN_EQUALITY), No(UNKNOWN_EQUALITY)),
+        Class::Array => row(No(UNKNOWN_EQUALITY), Absent(NO_TYPE), Absent(NO_TYPE)),
+        Class::Money | Class::Xml | Class::Range | Class::Geometry | Class::Search => {
+            Row { postgres: No(UNKNOWN_EQUALITY), ..written(class) }
+        }
         // Where every value that is written has one form, or one is made of it.
         other => {
             let row = written(other);

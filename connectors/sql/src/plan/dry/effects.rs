@@ -84,7 +84,12 @@ pub(super) fn unknown<T: Table>(mapping: &Mapping<T>) -> Vec<String> {
     let unwritten = mapping.table.columns().iter().filter(|column| column.takes == Takes::Unsupported);
     let types = unwritten
         .map(|column| format!("the type {:?}, for which only null is accepted here", column.type_name));
-    asked.into_iter().filter(|(holds, _)| *holds).map(|(_, what)| what.to_owned()).chain(types).collect()
+    let columns = mapping.table.columns().iter().zip(&mapping.converters);
+    let parsed = columns
+        .filter(|(_, converter)| converter.detail.is_parsed)
+        .map(|(column, _)| format!("whether a string is valid for the type {:?}", column.type_name));
+    let asked = asked.into_iter().filter(|(holds, _)| *holds).map(|(_, what)| what.to_owned());
+    asked.chain(types).chain(parsed).collect()
 }
 
 fn shown(cell: &RowCell<'_>, converter: &Converter) -> String {

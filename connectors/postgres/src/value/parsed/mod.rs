@@ -1,0 +1,190 @@
+//! Builds the text of a value that the server parses.
+//!
+//! Invariant: a string reaches the server unchanged, unless it holds a JSON object or an amount of money. The
+//! text is always bound as a parameter or copied, and never becomes part of a statement.
+
+mod spatial;
+mod vector;
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use oncesink_engine::Reason;
+use oncesink_sql::value::{self, Decimal, Fault, Form, wrong_type};
+use serde_json::value::RawValue;
+
+use super::storable;
+use crate::catalog::{Currency, Parsed, Syntax};
+
+/// As many dimensions as an array may have (MAXDIM).
+const DIMENSIONS_MAX: usize = 6;
+
+/// The members of a JSON object.
+type Members<'r> = BTreeMap<String, &'r RawValue>;
+
+/// Appends the text of a value.
+pub(super) fn encode(parsed: Parsed, raw: &str, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
+    let text = match parsed.delimiter {
+        None => scalar(parsed.syntax, raw, form)?,
+        Some(delimiter) if raw.starts_with('[') => array(parsed.syntax, delimiter, raw, form, 1)?.into(),
+        Some(_) => string(raw, form)?,
+    };
+    out.extend_from_slice(storable(&text)?.as_bytes());
+    Ok(())
+}
+
+/// Returns the text of one value, or of one element of an array.
+fn scalar<'r>(syntax: Syntax, raw: &'r str, form: &Form) -> Result<Cow<'r, str>, Fault> {
+    Ok(match (syntax, raw.as_bytes().first()) {
+        (Syntax::Spatial, Some(b'"')) if form.reading.is_some() => {
+            spatial::from_bytes(value::bytes(raw, form)?)?.into()
+        }
+        (_, Some(b'"')) => {
+            let text = string(raw, form)?;
+            match syntax {
+                Syntax::Money(currency) if Decimal::parse(&text).is_some() => money(&text, currency)?.into(),
+                // Debezium sends an hstore as JSON inside a string, and GeoJSON often arrives that way too.
+                Syntax::Hstore | Syntax::Spatial => match members(&text) {
+                    Ok(members) => object(syntax, &members)?.into(),
+                    Err(_) => text,
+                },
+                _ => text,
+            }
+        }
+        (_, Some(b'{')) => object(syntax, &members(raw)?)?.into(),
+        (Syntax::Vector, Some(b'[')) => vector::dense(raw)?.into(),
+        (Syntax::SparseVector, Some(b'[')) => vector::sparse_from_array(raw)?.into(),
+        (Syntax::Money(currency), Some(b'-' | b'0'..=b'9')) => money(raw, currency)?.into(),
+        (Syntax::Other | Syntax::Ltree, Some(b'-' | b'0'..=b'9')) => raw.into(),
+        _ => return Err(expected_string(value::shape(raw))),
+    })
+}
+
+fn object(syntax: Syntax, members: &Members<'_>) -> Result<String, Fault> {
+    match syntax {
+        Syntax::Hstore => hstore(members),
+        Syntax::Point => point(members),
+        Syntax::SparseVector => vector::sparse(members),
+        Syntax::Spatial => spatial::from_object(members),
+        _ => Err(expected_string("an object")),
+    }
+}
+
+fn expected_string(found: &str) -> Fault {
+    Fault::new(Reason::WrongType, format!("{found} (send a string in the text format of the column's type)"))
+}
+
+/// Returns the content of a string, decoded if `as` or a schema says that it holds bytes.
+fn string<'r>(raw: &'r str, form: &Form) -> Result<Cow<'r, str>, Fault> {
+    if form.reading.is_none() { value::text(raw) } else { utf8(value::bytes(raw, form)?).map(Cow::Owned) }
+}
+
+fn utf8(bytes: Vec<u8>) -> Result<String, Fault> {
+    String::from_utf8(bytes)
+        .map_err(|_| Fault::new(Reason::InvalidUtf8, "binary data that is not UTF-8 text"))
+}
+
+fn members(raw: &str) -> Result<Members<'_>, Fault> {
+    serde_json::from_str(raw).map_err(|_| wrong_type(raw))
+}
+
+/// Returns a member unless it is missing or null.
+fn member<'r>(members: &Members<'r>, name: &str) -> Option<&'r str> {
+    members.get(name).copied().map(RawValue::get).filter(|raw| !value::is_null(raw))
+}
+
+fn elements(raw: &str) -> Result<Vec<&str>, Fault> {
+    let elements: Vec<&RawValue> = serde_json::from_str(raw).map_err(|_| wrong_type(raw))?;
+    Ok(elements.into_iter().map(RawValue::get).collect())
+}
+
+/// Returns the text of a finite number.
+fn number(raw: &str) -> Result<Cow<'_, str>, Fault> {
+    let text = value::number(raw)?;
+    value::double(&text)?;
+    Ok(text)
+}
+
+/// Quotes a text the way both arrays and hstore expect it.
+fn quoted(text: &str) -> String {
+    format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
+}
+
+/// Returns an array literal. The server checks that it is rectangular.
+fn array(syntax: Syntax, delimiter: char, raw: &str, form: &Form, depth: usize) -> Result<String, Fault> {
+    if depth > DIMENSIONS_MAX {
+        return Err(Fault::new(Reason::WrongType, "an array of more than 6 dimensions"));
+    }
+    let takes_arrays = matches!(syntax, Syntax::Vector | Syntax::SparseVector);
+    let element = |raw: &str| match raw {
+        "null" => Ok("NULL".to_owned()),
+        _ if raw.starts_with('[') && !takes_arrays => array(syntax, delimiter, raw, form, depth + 1),
+        _ => match scalar(syntax, raw, form) {
+            Ok(text) => Ok(quoted(&text)),
+            Err(fault) => Err(Fault::new(fault.reason, format!("an array with {}", fault.what))),
+        },
+    };
+    let texts = elements(raw)?.into_iter().map(element).collect::<Result<Vec<_>, _>>()?;
+    Ok(format!("{{{}}}", texts.join(&delimiter.to_string())))
+}
+
+/// Writes a number with the server's decimal point. Under a German locale, `12.50` would be read as 1250.
+fn money(number: &str, currency: Currency) -> Result<String, Fault> {
+    const INTEGER_DIGITS_MAX: i64 = 19;
+    let (amount, scale) = (value::decimal(number)?, i64::from(currency.scale));
+    amount.within(INTEGER_DIGITS_MAX, scale)?;
+    let mut text = String::from(if amount.negative { "-" } else { "" });
+    for power in (-scale..amount.integer_digits().unwrap_or(0).max(1)).rev() {
+        text.extend((power == -1).then_some(currency.decimal_point));
+        text.push(char::from(b'0' + amount.digit(power)));
+    }
+    Ok(text)
+}
+
+fn hstore(members: &Members<'_>) -> Result<String, Fault> {
+    let pair = |(key, raw): (&String, &&RawValue)| {
+        let raw = raw.get();
+        let text = match raw.as_bytes().first() {
+            Some(b'{' | b'[') => {
+                return Err(Fault::new(Reason::WrongType, "an object that contains an object or an array"));
+            }
+            Some(b'n') => "NULL".to_owned(),
+            Some(b'"') => quoted(&value::text(raw)?),
+            _ => quoted(raw),
+        };
+        Ok(format!("{}=>{text}", quoted(key)))
+    };
+    Ok(members.iter().map(pair).collect::<Result<Vec<_>, _>>()?.join(","))
+}
+
+/// Debezium sends `wkb` and `srid` beside the coordinates.
+fn point(members: &Members<'_>) -> Result<String, Fault> {
+    let is_point = members.keys().all(|name| matches!(name.as_str(), "x" | "y" | "wkb" | "srid"));
+    match (member(members, "x"), member(members, "y")) {
+        (Some(x), Some(y)) if is_point => Ok(format!("({},{})", number(x)?, number(y)?)),
+        _ => Err(Fault::new(Reason::WrongType, "an object whose members are not x and y")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_amount_is_written_with_the_decimal_point_of_the_server() {
+        let (euro, yen) =
+            (Currency { scale: 2, decimal_point: ',' }, Currency { scale: 0, decimal_point: '.' });
+        for (number, currency, expected) in [
+            ("12.5", euro, Ok("12,50")),
+            ("-0.01", euro, Ok("-0,01")),
+            ("0", euro, Ok("0,00")),
+            ("1.5e3", yen, Ok("1500")),
+            ("1.005", euro, Err(Reason::Inexact)),
+            ("1.5", yen, Err(Reason::Inexact)),
+            ("1e30", euro, Err(Reason::OutOfRange)),
+        ] {
+            let written = money(number, currency).map_err(|fault| fault.reason);
+            assert_eq!(written, expected.map(str::to_owned), "{number}");
+        }
+    }
+}
