@@ -154,14 +154,16 @@ pub const LIST: &[Metric] = &[
     counter(
         names::RETRIES,
         &["group", "class"],
-        "Retried transactions, by class: transient, wrong_server, sick_object, timeout, stale_catalog, and \
-         bad_record (while a batch is split to find the bad record).",
+        "Retried transactions, by class: transient (such as a lost connection or a deadlock), wrong_server \
+         (the server is read-only or recovering), sick_object (a table is locked, missing or not \
+         accessible), timeout, stale_catalog (a table definition has changed), and bad_record (while a \
+         batch is split to find the bad record).",
     ),
     counter(
         names::FENCED,
         &["group", "topic"],
-        "Times that a partition's part of a batch was not written because another process or an operator \
-         had taken over the partition.",
+        "Times that the records of one partition in a batch were not written because another process or an \
+         operator had taken over the partition.",
     ),
     counter(
         names::REWOUND,
@@ -172,7 +174,7 @@ pub const LIST: &[Metric] = &[
         names::IN_DOUBT,
         &["group", "settled"],
         "Transactions whose COMMIT got no response, by the outcome determined afterwards: applied, \
-         not_applied, fenced, rewound.",
+         not_applied, fenced (the partition has a new owner), rewound (the stored offset has moved back).",
     ),
     counter(
         names::REBALANCES,
@@ -183,26 +185,29 @@ pub const LIST: &[Metric] = &[
         names::CLIENTS_REPLACED,
         &["group", "cause"],
         "Kafka clients that were replaced, by cause: starved (a partition had lag but received no records), \
-         login (secrets or certificates have changed), died.",
+         login (secrets or certificates have changed), died (the client failed or stopped unexpectedly).",
     ),
     counter(
         names::OFFSET_GAPS,
         &["group", "topic", "cause"],
-        "Jumps between consecutively read offsets, by cause: missing (no record at the offset: a \
-         transaction marker, or an aborted or compacted record), below, unwanted (both are dropped).",
+        "Jumps between consecutively read offsets, by cause: missing (the offset belongs to a transaction \
+         marker, or to an aborted or compacted record), below (a record was dropped because its offset was \
+         lower than the next expected offset), unwanted (a record was dropped because the writer does not \
+         hold its partition).",
     ),
     counter(
         names::WRITE_GAPS,
         &["group", "topic"],
-        "Gaps between the records read and the records to be written, caused by a bug. Should stay 0; \
-         otherwise the partition stops before the gap.",
+        "Gaps between the records read and the records to be written. Only a bug can cause a gap, so this \
+         counter should stay 0. If a gap occurs, the partition stops before it.",
     ),
     histogram(
         names::TRANSACTION_SECONDS,
         &["group", "phase"],
         Unit::Seconds,
         SECONDS,
-        "Duration of a transaction by phase: advance, write, guard, commit.",
+        "Duration of a transaction by phase: advance (updating the stored offsets), write (writing the \
+         rows), guard (checking deferred constraints and that the transaction is still intact), commit.",
     ),
     histogram(names::BATCH_ROWS, &["group"], Unit::Count, ROWS, "Records in a transaction."),
     histogram(names::BATCH_BYTES, &["group"], Unit::Bytes, BYTES, "Bytes of the records in a transaction."),
@@ -225,8 +230,9 @@ pub const LIST: &[Metric] = &[
         &["group", "kind"],
         Unit::Seconds,
         SECONDS,
-        "How long a rebalance interrupted partitions, by kind: assign (until all are claimed), revoke \
-         (until it is acknowledged), lost (until the next assignment is claimed).",
+        "How long a rebalance interrupted partitions, by kind: assign (until all assigned partitions are \
+         claimed), revoke (until the process acknowledges the revocation), lost (until the partitions of \
+         the next assignment are claimed).",
     ),
     Metric {
         name: names::INFO,

@@ -27,8 +27,9 @@ const STANDSTILLS: (&str, &str) = (
     "oncesink_standstills",
     "Ongoing stalls, by cause: kafka (the brokers do not answer), login, group, topic (missing or not \
      readable), database, table, claim (an offset row cannot be claimed), stopped (waiting for an \
-     operator), stranger (the partition is assigned to a group member that is not a sink), ended, outbox (a \
-     relay is not publishing), registry (a schema cannot be fetched). /readyz gives the details and the fix.",
+     operator), stranger (the partition is assigned to a group member that is not a sink), ended (the sink \
+     had a fatal error), outbox (a relay is not publishing), registry (a schema cannot be fetched). /readyz \
+     gives the details and the fix.",
 );
 
 /// Names of all series per sink.
