@@ -37,6 +37,17 @@ impl Pattern {
     pub fn matches(&self, topic: &str) -> bool {
         !topic.starts_with(INTERNAL) && self.regex.is_match(topic)
     }
+
+    /// Returns the part of a topic that a capture group matched. The group is given by its number or name.
+    ///
+    /// The result is empty for an optional group that did not take part in the match. It is `None` if the
+    /// pattern has no such group, or does not match the topic.
+    #[doc(hidden)]
+    pub fn group<'t>(&self, topic: &'t str, group: &str) -> Option<&'t str> {
+        let named = || self.regex.capture_names().position(|name| name == Some(group));
+        let index = group.parse().ok().or_else(named).filter(|index| *index < self.regex.captures_len())?;
+        Some(self.regex.captures(topic)?.get(index).map_or("", |found| found.as_str()))
+    }
 }
 
 impl Topics {

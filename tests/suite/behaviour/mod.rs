@@ -72,8 +72,11 @@ macro_rules! cases {
 
 mod absent;
 mod deletes;
+mod flattened;
+mod key_fields;
 mod keys;
 mod manual;
+mod matching;
 mod modes;
 mod names;
 mod nulls;
@@ -91,7 +94,10 @@ pub(crate) fn differences() -> Vec<(&'static str, Database, &'static str)> {
     let all = [
         absent::ALL,
         deletes::ALL,
+        flattened::ALL,
+        key_fields::ALL,
         keys::ALL,
+        matching::ALL,
         modes::ALL,
         names::ALL,
         nulls::ALL,

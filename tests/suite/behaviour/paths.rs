@@ -57,7 +57,7 @@ fn unknown_fields_are_ignored_or_kept_where_the_file_says_so() -> Case {
     };
     Case::new(&format!("{}{}", extra("lax", "varchar(9)"), extra("kept", "json")), "")
         .tables(
-            r#""lax":{"mode":"upsert","key":["id"],"delete":"none","unknown_fields":"ignore"},
+            r#""lax":{"mode":"upsert","key":["id"],"delete":"none","unknown_fields":"ignore","ignore_key_fields":["z"]},
                "kept":{"mode":"upsert","key":["id"],"delete":"none","unknown_fields":"column:extra"}"#,
         )
         .records([

@@ -2,6 +2,7 @@
 
 mod crowd;
 mod dropped;
+mod names;
 mod refusals;
 mod registered;
 mod shapes;

@@ -16,7 +16,8 @@ async fn an_unknown_field_is_an_error_by_default() {
     assert_eq!(
         bad[0].message,
         format!(
-            "field \"Note\" has no column in {schema}.t (it has note; names are compared exactly: write columns.note = \"value.Note\")"
+            "field \"Note\" has no column in {schema}.t (it has note; names are compared exactly: write columns.note = \"value.Note\", \
+             or set names = \"ignore-case\")"
         )
     );
     assert_eq!(bad[1].message, format!(r#"field "no\"pe" has no column in {schema}.t"#));

@@ -25,6 +25,15 @@ pub(crate) enum Event<'b> {
 
 impl<'b> Event<'b> {
     pub(crate) fn read(value: &Document<'b>, key: Option<&Key<'b>>) -> Result<Self, Refusal> {
+        Self::read_for_table(value, key, &|_| false)
+    }
+
+    /// `is_column` returns whether the target table has a column for a field.
+    pub(crate) fn read_for_table(
+        value: &Document<'b>,
+        key: Option<&Key<'b>>,
+        is_column: &dyn Fn(&str) -> bool,
+    ) -> Result<Self, Refusal> {
         let members = value.members()?;
         let field = |name| json::member(members, name);
         let is_object = |name| field(name).is_some_and(|raw| raw.starts_with('{'));
@@ -34,7 +43,7 @@ impl<'b> Event<'b> {
             Some(_) => has_rows || ["source", "after", "before"].into_iter().any(is_object),
             None => has_rows && is_object("source"),
         };
-        if is_whole {
+        if is_whole && !is_audit_row(members, is_column) {
             let row = |name| Ok(value.field(name)?.filter(|row| row.raw != "null"));
             return Self::of(field("op").unwrap_or_default(), row);
         }
@@ -81,6 +90,22 @@ impl<'b> Event<'b> {
             _ => malformed("whose op is not c, r, u, d, t or m"),
         }
     }
+}
+
+/// Returns whether a value with the fields of a whole event is really a flattened row of a table that has
+/// columns such as `op`, `before` and `after`.
+fn is_audit_row(members: &Members<'_>, is_column: &dyn Fn(&str) -> bool) -> bool {
+    const ENVELOPE: [&str; 8] = ["op", "before", "after", "source", "transaction", "ts_ms", "ts_us", "ts_ns"];
+    let is_of_row = |name: &str| {
+        matches!(name, "__deleted" | "__op")
+            || (!ENVELOPE.contains(&name) && is_column("op") && is_column(name))
+    };
+    let names_connector = || {
+        json::member(members, "source")
+            .and_then(|source| json::below(source, &["connector".to_owned()]))
+            .is_some()
+    };
+    members.iter().any(|(name, _)| is_of_row(name)) && !names_connector()
 }
 
 fn is_other(members: &Members<'_>, key: Option<&Key<'_>>) -> bool {

@@ -61,7 +61,7 @@ impl<T: Table> Mappings<T> {
                 {
                     let mapping = step.mapping;
                     let is_known = matches!(mapping.unknown, Unknown::Column(_))
-                        || mapping.slot(&name).is_some()
+                        || mapping.slot_for(&name).is_some()
                         || mapping.flattens(&name)
                         || step.is_taken(&name);
                     *known.entry((mapping.section.rows.clone(), name)).or_insert(false) |= is_known;

@@ -9,6 +9,8 @@ use std::sync::Arc;
 use oncesink_engine::{Reason, names};
 
 use super::mapping::Mapping;
+use super::matcher::Matcher;
+use super::naming::lower_case;
 use super::reader::Reader;
 use super::used::{Left, Used};
 use crate::format::document::Node;
@@ -20,6 +22,7 @@ use crate::format::schema::{Schema, Type};
 pub(super) struct Flatten {
     joint: String,
     slots: BTreeMap<String, usize>,
+    matcher: Matcher,
     /// Those of which the file names only places below, with these.
     parted: Vec<(String, Used)>,
     /// Those that are only compared with the record's key.
@@ -31,6 +34,7 @@ impl Flatten {
         Some(Self {
             joint: mapping.section.flatten.clone()?,
             slots: mapping.slots.iter().cloned().zip(0..).collect(),
+            matcher: mapping.matcher.clone(),
             parted: mapping
                 .parts_used
                 .iter()
@@ -43,9 +47,11 @@ impl Flatten {
     /// The slots that the fields of an object of this name would fill, each with the rest of its name.
     fn below(&self, name: &str) -> impl Iterator<Item = (&str, usize)> {
         let prefix = format!("{name}{}", self.joint);
+        let similar = if self.matcher.is_exact() { Vec::new() } else { self.matcher.with_prefix(&prefix) };
         self.slots
             .range(prefix.clone()..)
             .map_while(move |(name, slot)| Some((name.strip_prefix(&prefix)?, *slot)))
+            .chain(similar)
     }
 
     pub(super) fn opens(&self, name: &str) -> bool {
@@ -59,9 +65,18 @@ impl Flatten {
                 .and_then(|rest| rest.strip_prefix(&self.joint))
                 .is_some_and(|rest| self.has(below, rest))
         };
+        let naming = self.matcher.naming;
+        let similar = |(first, below): &(String, Arc<Schema>)| {
+            let has_rest = |prefix: String| {
+                lower_case(name).strip_prefix(&prefix).is_some_and(|rest| self.has(below, rest))
+            };
+            naming.matches(first, name) || naming.spellings(&format!("{first}{}", self.joint)).any(has_rest)
+        };
         // A document may have any.
         schema.fields().map_or(schema.of == Type::Document, |fields| {
-            schema.kind.field(name).is_some() || fields.iter().any(within)
+            schema.kind.field(name).is_some()
+                || fields.iter().any(within)
+                || (!self.matcher.is_exact() && fields.iter().any(similar))
         })
     }
 
@@ -77,8 +92,6 @@ impl Flatten {
             fields.retain(|(left, _)| left != name);
             fields.extend(reader.values[self.slots[name]].map(|raw| (name.clone().into(), Left::Whole(raw))));
         }
-        reader.nested.clear();
-        reader.nested.resize(self.slots.len(), None);
         let mut spread = Spread { flatten: self, reader, is_taken, nulls: Vec::new() };
         for (name, left) in fields {
             let used = self.parted.iter().find(|(parted, _)| *parted == name).map(|(_, used)| used);
@@ -141,13 +154,17 @@ impl<'b> Spread<'_, 'b> {
         node: Node<'b>,
         used: Option<&Used>,
     ) -> Result<Option<Left<'b>>, Refusal> {
-        let Some(&slot) = self.flatten.slots.get(name) else {
+        let slot = match self.flatten.slots.get(name) {
+            Some(slot) => Some(*slot),
+            None => self.flatten.matcher.only_match(name)?,
+        };
+        let Some(slot) = slot else {
             return Ok(self.open(name, &node, used)?.filter(|_| !(self.is_taken)(name)));
         };
         if self.reader.values[slot].replace(node.raw).is_some() {
             let message = format!(
                 "flatten gives two fields the name {}; use another separator, such as \"__\"",
-                names::field(name)
+                names::field(&self.flatten.matcher.naming.column_name(name))
             );
             return Err((Reason::Rejected, message));
         }

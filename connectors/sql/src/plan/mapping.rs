@@ -1,6 +1,6 @@
 //! Places in records onto columns: what the records of one section become, compiled once against the catalog.
 //!
-//! Invariant: names are compared exactly. A column has one source. The column that takes the unknown fields takes no field of its own name: such a field is
+//! Invariant: a column has one source. The column that takes the unknown fields takes no field of its own name: such a field is
 //! unknown like any other, and nothing is written twice.
 
 use std::collections::HashMap;
@@ -14,6 +14,7 @@ use super::config::{Delete, Mode, TableConfig, UnknownFields};
 use super::convert::Converter;
 use super::flatten::Flatten;
 use super::keys::{Place, Section, Way};
+use super::matcher::Matcher;
 use super::merge::Merge;
 use super::source::Source;
 use super::used::{LeftFields, Used, places};
@@ -35,6 +36,9 @@ pub struct Mapping<T> {
     /// Top-level fields that somebody asks for, in the table's order as far as they go by name.
     pub(super) slots: Vec<String>,
     by_field: HashMap<String, usize>,
+    pub(super) matcher: Matcher,
+    /// The slot of the field `__deleted`, if that field marks deleted rows.
+    pub(super) deleted_field: Option<usize>,
     pub(super) flatten: Option<Flatten>,
     /// By column: where its values come from; none where nothing does.
     pub(super) sources: Vec<Option<Source>>,
@@ -50,6 +54,10 @@ pub struct Mapping<T> {
     pub(super) reads_key: bool,
     /// What is asked for of the key.
     pub(super) key_used: Used,
+    /// The parts of the record key that fill key columns, if that key identifies the row.
+    pub(super) identity: Option<Used>,
+    /// Key columns that are filled by name from the value that surrounds the rows.
+    pub(super) outer_keys: Vec<usize>,
     /// Slots of which only places below are asked for, with these.
     pub(super) parts_used: Vec<(usize, Used)>,
     /// By column: the places that the file names for it, in value, key or headers.
@@ -97,6 +105,10 @@ impl<T: Table> Mapping<T> {
     /// # Errors
     /// As [`Mapping::compile`].
     pub fn of(mut section: Section, table: Arc<T>) -> Result<Self, String> {
+        let naming = section.naming;
+        section.rename_columns(|name| {
+            naming.resolve(name, table.columns().iter().map(|column| column.name.as_str())).to_owned()
+        })?;
         if section.config.key.is_empty() && section.config.mode.folds() {
             section.config.key = primary_key(&*table, &section)?;
         }
@@ -140,6 +152,8 @@ impl<T: Table> Mapping<T> {
             },
             slots: Vec::new(),
             by_field: HashMap::new(),
+            matcher: Matcher::default(),
+            deleted_field: None,
             flatten: None,
             sources: vec![None; columns],
             converters: (0..columns).map(converter).collect(),
@@ -150,6 +164,8 @@ impl<T: Table> Mapping<T> {
             merge: Merge::default(),
             reads_key: false,
             key_used: Used::default(),
+            identity: None,
+            outer_keys: Vec::new(),
             parts_used: Vec::new(),
             places: Vec::new(),
             deep: section.judges || config.unknown_fields != UnknownFields::Error,
@@ -163,6 +179,7 @@ impl<T: Table> Mapping<T> {
         mapping.check_sources()?;
         mapping.flatten = Flatten::of(&mapping);
         mapping.merge = Merge::of(&mapping)?;
+        mapping.identity = mapping.find_identity();
         Ok(mapping)
     }
 

@@ -93,8 +93,10 @@ fn version_column<T: Table>(mapping: &Mapping<T>, word: &str) -> Result<usize, S
         }
         place => mapping.in_row(place),
     };
-    let field =
-        names.filter(|names| names.len() == 1).and_then(|names| mapping.slot(&names[0])).map(Source::Field);
+    let field = names
+        .filter(|names| names.len() == 1)
+        .and_then(|names| mapping.slot_for(&names[0]))
+        .map(Source::Field);
     let found = mapping.sources.iter().position(|source| field.is_some() && *source == field);
     found.ok_or_else(|| {
         format!(

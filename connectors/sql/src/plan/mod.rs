@@ -12,7 +12,13 @@ pub use keys::{Keys, Section, TableKeys};
 use oncesink_engine::path;
 pub use path::Path;
 mod template;
+#[doc(hidden)]
+pub use template::expand_with_groups;
 pub use template::{TableName, expand};
+mod matcher;
+mod naming;
+#[doc(hidden)]
+pub use naming::snake_case;
 mod column;
 pub use column::{Cell, Column, Detail, NonFinite, Table, Takes};
 mod mapping;
@@ -26,6 +32,8 @@ mod cell;
 mod convert;
 pub(crate) use convert::document as in_document;
 mod flatten;
+mod flattened;
+mod key_fields;
 mod reader;
 mod records;
 mod row;

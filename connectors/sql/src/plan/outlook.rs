@@ -12,7 +12,7 @@ impl<T: Table> Mappings<T> {
         let mappings = self.all_of(topic)?;
         let takes = |mapping: &Mapping<T>, field| {
             matches!(mapping.unknown, Unknown::Column(_))
-                || mapping.slot(field).is_some()
+                || mapping.slot_for(field).is_some()
                 || mapping.flattens(field)
         };
         let known =

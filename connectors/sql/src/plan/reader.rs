@@ -14,6 +14,7 @@ use serde_json::value::RawValue;
 use super::column::Table;
 use super::mapping::Mapping;
 use super::used::{Left, LeftFields};
+use crate::format::document::Node;
 use crate::format::json::{Name, Refusal, describe, twice, unique};
 use crate::format::schema::Schema;
 
@@ -21,7 +22,7 @@ use crate::format::schema::Schema;
 pub(super) struct Reader<'b> {
     /// By slot: the raw JSON of the field, when the record carries it.
     pub(super) values: Vec<Option<&'b str>>,
-    /// By slot, with `flatten`: the type of a value that stood within an object.
+    /// By slot: the type of a value whose field was nested, or does not have exactly the name of the slot.
     pub(super) nested: Vec<Option<Arc<Schema>>>,
     /// What nobody asked for, in the record's order; behind it what paths leave of the objects that they lead into.
     pub(super) unknown: LeftFields<'b>,
@@ -53,6 +54,32 @@ impl<'b> Reader<'b> {
             (Err(_), Some(fault)) => Err(fault),
             (Err(error), None) => Err((Reason::InvalidJson, describe(&error))),
         }
+    }
+
+    /// Moves the fields of a row that match a column according to `names` into the slots of these columns.
+    pub(super) fn match_names<T: Table>(
+        &mut self,
+        row: &Node<'b>,
+        mapping: &Mapping<T>,
+    ) -> Result<(), Refusal> {
+        let unknown = self.unknown.iter().enumerate().filter_map(|(nth, (name, left))| match left {
+            Left::Whole(raw) if mapping.slot(name).is_none() => Some((&**name, (Some(nth), *raw))),
+            _ => None,
+        });
+        let shared = mapping.matcher.shared.iter();
+        let shared =
+            shared.filter_map(|slot| Some((mapping.slots[*slot].as_str(), (None, self.values[*slot]?))));
+        let assigned = mapping.matcher.assign(unknown.chain(shared), |slot| self.values[slot].is_some())?;
+        let mut taken = Vec::with_capacity(assigned.len());
+        for (slot, name, (nth, raw)) in assigned {
+            self.values[slot] = Some(raw);
+            self.nested[slot] = row.schema.as_ref().and_then(|schema| schema.kind.field(name)).cloned();
+            taken.extend(nth);
+        }
+        for nth in taken.into_iter().rev() {
+            self.unknown.remove(nth);
+        }
+        Ok(())
     }
 
     /// What paths leave of the objects that they lead into.

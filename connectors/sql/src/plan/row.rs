@@ -104,7 +104,12 @@ impl<'b> RowReader<'b> {
         for (index, source) in mapping.sources.iter().enumerate() {
             self.cells[index] = match source {
                 // Most columns are this one, at the price of a look.
-                Some(Source::Field(slot)) if is_verbatim => self.reader.values[*slot].map(RowCell::json),
+                Some(Source::Field(slot))
+                    if is_verbatim
+                        && !self.reader.values[*slot].is_some_and(|raw| mapping.is_left_out(raw)) =>
+                {
+                    self.reader.values[*slot].map(RowCell::json)
+                }
                 Some(source) if !is_first && !source.is_of_row() => continue,
                 // A record that deletes is read for its key only: what is wrong with anything else of it is nobody's concern.
                 Some(source)
@@ -129,7 +134,7 @@ impl<'b> RowReader<'b> {
             self.complete(step, is_first).map_err(refused)?;
         }
         if is_first && mapping.reads_key {
-            self.check_key_fields(step)?;
+            step.check_key_fields()?;
         }
         self.check_carried(step)?;
         mapping.merge.version.map_or(Ok(()), |column| self.read_version(step, column))
@@ -139,7 +144,7 @@ impl<'b> RowReader<'b> {
     pub(super) fn read_beside<T: Table>(&mut self, step: &Step<'_, 'b, T>, columns: &[usize]) -> Option<()> {
         if step.mapping.reads_key {
             step.input.key.as_ref().ok()?;
-            self.check_key_fields(step).ok()?;
+            step.check_key_fields().ok()?;
         }
         for index in columns {
             self.cells[*index] = Some(self.find(step, *index, step.mapping.sources[*index].as_ref()?).ok()??);
@@ -165,6 +170,13 @@ impl<'b> RowReader<'b> {
             self.schema = row.schema.as_ref().map(|schema| (Arc::clone(schema), of_slots(schema)));
         }
         self.reader.read(row.raw, mapping)?;
+        if mapping.flatten.is_some() || !mapping.matcher.is_exact() {
+            self.reader.nested.clear();
+            self.reader.nested.resize(mapping.slots.len(), None);
+        }
+        if !mapping.matcher.is_exact() {
+            self.reader.match_names(row, mapping)?;
+        }
         let Some(flatten) = &mapping.flatten else { return Ok(()) };
         flatten.spread(row, &mut self.reader, &|name| step.is_taken(name))
     }
@@ -261,29 +273,6 @@ impl<'b> RowReader<'b> {
         Ok(())
     }
 
-    /// A field of the key that nobody asks for would be left out of the key in silence.
-    fn check_key_fields<T: Table>(&self, step: &Step<'_, 'b, T>) -> Outcome {
-        let (mapping, record) = (step.mapping, step.input.record);
-        let Some(fields) = step.input.key.as_ref().ok().and_then(|key| key.members()) else { return Ok(()) };
-        if mapping.unknown == Unknown::Ignore {
-            return Ok(());
-        }
-        if fields.iter().all(|(name, _)| mapping.key_used.takes(name)) {
-            return Ok(());
-        }
-        let left = mapping.key_used.left_of(fields.clone());
-        let mut left = left.map_err(|(reason, message)| {
-            Box::new(mapping.bad(record, reason, format!("the key: {message}"), None))
-        })?;
-        left.retain(|(name, _)| mapping.deep || !mapping.key_used.asks(name));
-        // Added by the router that joins the topics of several tables.
-        left.retain(|(name, _)| !mapping.section.is_debezium || name != "__dbz__physicalTableIdentifier");
-        if left.is_empty() {
-            return Ok(());
-        }
-        Err(Box::new(mapping.unknown_field(record, &left, words::without_key_column(&left))))
-    }
-
     /// Fields of the value that have no column, where the file does not say that they may.
     fn unknown<T: Table>(&self, mapping: &Mapping<T>, record: &Record<'_>) -> Option<BadRecord> {
         let left = &self.reader.unknown;
@@ -301,6 +290,26 @@ impl<'b> RowReader<'b> {
         is_fault.then(|| mapping.unknown_field(record, left, words::without_column(left, mapping)))
     }
 
+    /// Rejects a field that would be ignored although it differs from an unfilled column only by case.
+    fn check_ignored<T: Table>(&self, step: &Step<'_, 'b, T>) -> Outcome {
+        let (mapping, values) = (step.mapping, &self.reader.values);
+        if !mapping.matcher.is_exact() || values.iter().all(Option::is_some) {
+            return Ok(());
+        }
+        let (joint, is_filled) = (mapping.section.flatten.as_deref(), |slot: usize| values[slot].is_some());
+        for (name, left) in &self.reader.unknown {
+            if let Some((mut path, column)) = mapping.matcher.near_miss_within(name, left, joint, &is_filled)
+                && !step.is_taken(name)
+            {
+                path.insert(0, name.to_string());
+                let field = vec![(Cow::Owned(path.join(".")), Left::Whole(""))];
+                let message = words::near_miss(&field[0].0, column, mapping);
+                return Err(Box::new(mapping.unknown_field(step.input.record, &field, message)));
+            }
+        }
+        Ok(())
+    }
+
     /// Nulls, keys and missing fields, before anything is encoded.
     fn check_carried<T: Table>(&mut self, step: &Step<'_, 'b, T>) -> Outcome {
         let (mapping, record, writes) = (step.mapping, step.input.record, step.action == Action::Write);
@@ -309,6 +318,9 @@ impl<'b> RowReader<'b> {
             && let Some(unknown) = self.unknown(mapping, record)
         {
             return Err(Box::new(unknown));
+        }
+        if writes && mapping.unknown == Unknown::Ignore {
+            self.check_ignored(step)?;
         }
         for index in &mapping.key {
             if let cell @ (None | Some(RowCell::Null)) = &self.cells[*index] {

@@ -7,8 +7,11 @@ use super::capability::Class;
 use super::column::{Table, Takes};
 use super::config::{KeyFrom, Mode};
 use super::convert::Converter;
+use super::flattened::DELETED;
 use super::keys::{ColumnKeys, Conversion, Place, Section};
 use super::mapping::{Mapping, Tombstones, Unknown, column_of};
+use super::matcher::Matcher;
+use super::naming::Naming;
 use super::path::Path;
 use super::used::Used;
 use crate::value::{Reading, Unit};
@@ -92,6 +95,7 @@ impl<T: Table> Mapping<T> {
             self.key.iter().filter(|index| !written.get(index).is_some_and(|keys| keys.has_place())).count()
                 == 1;
         let mut used: BTreeMap<usize, Used> = BTreeMap::new();
+        let mut named_slots = Vec::new();
         for (index, column) in table.columns().iter().enumerate() {
             let (named, is_key) = (written.get(&index), self.key.contains(&index));
             let source = match named {
@@ -110,10 +114,17 @@ impl<T: Table> Mapping<T> {
                 _ if is_key && self.replaces() => {
                     let slot = self.slot_of(&column.name);
                     self.twins.push((index, slot));
+                    self.outer_keys.push(index);
                     Source::Value(vec![column.name.clone()])
                 }
                 // A field of its own name is known, whatever becomes of it. `key_from` is a word on the key columns, also where others are not found by name.
-                _ if by_name || named.is_some() || is_key => Source::Field(self.slot_of(&column.name)),
+                _ if by_name || named.is_some() || is_key => {
+                    let slot = self.slot_of(&column.name);
+                    if section.naming != Naming::Exact || column.takes != Takes::Generated {
+                        named_slots.push(slot);
+                    }
+                    Source::Field(slot)
+                }
                 _ => continue,
             };
             for source in source.each() {
@@ -128,7 +139,23 @@ impl<T: Table> Mapping<T> {
             }
             self.sources[index] = (column.takes != Takes::Generated).then_some(source);
         }
-        self.twins.iter().for_each(|(_, slot)| used.entry(*slot).or_default().ask(&[]));
+        // With exact names, the matcher only looks for columns that are left unfilled by mistake. A key column
+        // is filled from elsewhere, and a generated column by the database.
+        if section.naming != Naming::Exact {
+            named_slots.extend(self.twins.iter().map(|(_, slot)| *slot));
+        }
+        let is_marked_by_field =
+            |column: usize| section.naming.matches(DELETED, &table.columns()[column].name);
+        if !section.is_debezium && gone.is_some_and(is_marked_by_field) {
+            self.deleted_field = Some(self.slot_of(DELETED));
+        }
+        self.matcher = Matcher::new(section.naming, &self.slots, &named_slots);
+        if section.is_debezium {
+            self.deleted_field = self.slot_for(DELETED);
+        }
+        for slot in self.twins.iter().map(|(_, slot)| slot).chain(&self.matcher.shared) {
+            used.entry(*slot).or_default().ask(&[]);
+        }
         self.parts_used = used.into_iter().filter(|(_, used)| *used != Used::All).collect();
         self.reads_key = self.key_used != Used::default();
         self.is_verbatim =
@@ -140,6 +167,7 @@ impl<T: Table> Mapping<T> {
                 _ => {}
             }
         }
+        section.ignored_key_fields.iter().for_each(|path| self.key_used.ask(path));
         Ok(())
     }
 
@@ -193,12 +221,13 @@ impl<T: Table> Mapping<T> {
         let is_free = !self.key.contains(&index)
             && !self.section.columns.contains_key(name)
             && column.takes != Takes::Generated;
-        if is_free && converter.detail.element.is_none() && (is_time || converter.class == Class::Boolean) {
+        let is_flag = matches!(converter.class, Class::Boolean | Class::Text | Class::FoldedText);
+        if is_free && converter.detail.element.is_none() && (is_time || is_flag) {
             return Ok(index);
         }
         Err(format!(
-            "delete = \"soft:{name}\": column {}.{name} is {}; use a boolean or nullable timestamp column \
-             that no field is mapped to",
+            "delete = \"soft:{name}\": column {}.{name} is {}; use a boolean, text or nullable timestamp \
+             column that no field is mapped to",
             self.table.display(),
             column.type_name
         ))

@@ -2,6 +2,10 @@
 //!
 //! Invariant: only a dot written in the file separates schema and table; one that comes from the topic is part of the name.
 
+use oncesink_engine::Pattern;
+
+use super::naming::snake_case;
+
 /// The name that a template gives for a topic.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct TableName {
@@ -23,6 +27,16 @@ impl TableName {
 
 /// Expands a template; the error is for people and says what is wrong with it.
 pub fn expand(template: &str, topic: &str) -> Result<TableName, String> {
+    expand_with_groups(template, topic, None)
+}
+
+/// Like [`expand`], but the template can also use the capture groups of the pattern that matches the topic.
+#[doc(hidden)]
+pub fn expand_with_groups(
+    template: &str,
+    topic: &str,
+    pattern: Option<&Pattern>,
+) -> Result<TableName, String> {
     let mut parts = vec![String::new()];
     let mut rest = template;
     while let Some(next) = rest.find(['.', '$']) {
@@ -33,7 +47,7 @@ pub fn expand(template: &str, topic: &str) -> Result<TableName, String> {
             rest = after;
         } else if let Some((word, after)) = from.strip_prefix("${").and_then(|inside| inside.split_once('}'))
         {
-            append(&mut parts, placeholder(word, topic)?);
+            append(&mut parts, &filtered(word, topic, pattern)?);
             rest = after;
         } else {
             append(&mut parts, "$");
@@ -58,7 +72,23 @@ fn append(parts: &mut [String], text: &str) {
     }
 }
 
-fn placeholder<'t>(word: &str, topic: &'t str) -> Result<&'t str, String> {
+/// Returns the value of a placeholder such as `topic|lower|underscores`, with its filters applied in order.
+fn filtered(text: &str, topic: &str, pattern: Option<&Pattern>) -> Result<String, String> {
+    let mut words = text.split('|').map(str::trim);
+    let value = placeholder(words.next().unwrap_or_default(), topic, pattern)?;
+    words.try_fold(value.to_owned(), |value, filter| match filter {
+        "lower" => Ok(value.to_lowercase()),
+        "upper" => Ok(value.to_uppercase()),
+        "underscores" => Ok(value.replace('.', "_")),
+        "snake-case" => Ok(snake_case(&value)),
+        _ => Err(format!(
+            "unknown filter {filter:?} in ${{{text}}} in table; expected one of: lower, upper, underscores, \
+             snake-case"
+        )),
+    })
+}
+
+fn placeholder<'t>(word: &str, topic: &'t str, pattern: Option<&Pattern>) -> Result<&'t str, String> {
     if word == "topic" {
         return Ok(topic);
     }
@@ -68,10 +98,18 @@ fn placeholder<'t>(word: &str, topic: &'t str) -> Result<&'t str, String> {
              at startup; write a table mapping for each table, and select its records with when"
         ));
     }
+    if let Some(group) = pattern.and_then(|pattern| pattern.group(topic, word)) {
+        return Ok(group);
+    }
     let index = word.strip_prefix("topic[").and_then(|inside| inside.strip_suffix(']'));
     let Some(index) = index.and_then(|digits| digits.parse::<usize>().ok()) else {
+        let groups = match pattern {
+            Some(pattern) => format!("the pattern {:?} has no such group", pattern.text()),
+            None => format!("no pattern in topics matches {topic:?}"),
+        };
         return Err(format!(
-            "unknown ${{{word}}} in table; expected one of: ${{topic}} and ${{topic[0]}}, ${{topic[1]}}, ..."
+            "unknown ${{{word}}} in table; expected ${{topic}}, a part such as ${{topic[0]}}, or a capture \
+             group of the topic's pattern ({groups})"
         ));
     };
     topic.split('.').nth(index).ok_or_else(|| {
@@ -101,6 +139,28 @@ mod tests {
     }
 
     #[test]
+    fn capture_groups_and_filters_are_expanded() {
+        let topics = oncesink_engine::Topics::parse([r"^cdc-(?<db>[^.]+)\.(.*?)(-v2)?$"]).unwrap();
+        let topic = "cdc-Shop.dbo.OrderLines";
+        let name = |template| expand_with_groups(template, topic, topics.pattern_of(topic));
+        for (template, schema, table) in [
+            ("${2}", None, "dbo.OrderLines"),
+            ("${db}.${2|underscores}", Some("Shop"), "dbo_OrderLines"),
+            ("${1|lower}_${2 | underscores | upper}${3}", None, "shop_DBO_ORDERLINES"),
+            ("${topic|underscores|lower}", None, "cdc-shop_dbo_orderlines"),
+            ("${topic[2]|snake-case}", None, "order_lines"),
+        ] {
+            let expected = TableName { schema: schema.map(str::to_owned), table: table.to_owned() };
+            assert_eq!(name(template), Ok(expected), "{template}");
+        }
+        for (template, expected) in
+            [("${4}", "has no such group"), ("${bd}", "has no such group"), ("${3}", "gives an empty name")]
+        {
+            assert!(name(template).unwrap_err().contains(expected), "{template}");
+        }
+    }
+
+    #[test]
     fn mistakes_are_named() {
         for (template, expected) in [
             ("a.b.c", "more than one dot"),
@@ -108,6 +168,8 @@ mod tests {
             ("a.", "gives an empty name"),
             ("${value.kind}", "the table name cannot depend on the record"),
             ("${key}", "unknown ${key}"),
+            ("${1}", "no pattern in topics matches \"orders\""),
+            ("${topic|small}", "unknown filter \"small\""),
             ("${topic[9]}", "has no part 9"),
             ("${topic[x]}", "unknown ${topic[x]}"),
         ] {

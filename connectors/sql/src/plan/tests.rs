@@ -416,7 +416,8 @@ mod reports {
         assert_eq!((bad.reason, bad.column.as_deref()), (Reason::UnknownField, Some("A")));
         assert_eq!(
             bad.message,
-            "fields \"A\", \"x\" have no column in t (it has a; names are compared exactly: write columns.a = \"value.A\"); \
+            "fields \"A\", \"x\" have no column in t (it has a; names are compared exactly: write columns.a = \"value.A\", \
+             or set names = \"ignore-case\"); \
              field \"id\" is missing, and column t.id is NOT NULL without a default"
         );
         let bad = one("{}", None, r#"{"id":1,"x":1}"#);

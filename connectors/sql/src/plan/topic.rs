@@ -102,7 +102,7 @@ impl<T: Table> Topic<T> {
         if !mapping.section.is_plain() {
             return (true, true);
         }
-        let known = MEMBERS.into_iter().filter(|name| mapping.slot(name).is_some()).count();
+        let known = MEMBERS.into_iter().filter(|name| mapping.slot_for(name).is_some()).count();
         let takes_value = match mapping.unknown {
             Unknown::Error => known == MEMBERS.len(),
             Unknown::Ignore => known > 0 || mapping.has(&Source::Value(Vec::new())),
@@ -326,7 +326,8 @@ impl<'i, 'b, T: Table> Input<'i, 'b, T> {
             };
         };
         if mapping.section.is_debezium {
-            return match Event::read(value, self.key.as_ref().ok()).map_err(refused)? {
+            let is_column = |field: &str| mapping.slot_for(field).is_some();
+            return match Event::read_for_table(value, self.key.as_ref().ok(), &is_column).map_err(refused)? {
                 Event::Bare(_) if deletes && mapping.ignores_tombstones() => bad(
                     Reason::Rejected,
                     "a flattened event without __deleted: its source signals deletes with tombstones, which \
@@ -334,6 +335,9 @@ impl<'i, 'b, T: Table> Input<'i, 'b, T> {
                      in the source connector, or set delete = \"none\"",
                 ),
                 Event::Row(row) | Event::Bare(row) => step(Action::Write, Some(&row), None),
+                Event::Delete(Some(row)) if mapping.stores_delete_mark(value, &row) => {
+                    step(Action::Write, Some(&row), None)
+                }
                 Event::Delete(before) if deletes => step(Action::Delete, before.as_ref(), None),
                 Event::Delete(Some(before)) if mapping.mode == Mode::Insert => {
                     step(Action::Write, Some(&before), None)
@@ -413,7 +417,16 @@ impl<'i, 'b, T: Table> Input<'i, 'b, T> {
     /// Whether a field of the value is asked for beside the rows, or by a `when`.
     fn asks(&self, field: &str) -> bool {
         let begins = |place: &Place| matches!(place, Place::Record(Path::Value(names)) if names.first().is_some_and(|name| name == field));
-        self.mappings().any(|(_, mapping)| mapping.outer.asks(field)) || self.topic.conditions().any(begins)
+        self.mappings().any(|(_, mapping)| {
+            mapping.outer.asks(field) || self.outer_keys(mapping).any(|name| name == field)
+        }) || self.topic.conditions().any(begins)
+    }
+
+    /// Returns the fields of the value that fill the key columns of a mapping whose rows are nested.
+    fn outer_keys<'s>(&'s self, mapping: &'s Mapping<T>) -> impl Iterator<Item = &'s str> {
+        let field =
+            move |column: &usize| mapping.member_for_key(*column, self.value?.members().ok()?).ok()?;
+        mapping.outer_keys.iter().filter_map(field)
     }
 
     /// What is asked for of the value around the rows; none where the value is some section's row, or kept whole, and so accounted for.
@@ -426,6 +439,7 @@ impl<'i, 'b, T: Table> Input<'i, 'b, T> {
                 .as_ref()
                 .filter(|path| !path.is_empty() && !mapping.has(&Source::Value(Vec::new())))?;
             used.join(&mapping.outer);
+            self.outer_keys(mapping).for_each(|name| used.ask(&[name.to_owned()]));
         }
         for place in self.topic.conditions() {
             if let Place::Record(Path::Value(names)) = place {
@@ -457,7 +471,7 @@ impl<T: Table> Step<'_, '_, T> {
             section != self.section
                 && !(own.adds_columns && other.section.adds_columns)
                 && (&other.section.rows, other.section.is_debezium) == (&own.rows, own.is_debezium)
-                && (other.slot(field).is_some()
+                && (other.slot_for(field).is_some()
                     || (other.flattens(field) && !self.mapping.flattens(field))
                     || (matches!(other.unknown, Unknown::Column(_))
                         && self.mapping.unknown == Unknown::Error))

@@ -5,7 +5,9 @@
 use oncesink_engine::names;
 
 use super::column::Table;
+use super::config::UnknownFields;
 use super::mapping::Mapping;
+use super::naming::Naming;
 use super::used::{LeftFields, places};
 
 /// What is wrong with fields that have no column, and what helps, where it can be seen.
@@ -19,24 +21,26 @@ pub(super) fn without_column<T: Table>(left: &LeftFields<'_>, mapping: &Mapping<
     if is_change(left) {
         return format!("{message}: this is a Debezium change event; set format = \"debezium\"");
     }
-    message
-        + &alike(
-            &places,
-            &*mapping.table,
-            if mapping.section.rows.is_some() || mapping.section.is_debezium { "row" } else { "value" },
-        )
+    message + &alike(&places, mapping)
 }
 
-/// The same for fields of the key.
-pub(super) fn without_key_column(left: &LeftFields<'_>) -> String {
-    let places = places(left);
-    match places.as_slice() {
-        [one] => format!("the key's field {} is not mapped to any column", names::field(one)),
-        _ => {
-            let (what, _) = listed(&places, ("", "fields"), ("", ""));
-            format!("the key's {what} are not mapped to any column")
-        }
-    }
+/// Describes a field that is not ignored because it differs from an unfilled column only by case.
+pub(super) fn near_miss<T: Table>(place: &str, column: &str, mapping: &Mapping<T>) -> String {
+    format!(
+        "field {} differs only by case from column {}.{column}, which the record does not fill, so it is not \
+         ignored; set names = \"ignore-case\", or set columns.{column} to the field path to use",
+        names::field(place),
+        mapping.table.display()
+    )
+}
+
+/// Returns the value of `names` with which a field would match a column that it does not match exactly.
+pub(super) fn option(field: &str, column: &str) -> Option<&'static str> {
+    let options = [(Naming::IgnoreCase, "ignore-case"), (Naming::SnakeCase, "snake-case")];
+    options
+        .into_iter()
+        .find(|(naming, _)| field != column && naming.matches(field, column))
+        .map(|(_, word)| word)
 }
 
 /// `field "a"`, or `fields "a", "b"`, and the verb that goes with it.
@@ -46,22 +50,46 @@ fn listed<'w>(places: &[String], noun: (&str, &str), verb: (&'w str, &'w str)) -
     (format!("{noun} {}", names::list(shown.iter().map(String::as_str))), verb)
 }
 
-/// Columns that bear the same name in another spelling, as where a database folds the case of what is not quoted.
-fn alike<T: Table>(places: &[String], table: &T, root: &str) -> String {
+/// Explains why fields do not go to columns that have the same name, or another spelling of it.
+fn alike<T: Table>(places: &[String], mapping: &Mapping<T>) -> String {
+    let section = &mapping.section;
     let found: Vec<(&String, &str)> = places
         .iter()
         .filter_map(|place| {
-            let column = table.columns().iter().find(|column| folded(&column.name) == folded(place))?;
-            Some((place, column.name.as_str()))
+            let columns = || mapping.table.columns().iter().map(|column| column.name.as_str());
+            let same = columns().find(|column| column == place);
+            Some((place, same.or_else(|| columns().find(|column| folded(column) == folded(place)))?))
         })
         .collect();
-    let Some((place, column)) = found.first() else { return String::new() };
+    let Some(&(place, column)) = found.first() else { return String::new() };
     let columns = names::list(found.iter().map(|(_, column)| *column));
-    // A dot may stand in a name, or between two.
-    if place.contains(['.', '"']) {
-        return format!(" (it has {columns})");
+    let root = if section.rows.is_some() || section.is_debezium { "row" } else { "value" };
+    let filled_by = if section.columns.get(column).is_some_and(|keys| keys.value.has_place()) {
+        Some(format!("columns.{column}"))
+    } else if section.soft.as_ref().is_some_and(|soft| soft.value == column) {
+        Some("the option delete".to_owned())
+    } else {
+        matches!(&section.config.unknown_fields, UnknownFields::Column(rest) if rest == column)
+            .then(|| "the option unknown_fields".to_owned())
+    };
+    let other_use = "map the field to another column, or set unknown_fields = \"ignore\"";
+    let entry = format!("columns.{column} = \"{root}.{place}\"");
+    match filled_by {
+        Some(option) => format!(" (column {column} is filled by {option} instead; {other_use})"),
+        // A dot may stand in a name, or between two.
+        None if place.contains(['.', '"']) => format!(" (it has {columns})"),
+        None if section.config.by_name == Some(false) => {
+            format!(" (it has {columns}, but by_name is false: write {entry})")
+        }
+        None if section.naming.matches(place, column) => {
+            format!(" (column {column} is filled by another field; {other_use})")
+        }
+        None => {
+            let or_option = option(place, column).map(|option| format!(", or set names = {option:?}"));
+            let why = if mapping.matcher.is_exact() { "names are compared exactly: " } else { "" };
+            format!(" (it has {columns}; {why}write {entry}{})", or_option.unwrap_or_default())
+        }
     }
-    format!(" (it has {columns}; names are compared exactly: write columns.{column} = \"{root}.{place}\")")
 }
 
 fn folded(name: &str) -> String {

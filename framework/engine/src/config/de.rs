@@ -14,9 +14,10 @@ use super::error::{ConfigError, Place, hint};
 use super::located;
 use super::section;
 use super::tree::{Node, Value};
+use super::with_topics::Root;
 
-pub(crate) fn from_node<C: DeserializeOwned>(node: Node) -> Result<C, ConfigError> {
-    C::deserialize(node.clone()).map_err(|failed| {
+pub(crate) fn from_node<C: DeserializeOwned>(node: Node, topics: &[String]) -> Result<C, ConfigError> {
+    C::deserialize(Root { node: node.clone(), topics }).map_err(|failed| {
         let at = failed.at.as_ref().unwrap_or(&node.at);
         ConfigError::one(at, node.hidden_in(failed.to_string()))
     })
@@ -216,7 +217,7 @@ impl<'de> de::Deserializer<'de> for Node {
     }
 }
 
-struct Items(std::vec::IntoIter<Node>);
+pub(super) struct Items(pub(super) std::vec::IntoIter<Node>);
 
 impl<'de> SeqAccess<'de> for Items {
     type Error = Failed;

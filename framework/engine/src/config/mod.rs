@@ -32,6 +32,7 @@ mod tests;
 mod text;
 mod tree;
 mod units;
+mod with_topics;
 
 use std::path::Path;
 
@@ -51,6 +52,8 @@ pub use secret::Secret;
 pub(crate) use sink::payload_limit;
 pub use sink::{BadRecordsMax, BatchSection, OnBadRecord, OnExpired, SinkSection, parse_policy};
 pub use target::{Durability, Kind, TargetSection};
+#[doc(hidden)]
+pub use with_topics::WithTopics;
 
 /// The defaults of a sink, for those who have no file.
 pub(crate) mod defaults {

@@ -174,7 +174,7 @@ impl SinkSection {
         keys.extend(self.tables.clone());
         let path = format!("sinks.{}.target", self.name);
         let root = Node { at: self.target.at.clone(), path, value: Value::Table(keys) };
-        de::from_node(root)
+        de::from_node(root, &self.topics)
     }
 }
 

@@ -59,9 +59,7 @@ fn name<T: Table>(mapping: &Mapping<T>, record: &Record<'_>) -> String {
     if mapping.is_statement() {
         return crate::statement::NAME.to_owned();
     }
-    let named =
-        crate::plan::expand(mapping.section.config.table.as_deref().unwrap_or("${topic}"), record.topic());
-    named.map_or_else(|_| mapping.table.display(), |name| name.display())
+    mapping.section.table(record.topic()).map_or_else(|_| mapping.table.display(), |name| name.display())
 }
 
 fn verb<T: Table>(mapping: &Mapping<T>, action: Action) -> &'static str {

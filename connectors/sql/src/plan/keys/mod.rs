@@ -12,7 +12,8 @@ mod when;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use oncesink_engine::Failure;
+use oncesink_engine::config::WithTopics;
+use oncesink_engine::{Failure, Topics};
 use serde::Deserialize;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{self, DeserializeOwned, Deserializer, MapAccess, SeqAccess, Visitor};
@@ -39,12 +40,27 @@ impl TableKeys for Config {
 
 /// The keys of a file.
 #[derive(Clone, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, rename = "Config")]
+#[serde(from = "WithTopics<WrittenKeys>")]
 pub struct Keys {
+    table: Sections,
+    tables: BTreeMap<String, Sections>,
+    /// The topics of the sink. Table names can use the capture groups of their patterns.
+    topics: Topics,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, rename = "Config")]
+struct WrittenKeys {
     #[serde(default)]
     table: Sections,
     #[serde(default)]
     tables: BTreeMap<String, Sections>,
+}
+
+impl From<WithTopics<WrittenKeys>> for Keys {
+    fn from(written: WithTopics<WrittenKeys>) -> Self {
+        Self { table: written.value.table, tables: written.value.tables, topics: written.topics }
+    }
 }
 
 impl Keys {
@@ -63,7 +79,9 @@ impl TableKeys for Keys {
         let name = |nth: usize| {
             if sections.len() == 1 { format!("[{path}]") } else { format!("[[{path}]] number {nth}") }
         };
-        (1..).map(name).zip(sections.iter().cloned()).collect()
+        let pattern = self.topics.pattern_of(topic);
+        let with_pattern = |section: &Section| Section { pattern: pattern.cloned(), ..section.clone() };
+        (1..).map(name).zip(sections.iter().map(with_pattern)).collect()
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use oncesink_engine::Pattern;
 use oncesink_engine::config::Located;
 use serde::Deserialize;
 use serde::de::value::{Error, StrDeserializer};
@@ -11,8 +12,9 @@ use super::{ColumnKeys, Place, When};
 use crate::format::csv::Csv;
 use crate::format::text::Text;
 use crate::plan::config::{ColumnConfig, Delete, KeyFrom, Mode, TableConfig, UnknownFields, rules};
+use crate::plan::naming::Naming;
 use crate::plan::path::Path;
-use crate::plan::template::{TableName, expand};
+use crate::plan::template::{TableName, expand_with_groups};
 
 /// Where some records of a topic go, and how: a [`TableConfig`], and what a file can say beside it.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -43,6 +45,12 @@ pub struct Section {
     pub(crate) creates: bool,
     /// `unknown_fields = "add"`; where no column can be added it is `"error"`.
     pub(crate) adds_columns: bool,
+    /// `names`: how fields are matched to columns.
+    pub(crate) naming: Naming,
+    /// `ignore_key_fields`, as paths within the record key.
+    pub(crate) ignored_key_fields: Vec<Vec<String>>,
+    /// The first pattern in the sink's `topics` that matches the topic of this section.
+    pub(crate) pattern: Option<Pattern>,
 }
 
 /// The words of `mode`.
@@ -139,12 +147,16 @@ struct Written {
     #[serde(default)]
     accept_unique_indexes: Vec<String>,
     key_from: Option<KeyFrom>,
+    #[serde(default)]
+    ignore_key_fields: Vec<String>,
     delete: Option<Located<Deletes>>,
     unknown_fields: Option<Unknown>,
     #[serde(default)]
     create: bool,
     zone: Option<String>,
     by_name: Option<bool>,
+    #[serde(default)]
+    names: Naming,
     #[serde(default)]
     columns: BTreeMap<String, Located<ColumnKeys>>,
     format: Option<Format>,
@@ -351,6 +363,13 @@ impl TryFrom<Written> for Section {
                 ));
             }
         };
+        let key_field = |field: &String| match Path::parse(&format!("key.{field}")) {
+            Ok(Path::Key(path)) => Ok(path),
+            _ => Err(format!(
+                "ignore_key_fields: {field:?} is not the name of a field; write for instance [\"tenant\"]"
+            )),
+        };
+        let ignored_key_fields = written.ignore_key_fields.iter().map(key_field).collect::<Result<_, _>>()?;
         let (unknown_fields, judges, adds_columns) = match written.unknown_fields {
             Some(Unknown::Other(word)) => (word, true, false),
             add => (UnknownFields::Error, false, add.is_some()),
@@ -390,6 +409,9 @@ impl TryFrom<Written> for Section {
             may_miss,
             creates: written.create,
             adds_columns,
+            naming: written.names,
+            ignored_key_fields,
+            pattern: None,
         })
     }
 }
@@ -414,7 +436,28 @@ impl Section {
 
     /// The name of its table for a topic.
     pub(crate) fn table(&self, topic: &str) -> Result<TableName, String> {
-        expand(self.config.table.as_deref().unwrap_or("${topic}"), topic)
+        expand_with_groups(self.config.table.as_deref().unwrap_or("${topic}"), topic, self.pattern.as_ref())
+    }
+
+    /// Replaces each column name that the options mention.
+    pub(crate) fn rename_columns(&mut self, rename: impl Fn(&str) -> String) -> Result<(), String> {
+        let rest = match &mut self.config.unknown_fields {
+            UnknownFields::Column(name) => Some(name),
+            _ => None,
+        };
+        let located = self.soft.iter_mut().chain(&mut self.newer).map(|name| &mut name.value);
+        for name in self.config.key.iter_mut().chain(located).chain(rest) {
+            *name = rename(name);
+        }
+        for (name, keys) in std::mem::take(&mut self.columns) {
+            let column = rename(&name);
+            if let Some(other) = self.columns.insert(column.clone(), keys) {
+                return Err(
+                    other.mistake(&format!("columns has two entries for column {column:?}; remove one"))
+                );
+            }
+        }
+        Ok(())
     }
 
     /// Whether it makes or extends its table.
@@ -466,10 +509,10 @@ impl TryFrom<Section> for TableConfig {
         let columns =
             section.columns.iter().map(|(name, column)| Ok((name.clone(), column.value.clone().try_into()?)));
         let columns = columns.collect::<Result<_, Self::Error>>()?;
-        if !section.is_plain() {
+        if !section.is_plain() || section.naming != Naming::Exact || !section.ignored_key_fields.is_empty() {
             return Err("this connector does not support format, rows, when, times, newer, sql, create, \
-                 unknown_fields = \"add\", soft deletes or mode = \"skip\"; they need a connector that is \
-                 opened with plan::Keys");
+                 names, ignore_key_fields, unknown_fields = \"add\", soft deletes or mode = \"skip\"; they \
+                 need a connector that is opened with plan::Keys");
         }
         Ok(Self { columns, ..section.config })
     }

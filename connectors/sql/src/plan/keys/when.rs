@@ -79,6 +79,11 @@ impl When {
         self.places().any(|place| matches!(place, Place::Record(Path::Value(_)) | Place::Schema))
     }
 
+    /// Returns the field paths for which only one value is accepted.
+    pub(crate) fn fixed_places(&self) -> impl Iterator<Item = &Place> {
+        self.0.iter().filter(|(_, values)| values.len() == 1).map(|(place, _)| place)
+    }
+
     /// Whether no record fits both.
     pub(super) fn excludes(&self, other: &Self) -> bool {
         self.0.iter().any(|(place, values)| {

@@ -12,8 +12,9 @@ use super::types::Type;
 use crate::format::document::Node;
 use crate::format::json;
 use crate::plan::keys::{ColumnKeys, Conversion, Place, Way};
+use crate::plan::naming::Naming;
 use crate::plan::used::Used;
-use crate::plan::{Mode, Path, Section, UnknownFields};
+use crate::plan::{Column, Mode, Path, Section, UnknownFields};
 use crate::value::{Reading, Unit};
 
 /// No database has more in a table. A small schema whose types hold each other could be flattened into millions.
@@ -41,7 +42,9 @@ pub(super) struct Given<'s> {
 impl<'s> Given<'s> {
     /// All of a new table. Errors are for people.
     pub(super) fn table(&self) -> Result<Layout, String> {
-        let (section, config) = (self.section, &self.section.config);
+        let mut section = self.section.clone();
+        section.rename_columns(|name| self.section.naming.column_name(name))?;
+        let config = &section.config;
         let (key, own) = (self.key()?, self.own(&|_| false)?);
         let by_name = own.iter().filter(|_| config.by_name != Some(false)).map(|column| &column.name);
         let soft = section.soft.as_ref().map(|name| &name.value);
@@ -99,12 +102,14 @@ impl<'s> Given<'s> {
             if !is_name(&name) || there(&name) || self.covers(used, &nodes) {
                 continue;
             }
-            let inner = self.fields(&nodes);
+            let (inner, naming) = (self.fields(&nodes), self.section.naming);
+            let column_name = naming.column_name(&name);
+            let is_its_column = |column: &String| naming.column_name(column) == column_name;
             match self
                 .section
                 .flatten
                 .as_ref()
-                .filter(|_| !inner.is_empty() && !self.section.columns.contains_key(&name))
+                .filter(|_| !inner.is_empty() && !self.section.columns.keys().any(is_its_column))
             {
                 Some(joint) => waiting.extend(
                     inner
@@ -113,15 +118,40 @@ impl<'s> Given<'s> {
                         .map(|(inner, nodes)| (below(used, &inner), format!("{name}{joint}{inner}"), nodes)),
                 ),
                 // Two fields of one joined name make their record bad.
-                None if columns.iter().any(|column: &NewColumn| column.name == name) => {}
+                None if columns.iter().any(|column: &NewColumn| column.name == column_name) => {}
                 None => columns.extend(self.typed(&nodes, true).map(|(of, is_array)| NewColumn {
-                    name,
+                    name: column_name,
                     of,
                     is_array,
                 })),
             }
         }
         Err(format!("its rows have more than {COLUMNS_MAX} fields"))
+    }
+
+    /// Returns the columns to add to an existing table. `is_taken` returns whether another mapping uses a field.
+    pub(super) fn added(
+        &self,
+        existing: &[Column],
+        is_taken: &dyn Fn(&str) -> bool,
+    ) -> Result<Vec<NewColumn>, String> {
+        let has_column =
+            |field: &str| existing.iter().any(|column| self.section.naming.matches(field, &column.name));
+        let added = self.own(&|field| is_taken(field) || has_column(field))?;
+        for new in &added {
+            let is_similar = |column: &&Column| Naming::IgnoreCase.matches(&new.name, &column.name);
+            for Column { name, .. } in existing.iter().filter(is_similar) {
+                let is_mapped = self.section.columns.get(name).is_some_and(|keys| keys.value.has_place());
+                if !is_mapped && !self.own(is_taken)?.iter().any(|field| field.name == *name) {
+                    return Err(format!(
+                        "field {} differs only by case from column {name:?}, which no field fills; set names = \
+                         \"ignore-case\", or map the field to a column in columns",
+                        names::field(&new.name)
+                    ));
+                }
+            }
+        }
+        Ok(added)
     }
 
     /// Whether nothing would be left of such values.
@@ -134,17 +164,16 @@ impl<'s> Given<'s> {
     fn key(&self) -> Result<Vec<String>, String> {
         let config = &self.section.config;
         if config.mode == Mode::Insert || !config.key.is_empty() {
-            return Ok(config.key.clone());
+            return Ok(config.key.iter().map(|name| self.section.naming.column_name(name)).collect());
         }
-        let mut key: Vec<String> = self
+        let key: Vec<String> = self
             .fields(&self.keys)
             .into_iter()
             .map(|(name, _)| name)
-            .filter(|name| is_name(name))
+            .filter(|name| is_name(name) && !self.section.ignores_key_field(name))
+            .map(|name| self.section.naming.column_name(&name))
             .take(COLUMNS_MAX)
             .collect();
-        // Added by the router that joins the topics of several tables.
-        key.retain(|name| !self.section.is_debezium || name != "__dbz__physicalTableIdentifier");
         if key.is_empty() {
             return Err(
                 "the record's key has no schema with fields; list the key columns, for instance key = \
@@ -157,16 +186,22 @@ impl<'s> Given<'s> {
 
     /// Of a column for which the file names no place.
     fn by_name(&self, name: &String, key: &[String]) -> Option<Typed> {
-        let path = std::slice::from_ref(name);
-        let of_row = self.at(&self.rows, path, true);
+        let at = |roots: &[Node<'s>], is_of_source| {
+            let mut fields = self.fields(roots).into_iter().map(|(field, _)| field);
+            self.at(roots, std::slice::from_ref(name), is_of_source).or_else(|| {
+                self.at(
+                    roots,
+                    &[fields.find(|field| self.section.naming.matches(field, name))?],
+                    is_of_source,
+                )
+            })
+        };
+        let of_row = at(&self.rows, true);
         if !key.contains(name) {
             return of_row;
         }
         let bare = || self.typed(&self.keys, true).filter(|(of, _)| *of != Type::Json);
-        of_row
-            .or_else(|| self.at(&self.keys, path, true))
-            .or_else(|| self.at(&self.values, path, false))
-            .or_else(bare)
+        of_row.or_else(|| at(&self.keys, true)).or_else(|| at(&self.values, false)).or_else(bare)
     }
 
     /// Of a column of `columns`; `field` is that of its name.

@@ -175,10 +175,8 @@ impl<T: Table> Topic<T> {
         if mapping.absent.is_some() {
             return Some((mapping, given.table()));
         }
-        let there = |name: &str| {
-            step.is_taken(name) || mapping.table.columns().iter().any(|column| column.name == name)
-        };
-        let columns = Some(given.own(&there)).filter(|columns| !columns.as_ref().is_ok_and(Vec::is_empty))?;
+        let columns = given.added(mapping.table.columns(), &|name| step.is_taken(name));
+        let columns = Some(columns).filter(|columns| !columns.as_ref().is_ok_and(Vec::is_empty))?;
         Some((mapping, columns.map(|columns| Layout { columns, ..Layout::default() })))
     }
 

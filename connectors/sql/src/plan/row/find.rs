@@ -3,14 +3,15 @@
 use oncesink_engine::Reason;
 
 use super::RowReader;
-use crate::format::debezium::is_unavailable;
 use crate::format::document::Node;
 use crate::format::json::{self, Refusal};
 use crate::format::key::Key;
+use crate::plan::capability::Class;
 use crate::plan::cell::RowCell;
 use crate::plan::column::{Table, Takes};
 use crate::plan::convert::Writer;
 use crate::plan::keys::Conversion;
+use crate::plan::mapping::Mapping;
 use crate::plan::source::Source;
 use crate::plan::topic::{Action, Step};
 use crate::value::{Decimal, Form, Reading, Unit, unscaled};
@@ -63,9 +64,15 @@ impl<'b> RowReader<'b> {
             Source::Field(slot) if mapping.section.text.is_some() && self.schema.is_none() => {
                 self.reader.values[*slot].map(|raw| converter.csv_cell(raw))
             }
-            Source::Field(slot) => self.available(self.field(*slot), is_debezium).map(cell),
+            // Debezium sends this field as a string.
+            Source::Field(slot)
+                if mapping.deleted_field == Some(*slot) && converter.class == Class::Boolean =>
+            {
+                self.reader.values[*slot].map(|raw| RowCell::json(raw.trim_matches('"')))
+            }
+            Source::Field(slot) => self.available(self.field(*slot), mapping).map(cell),
             Source::Below(slot, path) => {
-                self.available(self.field(*slot), is_debezium).and_then(|field| field.below(path)).map(cell)
+                self.available(self.field(*slot), mapping).and_then(|field| field.below(path)).map(cell)
             }
             Source::Row => step.row.cloned().map(cell),
             Source::Index => Some(RowCell::json(step.element.or(step.input.nth).unwrap_or(0).to_string())),
@@ -75,12 +82,18 @@ impl<'b> RowReader<'b> {
                     let whole = record.value().filter(|_| step.input.nth.is_none());
                     Some(RowCell::Bytes(whole.unwrap_or(value.node.raw.as_bytes()).into()))
                 }
+                (Some(value), _) if mapping.outer_keys.contains(&index) => {
+                    match mapping.member_for_key(index, value.members()?)? {
+                        Some(name) => value.field(name)?.map(|node| converter.cell(&node, Writer::Anybody)),
+                        None => None,
+                    }
+                }
                 // Only these are columns of the source; the rest is what the event says of itself.
                 (Some(value), Some(name))
                     if matches!(name, "before" | "after")
                         || (step.is_at_top() && !name.starts_with("__")) =>
                 {
-                    self.available(value.at(path)?, is_debezium).map(cell)
+                    self.available(value.at(path)?, mapping).map(cell)
                 }
                 (Some(value), _) => value.at(path)?.map(|node| converter.cell(&node, Writer::Anybody)),
             },
@@ -95,7 +108,11 @@ impl<'b> RowReader<'b> {
                 }
                 Key::Scalar(node) => Some(cell(node.clone())),
                 Key::Text(text) => Some(own(json::string(text))),
-                key => key.at(std::slice::from_ref(&column.name)).map(cell),
+                Key::Object(object) => match mapping.member_for_key(index, object.members()?)? {
+                    Some(name) => object.field(name)?.map(cell),
+                    None => None,
+                },
+                Key::None => None,
             },
             Source::Key(path) => match key.at(path) {
                 found if !path.is_empty() => found.map(cell),
@@ -118,17 +135,27 @@ impl<'b> RowReader<'b> {
             Source::Offset => Some(RowCell::json(record.offset().to_string())),
             Source::Timestamp => timestamp(),
             Source::Constant(raw) => Some(own(raw.clone())),
-            Source::Gone => Some(match (column.takes, step.action) {
-                (Takes::Time, Action::Delete) => timestamp().ok_or((
+            Source::Gone => Some(match (column.takes, self.is_deleted(step)?) {
+                (Takes::Time, true) => timestamp().ok_or((
                     Reason::Rejected,
                     "the record has no timestamp for the soft delete column".to_owned(),
                 ))?,
-                (Takes::Time, _) => RowCell::Null,
-                (_, Action::Delete) => RowCell::json("true"),
-                _ => RowCell::json("false"),
+                (Takes::Time, false) => RowCell::Null,
+                (Takes::Text, is_deleted) => RowCell::json(if is_deleted { "\"true\"" } else { "\"false\"" }),
+                (_, is_deleted) => RowCell::json(if is_deleted { "true" } else { "false" }),
             }),
             Source::First(sources) => self.first(step, index, sources)?,
         })
+    }
+
+    /// Returns whether a soft delete marks the row of this step.
+    fn is_deleted<T: Table>(&self, step: &Step<'_, 'b, T>) -> Result<bool, Refusal> {
+        match step.mapping.deleted_field.and_then(|slot| self.reader.values[slot]) {
+            _ if step.action == Action::Delete => Ok(true),
+            Some("true" | "\"true\"") => Ok(true),
+            None | Some("null" | "false" | "\"false\"") => Ok(false),
+            Some(_) => Err((Reason::WrongType, "field \"__deleted\" is neither true nor false".to_owned())),
+        }
     }
 
     fn first<T: Table>(&mut self, step: &Step<'_, 'b, T>, index: usize, sources: &[Source]) -> Found<'b> {
@@ -161,8 +188,8 @@ impl<'b> RowReader<'b> {
     }
 
     /// A value that the source left out is not carried.
-    fn available(&mut self, node: Option<Node<'b>>, is_debezium: bool) -> Option<Node<'b>> {
-        let is_left_out = is_debezium && is_unavailable(node.as_ref()?.raw);
+    fn available<T: Table>(&mut self, node: Option<Node<'b>>, mapping: &Mapping<T>) -> Option<Node<'b>> {
+        let is_left_out = mapping.is_left_out(node.as_ref()?.raw);
         self.is_partial |= is_left_out;
         node.filter(|_| !is_left_out)
     }

@@ -3,9 +3,11 @@
 //! Invariant: there is a layout only where no record of the type could be bad for the fields that it has or lacks.
 
 use crate::format::decoder::Value;
+use crate::format::output::Output;
 use crate::format::schema::{Kind, Schema};
 use crate::plan::column::{Table, Takes};
 use crate::plan::config::Mode;
+use crate::plan::flattened::may_be_placeholder;
 use crate::plan::mapping::{Mapping, Unknown};
 use crate::plan::source::Source;
 use crate::plan::typed::Meaning;
@@ -60,6 +62,7 @@ pub(super) fn is_simple<T: Table>(mapping: &Mapping<T>) -> bool {
         && mapping.merge.version.is_none()
         && mapping.merge.sums.is_empty()
         && mapping.parts_used.is_empty()
+        && mapping.deleted_field.is_none()
         && !mapping.table.deletes_reach_other_rows()
 }
 
@@ -104,16 +107,46 @@ impl<'b> Layout<'b> {
         }
         Some(layout)
     }
+
+    /// Returns whether a field of the current record may be Debezium's placeholder for an unchanged value.
+    #[inline]
+    pub(super) fn may_have_placeholder(&self, json: &Output) -> bool {
+        self.values.iter().zip(&self.texts).any(|(value, text)| match *value {
+            Value::Text(text) => may_be_placeholder(text.as_bytes()),
+            Value::Bytes(bytes) => may_be_placeholder(bytes),
+            Value::Json(start, end) if text.is_empty() => {
+                json.between(start, end).is_ok_and(|raw| may_be_placeholder(raw.as_bytes()))
+            }
+            Value::Json(..) => may_be_placeholder(text.as_bytes()),
+            _ => false,
+        })
+    }
 }
 
 /// The field of each slot; none at all where the fields without a slot are somebody's concern.
 fn by_slot<T: Table>(mapping: &Mapping<T>, fields: &Fields<'_, '_>) -> Option<Vec<Option<usize>>> {
     let mut by_slot = vec![None; mapping.slots.len()];
+    let mut unknown = Vec::new();
     for (nth, (name, _)) in fields.iter().enumerate() {
         match mapping.slot(name) {
             Some(slot) => by_slot[slot] = Some(nth),
-            None if mapping.unknown == Unknown::Ignore => {}
-            None => return None,
+            None => unknown.push((*name, nth)),
+        }
+    }
+    let matcher = &mapping.matcher;
+    let shared =
+        matcher.shared.iter().filter_map(|slot| Some((mapping.slots[*slot].as_str(), by_slot[*slot]?)));
+    let assigned =
+        matcher.assign(unknown.iter().copied().chain(shared), |slot| by_slot[slot].is_some()).ok()?;
+    for (slot, _, nth) in assigned {
+        by_slot[slot] = Some(nth);
+        unknown.retain(|(_, other)| *other != nth);
+    }
+    for (name, _) in unknown {
+        if mapping.unknown != Unknown::Ignore
+            || matcher.near_miss(name, &|slot| by_slot[slot].is_some()).is_some()
+        {
+            return None;
         }
     }
     by_slot.iter().any(Option::is_some).then_some(by_slot)

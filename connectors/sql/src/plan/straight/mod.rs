@@ -78,6 +78,9 @@ impl<'t, 'b, T: Table> Straight<'t, 'b, T> {
                 layout
             }
         };
+        if mapping.mode.folds() && layout.may_have_placeholder(&self.decoders.out) {
+            return None;
+        }
         if !layout.beside.is_empty() || mapping.reads_key {
             self.walker.beside(record, |step| self.beside.read_beside(step, &layout.beside))?;
         }

@@ -144,6 +144,9 @@ fn sections() -> Vec<Value> {
         json!({"unknown_fields": "ignore", "columns": {"id": "offset", "b": ["value.x", "value.b", "key"]}}),
         json!({"mode": "insert-ignore", "columns": {"b": {"from": "value.b", "optional": true}}}),
         json!({"mode": "upsert", "key": ["id"], "delete": "tombstone"}),
+        json!({"unknown_fields": "ignore"}),
+        json!({"names": "ignore-case", "mode": "upsert", "key": ["id"], "delete": "tombstone"}),
+        json!({"names": "snake-case", "unknown_fields": "ignore", "columns": {"b": "value.A"}}),
         json!({"mode": "update", "key": ["id"], "delete": "tombstone"}),
         json!({"mode": "upsert", "key": ["id"], "key_from": "value", "delete": "none"}),
     ]
@@ -178,6 +181,10 @@ fn plain() -> impl Strategy<Value = Vec<u8>> {
     let odd = select(vec![
         r#"{"id":%,"b":%}"#,
         r#"{"id":%,"x":%}"#,
+        r#"{"ID":%,"A":%}"#,
+        r#"{"A":%,"a":%,"B":7}"#,
+        r#"{"Id":%,"ID":%,"a":7}"#,
+        r#"{"id":%,"a":%,"b":"__debezium_unavailable_value"}"#,
         r#"{"id":%,"a":%,"b":7}"#,
         r#"{"id":%,"a":%,"a":7}"#,
         r#"{"id":%,"a":%}{"id":1,"a":7}"#,
