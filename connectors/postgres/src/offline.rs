@@ -55,7 +55,9 @@ fn table(key: &[String]) -> Table {
         add(&mut table, name.to_owned(), one);
         add(&mut table, format!("{name}[]"), array);
     }
-    for name in ["money", "point", "hstore", "vector", "sparsevec", "geometry", "int4range"] {
+    for name in
+        ["money", "point", "path", "polygon", "hstore", "vector", "sparsevec", "geometry", "int4range"]
+    {
         for (suffix, delimiter) in [("", None), ("[]", Some(','))] {
             let parsed = Parsed { syntax: Syntax::named(name, Currency::DEFAULT), delimiter };
             let name = format!("{name}{suffix}");

@@ -1,5 +1,5 @@
 //! Columns of the types that only Postgres has: the remaining built-in types, arrays, and the types of hstore,
-//! ltree, pgvector and PostGIS.
+//! isn, ltree, pgvector and PostGIS.
 
 use crate::column::{Column, postgres_only as column};
 
@@ -27,14 +27,15 @@ pub(crate) fn columns() -> Vec<Column> {
         column("a_geometry", "public.geometry", &["POINT(# 0.1)", "SRID=3857;LINESTRING ZM(0 0 1 2,# 1 2 3)", "POLYGON EMPTY"]),
         column("a_geometry_point", "public.geometry(Point,4326)", &["SRID=4326;POINT(18.# 59.3)"]),
         column("a_geography", "public.geography", &["POLYGON((0 0,1.# 0,0 1,0 0))", "SRID=4269;POINT(1 2)"]),
-
-        // Debezium sends the text of these as bytes.
         column("a_line", "line", &["{1,-1,#}"]),
         column("a_lseg", "lseg", &["[(0,0),(#,1)]"]),
         column("a_box", "box", &["(#,1),(0,0)"]),
-        column("a_path", "path", &["[(0,0),(#,1)]"]),
+        column("a_path", "path", &["[(0,0),(#,1)]", "((0,0),(#,1),(0.1,5))"]),
         column("a_polygon", "polygon", &["((0,0),(#,1),(1,5))"]),
         column("a_circle", "circle", &["<(1,2),#>"]),
+        column("a_isbn", "public.isbn", &["0-393-04002-X"]),
+
+        // Debezium sends the text of these as bytes.
         column("a_tsquery", "tsquery", &["boat & !n#"]),
         column("a_multirange", "int4multirange", &["{[1,3),[7,#)}", "{}"]),
         column("a_lsn", "pg_lsn", &["16/#"]),
@@ -50,6 +51,15 @@ pub(crate) fn columns() -> Vec<Column> {
         column("a_wall_times", "timestamp[]", &["{\"2026-11-30 08:15:00.#\"}"]),
         column("a_moments", "timestamptz[]", &["{\"2026-11-30 08:15:00.#+01\"}"]),
         column("a_inets", "inet[]", &["{192.0.2.1,2001:db8::1/64}"]),
+        column("a_chars", "char(3)[]", &["{ab,c}"]),
+        column("a_oids", "oid[]", &["{#,4294967295}"]),
+        column("a_blobs", "bytea[]", &[r#"{"\\x00ff#",NULL}"#]),
+        column("a_jsons", "json[]", &[r#"{"{\"n\": #}"}"#]),
+        column("a_timetzs", "timetz[]", &["{08:15:00.#+00}"]),
+        column("a_cidrs", "cidr[]", &["{192.0.2.0/24}"]),
+        column("a_macaddrs", "macaddr[]", &["{08:00:2b:01:02:03}"]),
+        column("a_periods", "tstzrange[]", &[r#"{"[2026-11-30 08:15:00.#+01,)"}"#]),
+        column("a_geographies", "public.geography[]", &["{POINT(1.# 2)}"]),
         column("a_moods", "public.mood[]", &["{calm,\"rough sea\"}"]),
         column("a_ranges", "int4range[]", &["{\"[1,#)\",empty}"]),
         column("a_hstores", "public.hstore[]", &["{n=>#}"]),

@@ -11,7 +11,8 @@ use crate::special;
 pub(crate) const POSTGRES_TYPES: &str = "CREATE TYPE mood AS ENUM ('calm', 'rough sea');
     CREATE DOMAIN positive AS integer CHECK (VALUE > 0); CREATE EXTENSION citext";
 /// For a server that has pgvector and PostGIS.
-pub(crate) const POSTGRES_EXTENSIONS: &str = "CREATE EXTENSION hstore; CREATE EXTENSION ltree;
+pub(crate) const POSTGRES_EXTENSIONS: &str =
+    "CREATE EXTENSION hstore; CREATE EXTENSION isn; CREATE EXTENSION ltree;
     CREATE EXTENSION vector; CREATE EXTENSION postgis; CREATE TYPE berth AS (pier text, place integer)";
 
 /// Changed in the middle of the run.

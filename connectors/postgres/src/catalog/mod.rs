@@ -24,7 +24,7 @@ pub(crate) use identity::check_identity;
 pub(crate) use kind::BUILT_IN;
 pub(crate) use kind::{IntervalBounds, IntervalField, Kind, NumericBounds};
 pub(crate) use read::{FINGERPRINTS, Needs, Present, fingerprints, read, vacancy};
-pub(crate) use syntax::{Currency, Parsed, Syntax};
+pub(crate) use syntax::{Currency, Parsed, Shape, Syntax};
 pub(crate) use types::{Cast, Type, Types};
 
 use crate::value;

@@ -17,9 +17,7 @@ pub(crate) enum Syntax {
     Money(Currency),
     Xml,
     Range,
-    Point,
-    /// The other built-in geometric types.
-    Shape,
+    Shape(Shape),
     /// `tsvector` and `tsquery`.
     Search,
     Hstore,
@@ -30,6 +28,18 @@ pub(crate) enum Syntax {
     /// `geometry` and `geography` of PostGIS.
     Spatial,
     Other,
+}
+
+/// A built-in geometric type.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Shape {
+    Point,
+    Line,
+    Segment,
+    Box,
+    Path,
+    Polygon,
+    Circle,
 }
 
 /// How the server's `lc_monetary` writes an amount.
@@ -59,8 +69,13 @@ impl Syntax {
             "money" => Self::Money(currency),
             "xml" => Self::Xml,
             "int4range" | "int8range" | "numrange" | "tsrange" | "tstzrange" | "daterange" => Self::Range,
-            "point" => Self::Point,
-            "line" | "lseg" | "box" | "path" | "polygon" | "circle" => Self::Shape,
+            "point" => Self::Shape(Shape::Point),
+            "line" => Self::Shape(Shape::Line),
+            "lseg" => Self::Shape(Shape::Segment),
+            "box" => Self::Shape(Shape::Box),
+            "path" => Self::Shape(Shape::Path),
+            "polygon" => Self::Shape(Shape::Polygon),
+            "circle" => Self::Shape(Shape::Circle),
             "tsvector" | "tsquery" => Self::Search,
             "hstore" => Self::Hstore,
             "ltree" => Self::Ltree,
@@ -80,7 +95,7 @@ impl Parsed {
             Syntax::Money(_) => Class::Money,
             Syntax::Xml => Class::Xml,
             Syntax::Range => Class::Range,
-            Syntax::Point | Syntax::Shape | Syntax::Spatial => Class::Geometry,
+            Syntax::Shape(_) | Syntax::Spatial => Class::Geometry,
             Syntax::Search => Class::Search,
             _ => return None,
         })

@@ -3,6 +3,7 @@
 //! Invariant: a string reaches the server unchanged, unless it holds a JSON object or an amount of money. The
 //! text is always bound as a parameter or copied, and never becomes part of a statement.
 
+mod shape;
 mod spatial;
 mod vector;
 
@@ -10,7 +11,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use oncesink_engine::Reason;
-use oncesink_sql::value::{self, Decimal, Fault, Form, wrong_type};
+use oncesink_sql::value::{self, Decimal, Fault, Form, Reading, wrong_type};
 use serde_json::value::RawValue;
 
 use super::storable;
@@ -63,7 +64,7 @@ fn scalar<'r>(syntax: Syntax, raw: &'r str, form: &Form) -> Result<Cow<'r, str>,
 fn object(syntax: Syntax, members: &Members<'_>) -> Result<String, Fault> {
     match syntax {
         Syntax::Hstore => hstore(members),
-        Syntax::Point => point(members),
+        Syntax::Shape(shape) => shape::from_object(shape, members),
         Syntax::SparseVector => vector::sparse(members),
         Syntax::Spatial => spatial::from_object(members),
         _ => Err(expected_string("an object")),
@@ -77,6 +78,10 @@ fn expected_string(found: &str) -> Fault {
 /// Returns the content of a string, decoded if `as` or a schema says that it holds bytes.
 fn string<'r>(raw: &'r str, form: &Form) -> Result<Cow<'r, str>, Fault> {
     if form.reading.is_none() { value::text(raw) } else { utf8(value::bytes(raw, form)?).map(Cow::Owned) }
+}
+
+fn base64(raw: &str) -> Result<Vec<u8>, Fault> {
+    value::bytes(raw, &Form { reading: Some(Reading::Base64), zone: None })
 }
 
 fn utf8(bytes: Vec<u8>) -> Result<String, Fault> {
@@ -155,15 +160,6 @@ fn hstore(members: &Members<'_>) -> Result<String, Fault> {
         Ok(format!("{}=>{text}", quoted(key)))
     };
     Ok(members.iter().map(pair).collect::<Result<Vec<_>, _>>()?.join(","))
-}
-
-/// Debezium sends `wkb` and `srid` beside the coordinates.
-fn point(members: &Members<'_>) -> Result<String, Fault> {
-    let is_point = members.keys().all(|name| matches!(name.as_str(), "x" | "y" | "wkb" | "srid"));
-    match (member(members, "x"), member(members, "y")) {
-        (Some(x), Some(y)) if is_point => Ok(format!("({},{})", number(x)?, number(y)?)),
-        _ => Err(Fault::new(Reason::WrongType, "an object whose members are not x and y")),
-    }
 }
 
 #[cfg(test)]

@@ -3,9 +3,9 @@
 //! GeoJSON is converted here because `geography` cannot parse it, and `geometry` would leave out its SRID.
 
 use oncesink_engine::Reason;
-use oncesink_sql::value::{self, Fault, Form, Reading};
+use oncesink_sql::value::{self, Fault};
 
-use super::{Members, elements, member, members, number, utf8};
+use super::{Members, base64, elements, member, members, number, utf8};
 
 /// The SRID of GeoJSON that names no other (RFC 7946, section 4).
 const WGS_84: i32 = 4326;
@@ -25,7 +25,7 @@ pub(super) fn from_object(object: &Members<'_>) -> Result<String, Fault> {
         let srid = member(object, "crs").map_or(Ok(WGS_84), srid_of_crs)?;
         return Ok(format!("SRID={srid};{}", wkt(object, 0)?));
     };
-    let wkb = value::bytes(wkb, &Form { reading: Some(Reading::Base64), zone: None })?;
+    let wkb = base64(wkb)?;
     match member(object, "srid") {
         Some(srid) => with_srid(&wkb, value::integer(srid)?).map(hex::encode),
         None => Ok(hex::encode(wkb)),

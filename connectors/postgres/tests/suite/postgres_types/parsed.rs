@@ -11,6 +11,12 @@ pub(super) type Case = (&'static str, &'static str, &'static str);
 const TYPES: &str = "CREATE TYPE pair AS (label varchar(3), n integer);
     CREATE DOMAIN span AS int4range CHECK (NOT isempty(VALUE)); CREATE DOMAIN codes AS varchar(3)[]";
 
+/// Debezium's structs for shapes, with WKB in both byte orders.
+const LINE_STRING: &str = r#"{"wkb":"AQIAAAACAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAPg/AAAAAAAAAEA=","srid":null,
+    "extensions":{"type":"path","closed":"true"}}"#;
+const RECTANGLE: &str = r#"{"wkb":
+    "AAAAAAMAAAABAAAABT/wAAAAAAAAQAAAAAAAAAA/8AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAQAAAAAAAAAA/8AAAAAAAAEAAAAAAAAAA"}"#;
+
 const CASES: &[Case] = &[
     ("money", "-12.5", "'-12.50'"),
     ("money", r#""1234.56""#, "'1234.56'"),
@@ -21,6 +27,12 @@ const CASES: &[Case] = &[
     ("span", r#""[1,2)""#, "'[1,2)'"),
     ("point", r#""(1,2)""#, "'(1,2)'"),
     ("point", r#"{"x":0.1,"y":-2e3}"#, "'(0.1,-2000)'"),
+    ("line", r#"{"a":1.0,"b":-1.0,"c":0.5}"#, "'{1,-1,0.5}'"),
+    ("circle", r#"{"center":{"x":1,"y":2},"radius":3}"#, "'<(1,2),3>'"),
+    ("lseg", LINE_STRING, "'[(0,0),(1.5,2)]'"),
+    ("path", LINE_STRING, "'((0,0),(1.5,2))'"),
+    ("box", RECTANGLE, "'(1,2),(0,0)'"),
+    ("polygon", RECTANGLE, "'((1,2),(1,0),(0,0),(0,2))'"),
     ("tsvector", r#""'fat':2 cat:3""#, "'cat:3 fat:2'"),
     ("tsquery", r#""cat & !dog""#, "'cat & !dog'"),
     ("pg_lsn", r#""16/B374D848""#, "'16/B374D848'"),

@@ -1,0 +1,84 @@
+//! Builds the text of the built-in geometric types from the structs that Debezium sends for them.
+//!
+//! A point, a line and a circle have their numbers as members. The other shapes arrive as WKB.
+
+use oncesink_engine::Reason;
+use oncesink_sql::value::Fault;
+
+use super::{Members, base64, member, members, number};
+use crate::catalog::Shape;
+
+/// Types of WKB.
+const LINE_STRING: u32 = 2;
+const POLYGON: u32 = 3;
+
+pub(super) fn from_object(shape: Shape, object: &Members<'_>) -> Result<String, Fault> {
+    let part = |name| member(object, name).ok_or_else(misfit);
+    let has_only = |names: &[&str]| object.keys().all(|name| names.contains(&name.as_str()));
+    Ok(match shape {
+        Shape::Point if has_only(&["x", "y", "wkb", "srid", "extensions"]) => {
+            format!("({},{})", number(part("x")?)?, number(part("y")?)?)
+        }
+        Shape::Line if has_only(&["a", "b", "c"]) => {
+            format!("{{{},{},{}}}", number(part("a")?)?, number(part("b")?)?, number(part("c")?)?)
+        }
+        Shape::Circle if has_only(&["center", "radius"]) => {
+            let center = from_object(Shape::Point, &members(part("center")?)?)?;
+            format!("<{center},{}>", number(part("radius")?)?)
+        }
+        Shape::Point | Shape::Line | Shape::Circle => return Err(misfit()),
+        Shape::Segment | Shape::Path | Shape::Box | Shape::Polygon => {
+            let (kind, points) = points(&base64(part("wkb")?)?).ok_or_else(misfit)?;
+            let extensions = member(object, "extensions").map(members).transpose()?.unwrap_or_default();
+            match (shape, kind, points.as_slice()) {
+                (Shape::Path, LINE_STRING, _) if member(&extensions, "closed") == Some("\"true\"") => {
+                    format!("({})", list(&points))
+                }
+                (Shape::Path, LINE_STRING, _) | (Shape::Segment, LINE_STRING, [_, _]) => {
+                    format!("[{}]", list(&points))
+                }
+                (Shape::Box, POLYGON, [a, b, c, d, _]) if is_rectangle([*a, *b, *c, *d]) => list(&[*a, *c]),
+                // A ring of WKB repeats its first point, and a polygon of Postgres does not.
+                (Shape::Polygon, POLYGON, [open @ .., last]) if open.first() == Some(last) => {
+                    format!("({})", list(open))
+                }
+                (Shape::Polygon, POLYGON, _) => format!("({})", list(&points)),
+                _ => return Err(misfit()),
+            }
+        }
+    })
+}
+
+fn is_rectangle([a, b, c, d]: [[f64; 2]; 4]) -> bool {
+    let corners = [[a[0], c[1]], [c[0], a[1]]];
+    corners == [b, d] || corners == [d, b]
+}
+
+fn list(points: &[[f64; 2]]) -> String {
+    points.iter().map(|[x, y]| format!("({x:e},{y:e})")).collect::<Vec<_>>().join(",")
+}
+
+/// Reads the type and the points of a two-dimensional line string, or of a polygon without holes.
+fn points(wkb: &[u8]) -> Option<(u32, Vec<[f64; 2]>)> {
+    let (order, mut rest) = wkb.split_first().filter(|(order, _)| **order <= 1)?;
+    let mut word = || {
+        let bytes = *rest.split_off(..4)?.first_chunk()?;
+        Some(if *order == 0 { u32::from_be_bytes(bytes) } else { u32::from_le_bytes(bytes) })
+    };
+    let kind = word()?;
+    if kind != LINE_STRING && (kind != POLYGON || word()? != 1) {
+        return None;
+    }
+    let count = usize::try_from(word()?).ok()?;
+    let float = |bytes: &[u8]| {
+        let bytes = *bytes.first_chunk()?;
+        Some(if *order == 0 { f64::from_be_bytes(bytes) } else { f64::from_le_bytes(bytes) })
+    };
+    let points = rest.chunks(16).map(|point| Some([float(point)?, float(point.get(8..)?)?]));
+    let points: Vec<_> = points.collect::<Option<_>>()?;
+    (points.len() == count).then_some((kind, points))
+}
+
+fn misfit() -> Fault {
+    Fault::new(Reason::WrongType, "an object that does not describe a shape of the column's type")
+}
