@@ -1,11 +1,13 @@
 //! Columns of the types that only Postgres has: the remaining built-in types, arrays, and the types of hstore,
 //! isn, ltree, pgvector and PostGIS.
+//!
+//! Debezium does not send arrays of `xml`, `money`, `name`, `point`, `interval` or `varbit`.
 
 use crate::column::{Column, postgres_only as column};
 
 #[rustfmt::skip]
 pub(crate) fn columns() -> Vec<Column> {
-    // Postgres stores a vector of this size outside its row, so an update that leaves it alone does not send it.
+    // Postgres stores a vector of this size outside its row.
     let embedding = format!("[#{}]", ",0.0123456789".repeat(1_535));
     vec![
         column("a_money", "money", &["#.25", "-0.01", "0"]),

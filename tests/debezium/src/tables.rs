@@ -82,6 +82,10 @@ impl Table {
                 sql += &format!("; ALTER TABLE {name} ALTER {} SET STORAGE EXTERNAL", column.name);
             }
         }
+        if name == SPECIAL {
+            // Otherwise Debezium sends null for a large vector that an update does not change.
+            sql += &format!("; ALTER TABLE {name} REPLICA IDENTITY FULL");
+        }
         sql
     }
 }
