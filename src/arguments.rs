@@ -105,8 +105,9 @@ pub(crate) enum Verb {
 
     /// Show sample records and the rows that they would produce
     ///
-    /// Reads the first records of each topic. It writes nothing and does not join the consumer group.
-    #[command(after_help = examples(&["preview --limit 20", "preview --ddl"]))]
+    /// Shows the records that the sink will read next, or the newest records if none are waiting. It writes
+    /// nothing and does not join the consumer group.
+    #[command(after_help = examples(&["preview --limit 20", "preview orders/3@18271", "preview --ddl"]))]
     Preview(Preview),
 
     /// Test a table mapping against expected rows, without Kafka or a database
@@ -137,6 +138,7 @@ pub(crate) enum Verb {
     #[command(after_help = examples(&[
         "reset orders --to 2026-11-01T00:00:00Z --reason \"skip test data\"",
         "reset orders/3 --to 20000 --expect 18271 --reason \"bad batch\"",
+        "reset orders --to 2026-11-01T00:00:00Z --delete-rows --dry-run",
         "reset orders --to stored --reason \"renamed the table\"",
     ]))]
     Reset(Reset),
@@ -393,9 +395,13 @@ pub(crate) struct Preview {
     #[arg(value_name = "SINK")]
     pub(crate) sink: Option<String>,
 
-    /// The number of records to show for each topic
-    #[arg(long, value_name = "RECORDS", default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..=10_000))]
-    pub(crate) limit: u16,
+    /// The record to show, as TOPIC/PARTITION@OFFSET. The name of the sink can be omitted
+    #[arg(value_name = "RECORD", conflicts_with = "ddl")]
+    pub(crate) record: Option<String>,
+
+    /// The number of records to show for each topic. The default is 5, or 1 if you name a record
+    #[arg(long, value_name = "RECORDS", value_parser = clap::value_parser!(u16).range(1..=10_000))]
+    pub(crate) limit: Option<u16>,
 
     /// Print a CREATE TABLE statement for each table instead, inferred from the oldest and newest records.
     /// This needs no database
@@ -459,9 +465,18 @@ pub(crate) struct Reset {
     #[arg(long)]
     pub(crate) write_again: bool,
 
+    /// Delete the rows of the records that will be read again, in the same transaction. The tables must be in
+    /// insert mode and store each record's partition and offset
+    #[arg(long, requires = "to")]
+    pub(crate) delete_rows: bool,
+
+    /// Show what would happen, and change nothing
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+
     /// An explanation, which is recorded in the table oncesink_events
-    #[arg(long, value_name = "TEXT", value_parser = filled)]
-    pub(crate) reason: String,
+    #[arg(long, value_name = "TEXT", value_parser = filled, required_unless_present = "dry_run")]
+    pub(crate) reason: Option<String>,
 }
 
 /// Where a reset goes.

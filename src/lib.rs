@@ -62,11 +62,16 @@ impl Command {
         let mut registry = Registry::default();
         registry.add_relay::<oncesink::postgres::Postgres>();
         registry.add_relay::<oncesink::mysql::Mysql>();
-        Self { registry, environment: None }
+        let mut command = Self { registry, environment: None }
             .with::<oncesink::postgres::Postgres, oncesink_postgres::TableSink<Keys>>()
             .with::<oncesink::mysql::Mysql, oncesink_mysql::TableSink<Keys>>()
             .with::<oncesink::sqlite::Sqlite, oncesink_sqlite::TableSink<Keys>>()
-            .with::<oncesink::kafka::Kafka, oncesink::kafka::TopicSink>()
+            .with::<oncesink::kafka::Kafka, oncesink::kafka::TopicSink>();
+        let registry = &mut command.registry;
+        registry.add_row_deleter::<oncesink::postgres::Postgres, oncesink_postgres::TableSink<Keys>>();
+        registry.add_row_deleter::<oncesink::mysql::Mysql, oncesink_mysql::TableSink<Keys>>();
+        registry.add_row_deleter::<oncesink::sqlite::Sqlite, oncesink_sqlite::TableSink<Keys>>();
+        command
     }
 
     /// Adds a sink kind; one of the same name takes the place of an earlier one.

@@ -9,6 +9,9 @@ use oncesink::config::{Config, ConfigError, Environment, KafkaSection, Kind, Sin
 use oncesink::inbox::{self, Dedupe, SeenIds, StoredIds};
 use oncesink::kafka::Monitor;
 use oncesink::letters::{self, Letters, Permissions, Reading, Report, Selection};
+use oncesink::offsets::SqlStore;
+use oncesink::offsets::managed::Alters;
+use oncesink::offsets::undo::TracesRows;
 use oncesink::plan::{Account, Outlook, Preview};
 use oncesink::relay::{OutboxStore, Published};
 use oncesink::store::TopicIdentity;
@@ -22,6 +25,7 @@ use oncesink::{
 use crate::exit::Failed;
 use crate::operated::Operated;
 use crate::relays::{self, MakeRelay};
+use crate::verbs::reset_rows::{DeletesRows, TableRows};
 
 /// The kinds in the order in which they were added.
 #[derive(Default)]
@@ -29,12 +33,29 @@ pub(crate) struct Registry {
     sinks: Vec<Box<dyn AnyKind>>,
     /// Each with the sink of its ledger.
     relays: Vec<(Box<dyn AnyKind>, MakeRelay)>,
+    /// The kinds that support `reset --delete-rows`.
+    row_deleters: Vec<(&'static str, Box<dyn DeletesRows>)>,
 }
 
 impl Registry {
     pub(crate) fn add<S: Operated, K: Sink<S>>(&mut self) {
         self.sinks.retain(|kind| kind.kind().name != K::KIND);
         self.sinks.push(Box::new(Typed::<S, K>(PhantomData)));
+        self.row_deleters.retain(|(kind, _)| *kind != K::KIND);
+    }
+
+    /// Enables `reset --delete-rows` for a kind that has been added.
+    pub(crate) fn add_row_deleter<S, K>(&mut self)
+    where
+        S: Operated + SqlStore<Transaction: Alters>,
+        K: Sink<S> + TracesRows,
+    {
+        self.row_deleters.push((K::KIND, Box::new(TableRows::<S, K>(PhantomData))));
+    }
+
+    pub(crate) fn row_deleter(&self, sink: &SinkSection) -> Option<&dyn DeletesRows> {
+        let found = self.row_deleters.iter().find(|(kind, _)| *kind == sink.target.kind);
+        found.filter(|_| sink.relay().is_none()).map(|(_, deleter)| &**deleter)
     }
 
     pub(crate) fn add_relay<S: Operated + OutboxStore>(&mut self) {

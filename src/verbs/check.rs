@@ -1,17 +1,16 @@
 //! `check`: what `run` looks at before it consumes anything, by itself, with a verdict a line.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use oncesink::config::SinkSection;
 use oncesink::kafka::{Monitor, MonitorError, TopicState};
-use oncesink::plan::Met;
 use oncesink::store::operator_rules::{StatusRow, VerbError};
-use oncesink::{BadRecord, Class, Promise, Record, SinkError, TopicIds, Topics, command_hints};
+use oncesink::{Promise, SinkError, TopicIds, Topics, command_hints};
 use serde::Serialize;
 
+use super::check_records::{event_ids, ids_shared_by_topics, mapping};
 use super::cluster::TopicNow;
-use super::{Context, cluster, obstacles, sample, who};
+use super::{Context, cluster, obstacles, who};
 use crate::exit::{Exit, Failed};
 use crate::output::counted;
 use crate::terminal::{Colour, Terminal};
@@ -39,7 +38,7 @@ impl Finding {
         Self { what, place: place.into(), ok, warning: false, says }
     }
 
-    fn warning_if(self, is_doubtful: bool) -> Self {
+    pub(super) fn warning_if(self, is_doubtful: bool) -> Self {
         Self { warning: self.ok && is_doubtful, ..self }
     }
 
@@ -151,15 +150,6 @@ async fn registry(context: &Context) -> Vec<Finding> {
     verdicts.into_iter().map(finding).collect()
 }
 
-/// The schemas by which these records were read.
-fn schemas_used(sink: &SinkSection, records: &[Record<'_>]) -> Option<String> {
-    let frames = records.iter().flat_map(|record| [record.framed_key(), record.framed_value()]);
-    let ids: BTreeSet<_> = frames.filter_map(|framed| Some(framed.ok()??.0)).collect();
-    let named = |id| Some(format!("schema {id} ({})", sink.schemas.known(id)?.language));
-    let used: Vec<String> = ids.into_iter().filter_map(named).collect();
-    (!used.is_empty()).then(|| used.join(", "))
-}
-
 type Rehearsal = Result<oncesink::Checked, oncesink::Failure>;
 
 /// Runs the startup checks of `run`, which refuse, for example, to fill a table that already has rows.
@@ -256,18 +246,21 @@ async fn kafka(
     (Finding::new("kafka", section.brokers(), verdict), ids)
 }
 
-/// Stopped partitions are no reason against a start, which tries them again; but whoever checks wants to know.
-async fn stopped(context: &Context, sink: &SinkSection) -> String {
+/// Describes the partitions that wait for an operator. They do not prevent a start, so this is a warning.
+/// Fails only if the store cannot list its offsets at all.
+async fn stopped(context: &Context, sink: &SinkSection) -> Result<String, VerbError> {
     let rows = match stored(context, sink).await {
-        Ok(rows) => rows,
-        Err(unsupported @ VerbError::Unsupported(_)) => return format!("; {unsupported}"),
-        Err(_) => Vec::new(),
+        Err(unsupported @ VerbError::Unsupported(_)) => return Err(unsupported),
+        rows => rows.unwrap_or_default(),
     };
-    match rows.iter().filter(|row| row.is_halted()).count() {
+    let stopped = rows.iter().filter(|row| row.is_halted()).count();
+    let paused = rows.iter().filter(|row| row.state.as_deref() == Some("paused")).count();
+    let describe = |(count, state)| match count {
         0 => String::new(),
-        1 => format!("; 1 partition is stopped, see: {}", command_hints::command("status")),
-        more => format!("; {more} partitions are stopped, see: {}", command_hints::command("status")),
-    }
+        1 => format!("; 1 partition is {state}, see: {}", command_hints::command("status")),
+        more => format!("; {more} partitions are {state}, see: {}", command_hints::command("status")),
+    };
+    Ok([(stopped, "stopped"), (paused, "paused")].map(describe).concat())
 }
 
 /// A claim refuses offsets that were stored for another sink or target.
@@ -334,10 +327,17 @@ async fn database(
         findings.checks.extend(ids_shared_by_topics(context, sink, topics).await);
     }
     let offsets = preflight.offsets.clone();
+    let mut halted = String::new();
     let verdict = match preflight.problems.as_slice() {
         [] => match renamed(context, sink, targets.as_deref().unwrap_or_default()).await {
             Some(refusal) => Err(refusal),
-            None => Ok(format!("group {}{}", sink.group, stopped(context, sink).await)),
+            None => match stopped(context, sink).await {
+                Ok(found) => {
+                    halted = found;
+                    Ok(format!("group {}{halted}", sink.group))
+                }
+                Err(unsupported) => Ok(format!("group {}; {unsupported}", sink.group)),
+            },
         },
         problems => {
             // The table's name stands in front already.
@@ -353,7 +353,7 @@ async fn database(
         _ => Vec::new(),
     };
     let promised = promised.filter(|_| verdict.is_ok() && checklist.iter().all(|finding| finding.ok));
-    findings.checks.push(Finding::new("offsets", offsets.clone(), verdict));
+    findings.checks.push(Finding::new("offsets", offsets.clone(), verdict).warning_if(!halted.is_empty()));
     findings.checks.extend(checklist);
     if let (Some(ids), Ok(targets)) = (promised.filter(|_| !topics.is_empty()), targets) {
         let tables: Vec<&str> = targets.iter().map(|(_, target)| target.as_str()).collect();
@@ -368,121 +368,6 @@ async fn database(
         return Ok(Some(promise.to_string()));
     }
     Ok(None)
-}
-
-/// Whether the first records of a topic have the id that `dedupe` names; also for connectors that cannot show a mapping.
-async fn event_ids(context: &Context, sink: &SinkSection, topic: &str) -> Option<Finding> {
-    let (dedupe, kafka) = (sink.dedupe.as_ref()?, &context.config.kafka);
-    let parts = match sample::first_records(&cluster::monitor(kafka).ok()?, kafka, sink, topic, SAMPLED).await
-    {
-        Ok(parts) => parts?,
-        Err(failed) => return Some(Finding::new("dedupe", topic, Err(failed.message))),
-    };
-    let records = sample::in_turn(&parts, SAMPLED);
-    let bad: Vec<BadRecord> = records.iter().filter_map(|record| dedupe.refuses(record)).collect();
-    let (all, good) = (records.len(), records.len() - bad.len());
-    let first = bad.first().map(|first| format!("; the first without an id is {first}")).unwrap_or_default();
-    let mut said = format!("{dedupe}; {good} of {all} sampled records have an id{first}");
-    let unlike = dedupe.unlike_copies(&records);
-    if unlike > 0 {
-        said += &format!(
-            "; {unlike} would be dropped as duplicates although their values differ. Check that this \
-             id identifies a single event"
-        );
-    }
-    let finding = Finding::new("dedupe", topic, if good == 0 && all > 0 { Err(said) } else { Ok(said) });
-    Some(finding.warning_if(good < all || unlike > 0))
-}
-
-/// Warns if different events in different topics have the same id, as when each producer counts from 1.
-async fn ids_shared_by_topics(context: &Context, sink: &SinkSection, topics: &[Arc<str>]) -> Option<Finding> {
-    let (dedupe, kafka) = (sink.dedupe.as_ref().filter(|_| topics.len() > 1)?, &context.config.kafka);
-    let (monitor, mut parts) = (cluster::monitor(kafka).ok()?, Vec::new());
-    for topic in topics {
-        // The mapping check reports why a topic cannot be read.
-        parts.extend(sample::first_records(&monitor, kafka, sink, topic, SAMPLED).await.ok().flatten());
-    }
-    let samples: Vec<Vec<Record<'_>>> = parts.iter().map(|parts| sample::in_turn(parts, SAMPLED)).collect();
-    let within_topics: usize = samples.iter().map(|records| dedupe.unlike_copies(records)).sum();
-    let shared = dedupe.unlike_copies(&samples.concat()).saturating_sub(within_topics);
-    let warning = format!(
-        "{shared} sampled records have the id of a different record in another topic, and would be dropped. If \
-         each topic has its own ids, add \"topic\" to dedupe, as in dedupe = [\"topic\", \"header:id\"]"
-    );
-    (shared > 0).then(|| Finding::warning("dedupe", &sink.name, warning))
-}
-
-/// What the first records of a topic would become; none without records, or where the sink cannot say.
-async fn mapping(context: &Context, sink: &SinkSection, topic: &str) -> Option<Finding> {
-    let kafka = &context.config.kafka;
-    let parts = async {
-        let monitor = cluster::monitor(kafka)?;
-        sample::first_records(&monitor, kafka, sink, topic, SAMPLED).await
-    };
-    let parts = match parts.await {
-        Ok(parts) => parts?,
-        Err(failed) => return Some(Finding::new("mapping", topic, Err(failed.message))),
-    };
-    let records = sample::in_turn(&parts, SAMPLED);
-    let (fields, previewed) = match sample::previewed(context, sink, topic, records.clone()).await {
-        Ok(previewed) => previewed,
-        Err(SinkError::Failed(failure)) if matches!(failure.class, Class::Transient | Class::SickObject) => {
-            return Some(Finding::new("mapping", topic, Err(failure.to_string())));
-        }
-        // A connector that cannot show what a record becomes.
-        Err(_) => return None,
-    };
-    let statements = match super::tables::verdict(context, sink, topic, &previewed).await {
-        Ok(statements) => statements,
-        Err(why) => return Some(Finding::new("mapping", topic, Err(why))),
-    };
-    let outlook = previewed.outlook?;
-    let schemas = Vec::from_iter(schemas_used(sink, &records));
-    let place = format!("{topic} -> {}", previewed.target);
-    let bad: Vec<&BadRecord> =
-        previewed.becomes.iter().filter_map(|becomes| becomes.as_ref().err()).collect();
-    let sampled = previewed.becomes.len();
-    let records = match sampled {
-        0 => {
-            return Some(Finding::new(
-                "mapping",
-                place,
-                Ok(format!("no records to sample yet; {}", outlook.way)),
-            ));
-        }
-        some => sample::counted(some),
-    };
-    let (known, fields) = previewed.account.fields.unwrap_or((outlook.known, fields));
-    let remarks: Vec<String> = previewed.account.remarks().into_iter().map(|(_, text)| text).collect();
-    let there = previewed.account.places.iter().filter(|met| met.found > 0);
-    let there: Vec<String> = there.map(ToString::to_string).collect();
-    let said = match bad.first() {
-        None => {
-            let mut said =
-                vec![format!("{records} sampled"), format!("{known} of {fields} fields have a column")];
-            if !there.is_empty() {
-                said.push(there.join(", "));
-            }
-            said.push(outlook.way);
-            said.join("; ")
-        }
-        Some(first) => {
-            let count = bad.len();
-            format!(
-                "{records} sampled, {count} of them bad ({} shows them); first {first}",
-                command_hints::command("preview")
-            )
-        }
-    };
-    // Old records that are bad may long be passed; where all are, the keys do not fit the records. What no record has is a name that is wrong, as a rule.
-    let takes_none =
-        !previewed.account.unmet.is_empty() && previewed.becomes.iter().flatten().all(Vec::is_empty);
-    let is_wrong = takes_none || bad.len() == sampled || previewed.account.places.iter().any(Met::is_missing);
-    let said = [remarks, schemas, vec![said], statements].concat().join("; ");
-    Some(
-        Finding::new("mapping", place, if is_wrong { Err(said) } else { Ok(said) })
-            .warning_if(!bad.is_empty()),
-    )
 }
 
 #[cfg(test)]

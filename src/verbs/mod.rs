@@ -4,6 +4,7 @@
 
 pub(crate) mod again;
 pub(crate) mod check;
+mod check_records;
 pub(crate) mod cluster;
 pub(crate) mod completions;
 pub(crate) mod config;
@@ -16,6 +17,7 @@ pub(crate) mod obstacles;
 pub(crate) mod preview;
 pub(crate) mod relay;
 pub(crate) mod reset;
+pub(crate) mod reset_rows;
 pub(crate) mod resume;
 pub(crate) mod run;
 pub(crate) mod sample;

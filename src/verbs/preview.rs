@@ -1,14 +1,16 @@
-//! `preview`: the first records of each topic as they come, and the row, the delete or the bad record that each becomes.
+//! `preview`: shows records, and the row, the delete or the error that each of them produces.
 //!
 //! Here values are shown to whoever asks, on standard output; that is its purpose. Must not: write, join a group, or let a value reach the log.
 
+use oncesink::config::SinkSection;
 use oncesink::plan::Preview;
 use oncesink::plan::dry::Decoded;
-use oncesink::{BadRecord, Record};
+use oncesink::{BadRecord, Record, TopicPartition};
 use serde::{Serialize, Serializer};
 use serde_json::value::RawValue;
 
-use super::{Context, cluster, sample};
+use super::sample::{self, Sample};
+use super::{Context, cluster};
 use crate::arguments;
 use crate::exit::{Exit, Failed};
 use crate::place;
@@ -72,55 +74,108 @@ struct Previews {
     records: Vec<Shown>,
     /// Topics without a record.
     empty: Vec<String>,
+    /// The topics in which no record is waiting, so that their newest records are shown.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    caught_up: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     relays: Vec<super::relay::Previewed>,
 }
 
+/// The number of records of each topic that are shown by default.
+const DEFAULT_LIMIT: usize = 5;
+
 pub(crate) async fn run(context: &Context, arguments: &arguments::Preview) -> Result<Exit, Failed> {
-    let sinks = match &arguments.sink {
+    // The name of a sink cannot contain a slash, so a single argument with one is a record.
+    let (name, record) = match (arguments.sink.as_deref(), arguments.record.as_deref()) {
+        (Some(record), None) if record.contains(['/', '@']) && !arguments.ddl => (None, Some(record)),
+        given => given,
+    };
+    let record = record.map(parse_record).transpose()?;
+    let mut sinks = match name {
         Some(name) => vec![place::sink(Some(name), &context.config)?],
         None => context.config.sinks.iter().collect(),
     };
     if arguments.ddl {
         return super::tables::preview(context, sinks).await;
     }
+    if let Some((place, _)) = &record {
+        sinks.retain(|sink| sink.relay().is_none() && place::reads(sink, &place.topic));
+        if sinks.is_empty() {
+            let who = name.map_or("no sink reads".to_owned(), |name| format!("sink {name} does not read"));
+            return Err(Failed::refused(format!("{who} topic {:?}", &*place.topic)));
+        }
+    }
     let kafka = &context.config.kafka;
     let monitor = cluster::monitor(kafka)?;
-    let limit = usize::from(arguments.limit);
+    let limit = arguments.limit.map_or(if record.is_some() { 1 } else { DEFAULT_LIMIT }, usize::from);
     let mut shown = Previews::default();
     for sink in sinks {
         if let Some(relay) = sink.relay() {
             shown.relays.push(super::relay::preview(context, sink, relay, limit).await?);
             continue;
         }
+        if let Some((place, offset)) = &record {
+            let parts = sample::records_at(context, &monitor, sink, place, *offset, limit).await?;
+            shown
+                .records
+                .extend(show_all(context, sink, &place.topic, &sample::in_turn(&parts, limit)).await?);
+            continue;
+        }
         let topics = cluster::topics(&monitor, sink).await.map_err(|error| cluster::at(kafka, &error))?;
         for topic in &topics {
-            let parts = sample::first_records(&monitor, kafka, sink, topic, limit).await?;
-            let Some(parts) = parts.filter(|parts| !parts.is_empty()) else {
+            let sample =
+                Sample::read(context, &monitor, sink, topic, limit, false).await?.unwrap_or_default();
+            let records = sample.records(limit);
+            if records.is_empty() {
                 shown.empty.push(topic.to_string());
                 continue;
-            };
-            let records = sample::in_turn(&parts, limit);
-            let (_, previewed) =
-                sample::previewed(context, sink, topic, records.clone()).await.map_err(|error| {
-                    Failed::preflight(format!("{}: {}: {error}", sink.name, sink.target.shown()))
-                })?;
-            let decode = || records.iter().map(Decoded::new).collect::<Vec<_>>();
-            // A sink that copies bytes works without the registry. Its records are then shown as bytes.
-            let decoded = sink.schemas.answer(&records, decode).await.unwrap_or_else(|failure| {
-                tracing::warn!("topic {topic}: showing the records without decoding them: {failure}");
-                decode()
-            });
-            let results = previewed.becomes.into_iter().zip(previewed.sums);
-            for ((record, decoded), (becomes, sums)) in records.iter().zip(decoded).zip(results) {
-                shown.records.push(show(&sink.name, record, decoded, &previewed.target, becomes, sums));
             }
+            if !sample.has_waiting() {
+                shown.caught_up.push(topic.to_string());
+            }
+            shown.records.extend(show_all(context, sink, topic, &records).await?);
         }
     }
     let mut texts = vec![text(&shown)];
     texts.extend(shown.relays.iter().map(ToString::to_string));
     context.output.print(&shown, texts.join("\n").trim_start())?;
     Ok(Exit::Done)
+}
+
+/// Parses `TOPIC/PARTITION@OFFSET`.
+fn parse_record(text: &str) -> Result<(TopicPartition, i64), Failed> {
+    let parsed = text.rsplit_once('@').and_then(|(partition, offset)| {
+        let place = place::Place::parse(&[partition.to_owned()]).ok()?;
+        let offset = offset.parse().ok().filter(|offset| *offset >= 0)?;
+        Some((TopicPartition::new(place.topic, place.partition?), offset))
+    });
+    parsed.ok_or_else(|| {
+        Failed::configuration(format!(
+            "{text:?} does not name a record. Write TOPIC/PARTITION@OFFSET, for example orders/3@18271"
+        ))
+    })
+}
+
+async fn show_all(
+    context: &Context,
+    sink: &SinkSection,
+    topic: &str,
+    records: &[Record<'_>],
+) -> Result<Vec<Shown>, Failed> {
+    let (_, previewed) = sample::previewed(context, sink, topic, records.to_vec())
+        .await
+        .map_err(|error| Failed::preflight(format!("{}: {}: {error}", sink.name, sink.target.shown())))?;
+    let decode = || records.iter().map(Decoded::new).collect::<Vec<_>>();
+    // A sink that copies bytes works without the registry. Its records are then shown as bytes.
+    let decoded = sink.schemas.answer(records, decode).await.unwrap_or_else(|failure| {
+        tracing::warn!("topic {topic}: showing the records without decoding them: {failure}");
+        decode()
+    });
+    let results = previewed.becomes.into_iter().zip(previewed.sums);
+    let shown = records.iter().zip(decoded).zip(results).map(|((record, decoded), (becomes, sums))| {
+        show(&sink.name, record, decoded, &previewed.target, becomes, sums)
+    });
+    Ok(shown.collect())
 }
 
 fn show(
@@ -197,6 +252,9 @@ fn text(shown: &Previews) -> String {
         }
         text.push_str(&format!("\n  {}\n", value.unwrap_or("no value")));
         text.push_str(&lines(target, &record.becomes, &record.adds));
+    }
+    for topic in &shown.caught_up {
+        text.push_str(&format!("{topic}: no record is waiting, so these are the newest records\n"));
     }
     for topic in &shown.empty {
         text.push_str(&format!("{topic}: no record to show\n"));

@@ -1,19 +1,23 @@
-//! `reset`: the operator's word to start over, which also takes over cluster, topic id and sink.
+//! `reset`: moves stored offsets, and assigns them to the current cluster, topic id and sink.
 
 use oncesink::config::{KafkaSection, SinkSection};
 use oncesink::kafka::{Ends, Monitor};
+use oncesink::offsets::undo::{Deletion, RowCounts, TracedTable};
 use oncesink::position::StartPolicy;
 use oncesink::store::TopicIdentity;
-use oncesink::store::operator_rules::{Reset as StoreReset, ResetTo, StatusRow, VerbError};
+use oncesink::store::operator_rules::{
+    Moved, Reset as StoreReset, ResetTo, Standing, StatusRow, VerbError, other_log, reset_all, reset_one,
+};
 use oncesink::{TopicPartition, command_hints};
 use serde_json::json;
 
 use super::again::{self, Move};
-use super::{Context, MovedRow, after, answer, cluster, moved_line, who, with_sink};
+use super::{Context, MovedRow, after, answer, cluster, moved_line, reset_rows, who, with_sink};
 use crate::arguments::{Reset, Target};
 use crate::exit::{Exit, Failed};
 use crate::output::counted;
 use crate::place::{self, Place};
+use crate::registry::AnyStore;
 
 pub(crate) async fn run(context: &Context, reset: &Reset) -> Result<Exit, Failed> {
     let (sink, mut places) = place::several(&reset.places, &context.config)?;
@@ -30,31 +34,64 @@ pub(crate) async fn run(context: &Context, reset: &Reset) -> Result<Exit, Failed
     for place in places {
         orders.push(Order::new(context, &monitor, sink, place, target).await?);
     }
-    if !reset.write_again && target != Target::Stored {
+    let store = context.store(sink)?;
+    let deleter = reset.delete_rows.then(|| reset_rows::deleter(context, sink)).transpose()?;
+    if let Some(deleter) = deleter {
+        let stored = answer(sink, store.status(&sink.group).await)?;
+        for order in &mut orders {
+            order.tables = answer(sink, deleter.tables(sink, &order.place.topic).await)?;
+            reset_rows::refuse_loss(context, &monitor, sink, &order.topic, &stored).await?;
+            if matches!(target, Target::Policy(StartPolicy::Timestamp(_))) {
+                order.never_forward(&stored);
+            }
+        }
+    } else if !reset.write_again && target != Target::Stored {
         refuse_doubles(context, sink, &orders, target).await?;
     }
-    let store = context.store(sink)?;
-    let mut lines = Vec::new();
-    let mut rows = Vec::new();
-    for Order { place, topic, to, .. } in &orders {
-        let moves = if target == Target::Stored {
-            store.take_over(&sink.group, topic, &cluster_id, &reset.reason).await
-        } else {
-            let to = match (place.partition, to.as_slice()) {
-                (Some(partition), [to]) => ResetTo::One { partition, expect: reset.expect, to: *to },
-                _ => ResetTo::All { to, policy: policy(target, sink.start) },
-            };
-            store.reset(&StoreReset { topic, cluster_id: &cluster_id, to, reason: &reset.reason }).await
+    let reason = reset.reason.as_deref().unwrap_or_default();
+    let (mut lines, mut rows, mut deleted) = (Vec::new(), Vec::new(), Vec::new());
+    for order in &orders {
+        let Order { place, topic, .. } = order;
+        let to = (target != Target::Stored).then(|| order.reset_to(reset.expect, policy(target, sink.start)));
+        let deletion = Deletion { tables: &order.tables, write_again: reset.write_again };
+        let outcome = async {
+            if reset.dry_run {
+                let moves = order.planned_moves(&*store, &sink.group, to.as_ref()).await?;
+                let Some(deleter) = deleter else { return Ok((moves, RowCounts::new())) };
+                let counts = deleter.count(sink, &place.topic, &moves, deletion).await?;
+                return Ok((moves, counts));
+            }
+            match (to.map(|to| StoreReset { topic, cluster_id: &cluster_id, to, reason }), deleter) {
+                (Some(reset), Some(deleter)) => deleter.reset(sink, &reset, deletion).await,
+                (Some(reset), None) => Ok((store.reset(&reset).await?, RowCounts::new())),
+                (None, _) => {
+                    Ok((store.take_over(&sink.group, topic, &cluster_id, reason).await?, RowCounts::new()))
+                }
+            }
         };
-        let moves = answer(sink, moves).map_err(|failed| after(&lines, failed))?;
+        let done = if reset.dry_run { Vec::new() } else { lines.clone() };
+        let (moves, counts) = answer(sink, outcome.await).map_err(|failed| after(&done, failed))?;
         lines.extend(moves.iter().map(|moved| with_sink(&sink.name, &place.topic, &moved_line(moved))));
         rows.extend(moves.iter().map(MovedRow::from));
-        if place.partition.is_none() {
+        for (table, count) in counts {
+            let verb = if reset.dry_run { "would delete" } else { "deleted" };
+            lines.push(format!("{table}: {verb} {}", counted(count, "row")));
+            deleted.push(json!({ "topic": place.topic, "table": table, "rows": count }));
+        }
+        if place.partition.is_none() && !reset.dry_run {
             let forgotten = super::tables::forget_dropped(context, sink, &place.topic).await;
             lines.extend(forgotten.map_err(|failed| after(&lines, failed))?);
         }
     }
-    context.output.print(&json!({ "sink": sink.name, "reset": rows }), &lines.join("\n"))?;
+    let mut result = json!({ "sink": sink.name, "reset": rows });
+    if reset.delete_rows {
+        result["deleted"] = deleted.into();
+    }
+    if reset.dry_run {
+        result["dry_run"] = true.into();
+        lines.push("This was a dry run. Nothing was changed.".to_owned());
+    }
+    context.output.print(&result, &lines.join("\n"))?;
     Ok(Exit::Done)
 }
 
@@ -73,6 +110,11 @@ fn check_line(reset: &Reset, sink: &SinkSection, places: &[Place]) -> Result<(),
              with --to",
             sink.name
         )));
+    }
+    if reset.delete_rows && matches!(reset.to, Some(Target::Stored | Target::Policy(StartPolicy::Latest))) {
+        return Err(Failed::configuration(
+            "--delete-rows moves offsets back. Set --to to an offset, a time or earliest",
+        ));
     }
     if reset.expect.is_some() && !matches!(places, [Place { partition: Some(_), .. }]) {
         return Err(Failed::configuration("--expect needs one partition: TOPIC/PARTITION"));
@@ -103,6 +145,8 @@ struct Order {
     ends: Vec<Ends>,
     /// Next offsets to read, of each of them.
     to: Vec<i64>,
+    /// The tables from which `--delete-rows` deletes.
+    tables: Vec<TracedTable>,
 }
 
 impl Order {
@@ -129,7 +173,56 @@ impl Order {
         };
         let name = place.topic.as_str().into();
         let topic = TopicIdentity { name, id, target: identity(context, sink, &place.topic).await?.into() };
-        Ok(Self { place, topic, partitions, ends, to })
+        Ok(Self { place, topic, partitions, ends, to, tables: Vec::new() })
+    }
+
+    fn reset_to(&self, expect: Option<i64>, policy: StartPolicy) -> ResetTo<'_> {
+        match (self.place.partition, self.to.as_slice()) {
+            (Some(partition), [to]) => ResetTo::One { partition, expect, to: *to },
+            _ => ResetTo::All { to: &self.to, policy },
+        }
+    }
+
+    /// Leaves a partition where it is if it has not reached its new position yet.
+    fn never_forward(&mut self, stored: &[StatusRow]) {
+        for (partition, to) in self.partitions.iter().zip(&mut self.to) {
+            *to = stored.iter().find(|row| row.place == *partition).map_or(*to, |row| row.offset.min(*to));
+        }
+    }
+
+    /// Returns the moves that the store would make. `to` is `None` for `--to stored`.
+    async fn planned_moves(
+        &self,
+        store: &dyn AnyStore,
+        group: &str,
+        to: Option<&ResetTo<'_>>,
+    ) -> Result<Vec<Moved>, VerbError> {
+        let mut rows = store.status(group).await?;
+        rows.retain(|row| row.place.topic == self.topic.name);
+        match to {
+            Some(ResetTo::One { partition, expect, to }) => {
+                let count = store.recorded(std::slice::from_ref(&self.topic.name)).await?.pop().flatten();
+                let row = rows.into_iter().find(|row| row.place.partition == *partition);
+                let row = row.map(|row| Standing { offset: row.offset, state: row.state });
+                let place = TopicPartition::new(self.topic.name.clone(), *partition);
+                Ok(vec![reset_one(group, &place, *expect, *to, count, row.as_ref())?])
+            }
+            Some(ResetTo::All { to, .. }) => {
+                let offsets: Vec<_> = rows.iter().map(|row| (row.place.partition, row.offset)).collect();
+                Ok(reset_all(&self.topic, to, &offsets))
+            }
+            None if rows.is_empty() => {
+                Err(VerbError::Refused(format!("{} has no stored offset in group {group}", self.topic.name)))
+            }
+            None if rows.iter().any(|row| again::is_other(row, &self.topic.id)) => {
+                Err(VerbError::Refused(other_log(&self.topic.name)))
+            }
+            None => {
+                let stays =
+                    |row: StatusRow| Moved { place: row.place, old: Some(row.offset), new: Some(row.offset) };
+                Ok(rows.into_iter().map(stays).collect())
+            }
+        }
     }
 
     /// Whether records that were not read would never be: those before the new offset, or the last ones of a log that is gone.
@@ -198,13 +291,19 @@ async fn refuse_doubles(
                  the topic), then ",
             ),
         };
+        let undo = match context.registry.row_deleter(sink) {
+            Some(deleter) if deleter.tables(sink, topic).await.is_ok() => {
+                ". To delete these rows and move back in one step, add --delete-rows"
+            }
+            _ => "",
+        };
         let stored =
             command_hints::command(format_args!("reset {} {topic} --to stored --reason \"...\"", sink.name));
         return Err(Failed::refused(format!(
             "sink {}: resetting {} would write up to {} a second time, and {table} \
              already contains {rows}; nothing was changed. To continue from the stored offsets, for \
              example after a rename, run: {stored}. To write the records again, {first}add \
-             --write-again",
+             --write-again{undo}",
             sink.name,
             order.place,
             counted(again, "record")

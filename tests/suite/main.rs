@@ -30,6 +30,7 @@ mod payloads;
 mod pooler;
 mod positions;
 mod rebalance;
+mod rebuild;
 mod registry;
 mod relay;
 mod reports;

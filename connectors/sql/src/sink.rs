@@ -14,6 +14,7 @@ use oncesink_engine::{
     Statements, Touches, Written,
 };
 
+use crate::offsets::undo::{TracedTable, TracesRows};
 use crate::plan::capability::Target;
 use crate::plan::dry::Declarer;
 use crate::plan::keys::Way;
@@ -323,6 +324,12 @@ impl<D: Database, C: TableKeys> TableSink<D, C> {
 
     fn has_tables_of(&self, topic: &str) -> bool {
         self.mappings.all_of(topic).is_some_and(|all| all.iter().all(|mapping| mapping.absent.is_none()))
+    }
+}
+
+impl<D: Database, C> TracesRows for TableSink<D, C> {
+    fn traced_tables(&self, topic: &str) -> Result<Vec<TracedTable>, String> {
+        self.mappings.traced_tables(topic)
     }
 }
 

@@ -3,6 +3,8 @@
 //! Invariants: no such statement shares a transaction with rows or offsets, since MySQL would commit there. Whether one has done its work is read from the
 //! catalog, never from its answer: another process may have been first. A table that was in use is not made a second time.
 
+use std::collections::BTreeSet;
+
 use async_trait::async_trait;
 
 use crate::store::Store;
@@ -60,6 +62,69 @@ pub trait Tables: Send + Sync {
 
     /// Writes down that tables which exist are in use for their topics, and that the others no longer are.
     async fn note(&self, tables: &[Managed]) -> Result<(), Failure>;
+
+    /// Returns the tables of all groups for the topics that this group shares with another one. `configured`
+    /// has this group's topics with their tables. If it is empty, they are taken from the stored offsets.
+    #[doc(hidden)]
+    async fn owners(&self, configured: &[(String, String)]) -> Result<TableOwners, Failure> {
+        let _ = configured;
+        Ok(TableOwners::default())
+    }
+
+    /// Records that these groups fill these tables.
+    #[doc(hidden)]
+    async fn record_owners(&self, tables: &[FilledTable]) -> Result<(), Failure> {
+        let _ = tables;
+        Ok(())
+    }
+}
+
+/// A table that a consumer group fills from a topic.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct FilledTable {
+    pub group: String,
+    pub topic: String,
+    pub table: String,
+    /// Identifies the table, and stays the same when the table is renamed.
+    pub table_id: String,
+}
+
+impl FilledTable {
+    pub fn new(group: &str, topic: &str, table: &str, table_id: &str) -> Self {
+        let [group, topic, table, table_id] = [group, topic, table, table_id].map(str::to_owned);
+        Self { group, topic, table, table_id }
+    }
+
+    pub(crate) fn key(&self) -> (&str, &str, &str) {
+        (&self.group, &self.topic, &self.table)
+    }
+}
+
+/// Which groups fill which tables, now and in the past.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct TableOwners {
+    /// The recorded tables, oldest first.
+    pub recorded: Vec<FilledTable>,
+    /// The tables that the groups would write now.
+    pub current: Vec<FilledTable>,
+    /// Each other group, with a topic in which it has a higher offset than this group.
+    pub ahead: BTreeSet<(String, String)>,
+}
+
+impl TableOwners {
+    pub(crate) fn id_of(&self, table: &str) -> Option<&str> {
+        self.current.iter().find(|filled| filled.table == table).map(|filled| &*filled.table_id)
+    }
+}
+
+/// Splits the [target](crate::Sink::target) of a table sink into the names of its tables.
+#[doc(hidden)]
+pub fn target_tables(target: &str) -> impl Iterator<Item = &str> {
+    target.split(", ")
 }
 
 /// Those of a store.

@@ -5,6 +5,7 @@ mod bench;
 pub(crate) use bench::{Ended, ended};
 mod configuration;
 mod installing;
+mod next_records;
 mod preview;
 mod sections;
 mod start;

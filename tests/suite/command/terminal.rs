@@ -1,10 +1,13 @@
 //! What the command prints on a terminal, and how the log differs without one.
 
+use oncesink_test_support::database::Session;
 use oncesink_test_support::kafka::Record;
+use oncesink_test_support::process::Launch;
 use serde_json::{Value, json};
 
 use super::bench::Bench;
 use crate::first::Folder;
+use crate::harness::PATIENCE;
 
 /// Runs a shell command on a pseudo-terminal of 80 columns, and returns its output.
 async fn on_terminal(folder: &Folder, command: &str, code: i32) -> String {
@@ -45,9 +48,9 @@ async fn check_and_status_wrap_and_verdicts_have_colour() {
     }
     bench.run("migrate").await.done();
     bench.stopped_at(0, 5).await;
-    let plain = on_terminal(&folder, "NO_COLOR=1 oncesink check", 0).await;
+    let plain = on_terminal(&folder, "NO_COLOR=1 oncesink check", 3).await;
     assert_fits(&plain);
-    assert_eq!(words(&plain), words(&bench.run("check").await.done()));
+    assert_eq!(words(&plain), words(&bench.run("check").await.out));
 
     let reason = "a long reason ".repeat(20);
     bench.schema.execute(&format!("UPDATE kafka_offsets SET state_reason = '{reason}'")).await;
@@ -75,7 +78,7 @@ async fn the_text_log_has_times_and_the_json_log_has_the_position_of_a_stop() {
     assert_eq!(with("exactly once").expect(&log)["message"], guarantee);
     assert!(with("value.n").is_none(), "{log}");
 
-    let text = on_terminal(&folder, "NO_COLOR=1 oncesink run --until-end", 4).await;
+    let text = on_terminal(&folder, "TERM=dumb oncesink run --until-end", 4).await;
     let timestamp = |line: &str| line.chars().take(25).filter(|c| !c.is_ascii_digit()).collect::<String>();
     assert!(text.lines().all(|line| line.starts_with("  ") || timestamp(line) == "--T::.Z "), "{text}");
     assert!(text.contains("Z ERROR ") && !text.contains("partition="), "{text}");
@@ -95,4 +98,28 @@ async fn a_hint_does_not_repeat_a_sink_that_is_named_after_its_topic() {
     folder.says("oncesink status", 0, &format!("run: {resume}\n")).await;
     assert_eq!(folder.says(&resume, 0, "").await, format!("{topic}/1 resumes at offset 3\n"));
     folder.says(&format!("oncesink reset {topic} --to latest --reason x"), 0, "from offset 3 to 5").await;
+}
+
+#[tokio::test]
+async fn a_run_to_the_end_shows_a_bar_on_a_terminal_and_always_ends_with_a_total() {
+    let (bench, folder) = (Bench::migrated("bar").await, Folder::new());
+    folder.write("oncesink.toml", bench.file());
+    let shown = on_terminal(&folder, "oncesink run --until-end", 0).await;
+    assert!(shown.contains("processing [") && shown.contains("processing: 10 records in total"), "{shown}");
+    let log = folder.says("oncesink run --until-end", 0, "processing: 0 records in total").await;
+    assert!(!log.contains('\x1b'), "{log}");
+}
+
+#[tokio::test]
+async fn a_slow_run_to_the_end_logs_its_progress() {
+    let bench = Bench::migrated("progress").await;
+    let launch = || Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &bench.file());
+    bench.run("run --until-end").await.done();
+    bench.kafka.produce(&bench.topic, (0..3).map(|_| Record::to(1).value("{\"n\":9}"))).await;
+    // The new rows wait for a transaction that has inserted the same value.
+    let mut blocker = Session::open(bench.schema.url()).await.unwrap();
+    bench.schema.execute(&format!("CREATE UNIQUE INDEX ON {} (n) WHERE n = 9", bench.topic)).await;
+    blocker.execute(&format!("BEGIN; INSERT INTO {} VALUES (9)", bench.topic)).await.unwrap();
+    let process = launch().args(["run", "--until-end"]).start();
+    process.wait_for_line(|line| line.text.contains("processing: 0 of 3 records"), PATIENCE).await;
 }

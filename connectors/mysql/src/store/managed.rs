@@ -4,6 +4,7 @@ use async_trait::async_trait;
 use oncesink_engine::tables::Alteration;
 use oncesink_engine::{Class, Failure};
 use oncesink_sql::offsets::managed::Alters;
+use oncesink_sql::offsets::table_id;
 use sqlx::{Executor, Row};
 
 use super::classify;
@@ -33,5 +34,21 @@ impl Alters for OwnTransaction {
             Err(failure) if (DIALECT.may_not_create)(&failure) => Ok(Some(failure.message)),
             prepared => prepared.map(|_| None),
         }
+    }
+
+    /// InnoDB's own table id requires the PROCESS privilege, so the creation time takes its place.
+    async fn table_id(&mut self, table: &str) -> Result<Option<String>, Failure> {
+        let Some((schema, name)) = table.split_once('.') else { return Ok(None) };
+        let filter = format!("TABLE_SCHEMA = {} AND TABLE_NAME = {}", literal(schema), literal(name));
+        let query = format!(
+            "SELECT CAST(CAST(UNIX_TIMESTAMP(CREATE_TIME) AS SIGNED) AS CHAR),
+                    (SELECT CAST(GROUP_CONCAT(COLUMN_NAME ORDER BY ORDINAL_POSITION) AS CHAR)
+                     FROM information_schema.COLUMNS WHERE {filter})
+             FROM information_schema.TABLES WHERE {filter}"
+        );
+        let Some(row) = self.sql().fetch_optional(&*query).await? else { return Ok(None) };
+        let created: Option<String> = row.try_get_unchecked(0)?;
+        let columns: Option<String> = row.try_get_unchecked(1)?;
+        Ok(created.map(|created| table_id(&created, &columns.unwrap_or_default())))
     }
 }

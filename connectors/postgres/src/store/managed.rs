@@ -4,6 +4,7 @@ use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::tables::Alteration;
 use oncesink_sql::offsets::managed::Alters;
+use oncesink_sql::offsets::{SqlTransaction, table_id};
 
 use super::ask;
 use super::own_transaction::OwnTransaction;
@@ -19,6 +20,13 @@ const MAY_NOT_ADD: &str = "
       FROM pg_catalog.pg_class c
      WHERE c.oid = to_regclass($1) AND NOT pg_has_role(c.relowner, 'USAGE')";
 
+const TABLE_ID: &str = "
+    SELECT c.oid::text, (SELECT COALESCE(string_agg(a.attname::text, ',' ORDER BY a.attnum), '')
+                           FROM pg_catalog.pg_attribute a
+                          WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped)
+      FROM pg_catalog.pg_namespace n JOIN pg_catalog.pg_class c ON c.relnamespace = n.oid
+     WHERE starts_with($1, n.nspname::text || '.') AND c.relname = substr($1, length(n.nspname::text) + 2)::name";
+
 #[async_trait]
 impl Alters for OwnTransaction {
     async fn lock_name(&mut self, table: &str) -> Result<(), Failure> {
@@ -30,5 +38,15 @@ impl Alters for OwnTransaction {
     async fn forbids(&mut self, alteration: &Alteration) -> Result<Option<String>, Failure> {
         let question = if alteration.creates { MAY_NOT_CREATE } else { MAY_NOT_ADD };
         Ok(ask::query_scalar(question).bind(&alteration.quoted).fetch_optional(self.sql()).await?)
+    }
+
+    async fn table_id(&mut self, table: &str) -> Result<Option<String>, Failure> {
+        let query = sqlx::query_as(TABLE_ID).persistent(false).bind(table);
+        let found: Option<(String, String)> = query.fetch_optional(self.sql()).await?;
+        Ok(found.map(|(oid, columns)| table_id(&oid, &columns)))
+    }
+
+    async fn forbid_hidden_rows(&mut self) -> Result<(), Failure> {
+        self.script("SET LOCAL row_security = off").await
     }
 }

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use oncesink_engine::store::EventRow;
-use oncesink_engine::tables::{Alteration, Managed, Tables};
+use oncesink_engine::tables::{Alteration, FilledTable, Managed, TableOwners, Tables};
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::events::write_event;
-use super::{SqlStore, SqlTransaction};
+use super::{SqlStore, SqlTransaction, table_owners};
 
 /// Short, since everybody else who wants the table queues behind an ALTER that waits.
 const LOCK_MAX: Duration = Duration::from_secs(2);
@@ -26,6 +26,18 @@ pub trait Alters: SqlTransaction {
 
     /// See [`Tables::forbids`].
     async fn forbids(&mut self, alteration: &Alteration) -> Result<Option<String>, Failure>;
+
+    /// Returns an [identity](super::table_id) that survives a rename, or `None` if there is no such table.
+    /// The name has the form that messages use.
+    async fn table_id(&mut self, table: &str) -> Result<Option<String>, Failure> {
+        let _ = table;
+        Ok(None)
+    }
+
+    /// Makes the following statements fail if the database would hide rows from them.
+    async fn forbid_hidden_rows(&mut self) -> Result<(), Failure> {
+        Ok(())
+    }
 }
 
 /// The [`Tables`] of a store.
@@ -74,6 +86,14 @@ impl<S: SqlStore<Transaction: Alters>> Tables for SqlTables<'_, S> {
         let used = self.used(&mut transaction).await?;
         self.0.finish(transaction).await?;
         Ok(used)
+    }
+
+    async fn owners(&self, configured: &[(String, String)]) -> Result<TableOwners, Failure> {
+        table_owners::owners(self.0, configured).await
+    }
+
+    async fn record_owners(&self, tables: &[FilledTable]) -> Result<(), Failure> {
+        table_owners::record(self.0, tables).await
     }
 
     async fn note(&self, tables: &[Managed]) -> Result<(), Failure> {

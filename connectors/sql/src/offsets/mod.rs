@@ -12,7 +12,9 @@ mod events;
 mod notes;
 mod rows;
 mod status;
+mod table_owners;
 mod topics;
+pub mod undo;
 
 mod letters;
 mod operator;
@@ -39,6 +41,7 @@ pub use self::notes::{forward, let_go, note_epoch, note_state, record};
 pub use self::operator::{reset, resume, skip, take_over};
 pub use self::rows::{rows, state_reason};
 pub use self::status::status;
+pub use self::table_owners::table_id;
 pub use self::topics::{recorded, register};
 
 /// Partitions or topics in one statement, at most.

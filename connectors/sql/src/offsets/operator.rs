@@ -84,27 +84,38 @@ pub async fn resume(
 /// Moves stored offsets to where the caller says, and takes over the identity: under the topic's row, then the rows in order, with an event each.
 pub async fn reset(store: &impl SqlStore, reset: &Reset<'_>) -> Result<Vec<Moved>, VerbError> {
     let mut transaction = store.patient(PATIENCE).await?;
+    let moves = reset_within(store, &mut transaction, reset).await?;
+    store.finish(transaction).await?;
+    Ok(moves)
+}
+
+/// Performs a [`reset`] in a transaction that the caller commits.
+pub(super) async fn reset_within<S: SqlStore>(
+    store: &S,
+    transaction: &mut S::Transaction,
+    reset: &Reset<'_>,
+) -> Result<Vec<Moved>, VerbError> {
     let topic = &*reset.topic.name;
     let moves = match reset.to {
         ResetTo::One { partition, expect, to } => {
-            let count = retake_topic(store, &mut transaction, reset.topic).await?;
+            let count = retake_topic(store, transaction, reset.topic).await?;
             let place = TopicPartition::new(reset.topic.name.clone(), partition);
-            let row = lock(store, &mut transaction, &place).await?;
+            let row = lock(store, transaction, &place).await?;
             vec![reset_one(store.group(), &place, expect, to, count, row.as_ref())?]
         }
         ResetTo::All { to, policy } => {
             let count = i32::try_from(to.len()).unwrap_or(i32::MAX);
-            replace_topic(store, &mut transaction, reset.topic, count, &policy.to_string()).await?;
-            let rows = lock_topic(store, &mut transaction, topic).await?;
+            replace_topic(store, transaction, reset.topic, count, &policy.to_string()).await?;
+            let rows = lock_topic(store, transaction, topic).await?;
             reset_all(reset.topic, to, &rows)
         }
     };
-    date_letters_back(store, &mut transaction, topic).await?;
-    write_moves(store, &mut transaction, "reset", reset.reason, &moves).await?;
+    date_letters_back(store, transaction, topic).await?;
+    write_moves(store, transaction, "reset", reset.reason, &moves).await?;
     let (stay, gone): (Vec<&Moved>, Vec<&Moved>) = moves.iter().partition(|moved| moved.new.is_some());
     let targets: Vec<(i32, i64)> =
         stay.iter().filter_map(|moved| Some((moved.place.partition, moved.new?))).collect();
-    move_rows(store, &mut transaction, reset, &targets).await?;
+    move_rows(store, transaction, reset, &targets).await?;
     let gone: Vec<i32> = gone.iter().map(|moved| moved.place.partition).collect();
     for gone in gone.chunks(CHUNK) {
         let statement = format!(
@@ -113,8 +124,7 @@ pub async fn reset(store: &impl SqlStore, reset: &Reset<'_>) -> Result<Vec<Moved
         );
         transaction.execute(&statement, &[store.group().into(), topic.into()]).await?;
     }
-    take_back(store, &mut transaction, topic).await?;
-    store.finish(transaction).await?;
+    take_back(store, transaction, topic).await?;
     Ok(moves)
 }
 

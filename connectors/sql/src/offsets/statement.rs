@@ -130,6 +130,8 @@ pub fn fill(template: &str, names: &Names, dialect: &Dialect, value: impl Fn(usi
     let word = |word: &str| match word {
         "now" => Some(dialect.now),
         "lock" => Some(dialect.lock),
+        "at" => Some("@"),
+        "dollar" => Some("$"),
         _ => names.of(word),
     };
     placeholders(template, word, |text| {
@@ -143,6 +145,11 @@ pub fn fill(template: &str, names: &Names, dialect: &Dialect, value: impl Fn(usi
         }
         filled
     })
+}
+
+/// Escapes a quoted identifier, so that [`fill`] does not take a part of it for a placeholder.
+pub(super) fn verbatim(identifier: &str) -> String {
+    identifier.replace('@', "@at@").replace('$', "@dollar@")
 }
 
 /// Every other piece between `@` is a placeholder. What is put in is not looked at again: a table may have such signs in its name.

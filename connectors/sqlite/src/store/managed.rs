@@ -4,6 +4,7 @@ use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::tables::Alteration;
 use oncesink_sql::offsets::managed::Alters;
+use oncesink_sql::offsets::table_id;
 
 use super::own_transaction::OwnTransaction;
 
@@ -15,5 +16,13 @@ impl Alters for OwnTransaction {
 
     async fn forbids(&mut self, _: &Alteration) -> Result<Option<String>, Failure> {
         Ok(None)
+    }
+
+    async fn table_id(&mut self, table: &str) -> Result<Option<String>, Failure> {
+        let query = "SELECT rootpage, (SELECT group_concat(name) FROM pragma_table_xinfo(?1, 'main'))
+                     FROM main.sqlite_schema WHERE type = 'table' AND name = ?1 COLLATE NOCASE";
+        let found: Option<(i64, String)> =
+            sqlx::query_as(query).bind(table).fetch_optional(self.sql()).await?;
+        Ok(found.map(|(page, columns)| table_id(&page.to_string(), &columns)))
     }
 }

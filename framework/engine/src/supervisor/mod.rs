@@ -23,6 +23,7 @@ mod startup_line;
 pub(crate) mod state;
 mod strangers;
 mod subscription;
+mod table_owners;
 mod watch;
 mod watchers;
 

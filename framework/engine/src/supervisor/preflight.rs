@@ -29,6 +29,7 @@ use crate::supervisor::standstill::{ABSENT, Cause, Scope};
 use crate::supervisor::starts;
 use crate::supervisor::startup_line::{Promise, TopicIds};
 use crate::supervisor::subscription::Subscription;
+use crate::supervisor::table_owners::refuse_conflicts;
 use crate::topics::Topics;
 use crate::writer::{ConfigSource, open_on};
 
@@ -202,6 +203,10 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
             first_claims(settings, store, opened.sink.as_ref(), &partitions, &opened.tables, &past).await
         })
         .await?;
+    if let Some(sink) = &opened.sink {
+        let refuse = || refuse_conflicts(settings, &**store, &monitor, sink, &opened.tables, wait);
+        patience.wait(Peer::Database, refuse).await?;
+    }
     if let (true, Some(sink)) = (wait, &opened.sink) {
         samples::look::<S, K>(settings, options, store, &monitor, sink, &partitions).await?;
     }

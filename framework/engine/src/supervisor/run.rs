@@ -39,6 +39,7 @@ use crate::supervisor::sinks::Ended;
 use crate::supervisor::standstill::{Cause, Scope};
 use crate::supervisor::state::{Effect, Event, Halt, Life, Partition, Partitions, Start};
 use crate::supervisor::subscription::Subscription;
+use crate::supervisor::table_owners::SwapWatcher;
 use crate::supervisor::watch::{Known, Look, Looked, Observation, watch};
 use crate::supervisor::watchers::credentials::{Credentials, Verdict};
 use crate::supervisor::watchers::fetch_stalls::FetchStalls;
@@ -101,6 +102,7 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
         match over {
             Over::Ended(ended @ (Ended::Reached | Ended::Short(_))) => {
                 ending::note_complete(&*store, &checked).await;
+                SwapWatcher::new(&settings, &store).finish().await;
                 if let Some(dedupe) = &options.dedupe {
                     tokio::select! {
                         () = Expiry::new(dedupe, &store, &checked).finish() => {}

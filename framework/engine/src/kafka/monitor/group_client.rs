@@ -33,6 +33,25 @@ pub(crate) struct GroupClient {
     is_refused: AtomicBool,
 }
 
+impl super::Monitor {
+    /// Returns the offsets that a consumer group has committed to Kafka. It does not join the group.
+    ///
+    /// # Errors
+    /// Returns a message if the brokers do not answer or refuse the request.
+    #[doc(hidden)]
+    pub async fn committed(
+        &self,
+        group: &str,
+        places: &[TopicPartition],
+    ) -> Result<Vec<(TopicPartition, i64)>, String> {
+        let properties = locked(&self.0.properties).clone();
+        let source: PropertySource = Arc::new(move || Ok(properties.clone()));
+        let offsets = GroupClient::alone(&source, &group.into()).offsets(places, super::TIMEOUT).await;
+        let offsets = offsets.map_err(|trouble| trouble.to_string())?;
+        Ok(offsets.into_iter().map(|committed| (committed.place, committed.offset)).collect())
+    }
+}
+
 impl GroupClient {
     /// One that belongs to no store.
     pub(crate) fn alone(source: &PropertySource, group: &Arc<str>) -> Arc<Self> {

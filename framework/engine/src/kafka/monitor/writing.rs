@@ -70,6 +70,14 @@ impl Monitor {
         self.ask(move |client| Ok(number(ffi::topic_setting(client, &name, &[key], TIMEOUT)?))).await
     }
 
+    /// Returns whether a topic is compacted, or `None` if we may not read its configuration.
+    #[doc(hidden)]
+    pub async fn is_compacted(&self, topic: &str) -> Result<Option<bool>, MonitorError> {
+        let name = topic.to_owned();
+        let policy = self.ask(move |client| ffi::topic_setting(client, &name, &[c"cleanup.policy"], TIMEOUT));
+        Ok(policy.await?.pop().flatten().map(|policy| policy.contains("compact")))
+    }
+
     /// A setting of each broker that is up; none where we may not see it.
     pub async fn broker_numbers(&self, key: &'static CStr) -> Result<Option<Vec<usize>>, MonitorError> {
         self.ask(move |client| {

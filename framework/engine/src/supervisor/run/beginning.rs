@@ -97,6 +97,7 @@ impl<S: Store> Supervisor<S> {
             vec![tokio::spawn(watcher).abort_handle(), tokio::spawn(strangers.watch()).abort_handle()];
         let completeness = Arc::clone(&checked.completeness).watch(Arc::clone(store), looked.clone());
         watchers.push(tokio::spawn(completeness).abort_handle());
+        watchers.push(tokio::spawn(SwapWatcher::new(settings, store).watch()).abort_handle());
         if let Some(dedupe) = &options.dedupe {
             let expiry = Expiry::new(dedupe, store, checked).watch(looked.clone());
             watchers.push(tokio::spawn(expiry).abort_handle());

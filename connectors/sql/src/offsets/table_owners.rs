@@ -1,0 +1,155 @@
+//! Reads and records which consumer group has filled which table, for topics that several groups read.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use oncesink_engine::tables::{FilledTable, TableOwners, target_tables};
+use oncesink_engine::{Failure, TopicPartition};
+
+use super::managed::Alters;
+use super::{SqlStore, SqlTransaction};
+
+/// The kind of the events. Their reason has the form `TABLE (id ID)`, which is a stored format.
+const FILLED: &str = "table_filled";
+const ID_PREFIX: &str = " (id ";
+
+/// The stored offset of one group in one partition.
+struct GroupOffset {
+    group: String,
+    place: TopicPartition,
+    offset: i64,
+    topic_id: Option<String>,
+    /// The sink's name and its tables.
+    sink: Option<String>,
+}
+
+/// See [`Tables::owners`](oncesink_engine::tables::Tables::owners).
+pub(super) async fn owners<S: SqlStore<Transaction: Alters>>(
+    store: &S,
+    configured: &[(String, String)],
+) -> Result<TableOwners, Failure> {
+    let mut transaction = store.reading().await?;
+    let owners = read(store.group(), &mut transaction, configured).await?;
+    store.finish(transaction).await?;
+    Ok(owners)
+}
+
+async fn read(
+    group: &str,
+    transaction: &mut impl Alters,
+    configured: &[(String, String)],
+) -> Result<TableOwners, Failure> {
+    let mut owners = TableOwners::default();
+    let (ours, others) = offsets_of_shared_topics(group, transaction, configured).await?;
+    if others.is_empty() {
+        return Ok(owners);
+    }
+    let is_shared = |topic: &str| others.iter().any(|other| &*other.place.topic == topic);
+    let stored_tables = |row: &'_ GroupOffset| -> Vec<(String, String, String)> {
+        let target = row.sink.as_deref().and_then(|sink| sink.split_once(": ")).map(|(_, target)| target);
+        let tables = target.into_iter().flat_map(target_tables);
+        tables.map(|table| (row.group.clone(), row.place.topic.to_string(), table.to_owned())).collect()
+    };
+    let mut written: BTreeSet<_> = others.iter().flat_map(stored_tables).collect();
+    written.extend(configured.iter().map(|(topic, table)| (group.to_owned(), topic.clone(), table.clone())));
+    written.extend(ours.iter().filter(|_| configured.is_empty()).flat_map(stored_tables));
+    written.retain(|(_, topic, _)| is_shared(topic));
+
+    let names: BTreeSet<&str> = written.iter().map(|(.., table)| table.as_str()).collect();
+    let mut ids = BTreeMap::new();
+    for name in names {
+        ids.extend(transaction.table_id(name).await?.map(|id| (name, id)));
+    }
+    for (group, topic, table) in &written {
+        owners.current.extend(ids.get(table.as_str()).map(|id| FilledTable::new(group, topic, table, id)));
+    }
+
+    let events =
+        format!("SELECT consumer_group, topic, reason FROM @events@ WHERE kind = '{FILLED}' ORDER BY id");
+    for event in transaction.fetch(&events, &[]).await? {
+        let (holder, topic, reason) = (event.text(0)?, event.text(1)?, event.text(2)?);
+        // A group whose offsets were deleted has given up its tables.
+        let reads = |row: &GroupOffset| row.group == holder && *row.place.topic == topic;
+        let parts = reason.strip_suffix(')').and_then(|reason| reason.rsplit_once(ID_PREFIX));
+        if let Some((table, id)) = parts.filter(|_| ours.iter().chain(&others).any(reads)) {
+            owners.recorded.push(FilledTable::new(&holder, &topic, table, id));
+        }
+    }
+
+    let stored: BTreeMap<&TopicPartition, i64> = ours.iter().map(|row| (&row.place, row.offset)).collect();
+    let ahead =
+        others.iter().filter(|other| stored.get(&other.place).is_some_and(|ours| other.offset > *ours));
+    owners.ahead = ahead.map(|other| (other.group.clone(), other.place.topic.to_string())).collect();
+    Ok(owners)
+}
+
+/// Returns the offsets of `group`, and those of other groups in the same topics.
+async fn offsets_of_shared_topics(
+    group: &str,
+    transaction: &mut impl SqlTransaction,
+    configured: &[(String, String)],
+) -> Result<(Vec<GroupOffset>, Vec<GroupOffset>), Failure> {
+    // A running sink asks often, and usually no other group reads its topics.
+    let filter = match configured.is_empty() {
+        true => {
+            "WHERE topic IN (SELECT topic FROM @offsets@ WHERE consumer_group = $1)
+               AND topic IN (SELECT topic FROM @offsets@ WHERE consumer_group <> $1)"
+        }
+        false => "WHERE topic IN (SELECT topic FROM @offsets@ WHERE consumer_group <> $1)",
+    };
+    let query = format!(
+        "SELECT consumer_group, topic, partition_id, last_offset, topic_id, sink FROM @offsets@ {filter}"
+    );
+    let (mut ours, mut others) = (Vec::new(), Vec::new());
+    for row in transaction.fetch(&query, &[group.into()]).await? {
+        let row = GroupOffset {
+            group: row.text(0)?,
+            place: row.partition(1)?,
+            offset: row.int(3)?,
+            topic_id: row.maybe_text(4)?,
+            sink: row.maybe_text(5)?,
+        };
+        if row.group == group { ours.push(row) } else { others.push(row) }
+    }
+    // A topic of the same name in another cluster has other records.
+    let our_ids: BTreeMap<&str, &String> =
+        ours.iter().filter_map(|row| Some((&*row.place.topic, row.topic_id.as_ref()?))).collect();
+    others.retain(|other| {
+        let topic = &*other.place.topic;
+        let is_read = configured.is_empty() || configured.iter().any(|(name, _)| name == topic);
+        is_read
+            && other.topic_id.as_ref().zip(our_ids.get(topic)).is_none_or(|(theirs, ours)| theirs == *ours)
+    });
+    Ok((ours, others))
+}
+
+/// See [`Tables::record_owners`](oncesink_engine::tables::Tables::record_owners).
+pub(super) async fn record<S: SqlStore>(store: &S, tables: &[FilledTable]) -> Result<(), Failure> {
+    // The event concerns the whole topic, and every topic has partition 0.
+    let insert = format!(
+        "INSERT INTO @events@ (who, consumer_group, topic, partition_id, kind, reason)
+         VALUES ($1, $2, $3, 0, '{FILLED}', $4)"
+    );
+    let mut transaction = store.writing().await?;
+    for filled in tables {
+        let reason = format!("{}{ID_PREFIX}{})", filled.table, filled.table_id);
+        let values = [store.who(), &filled.group, &filled.topic, &reason].map(Into::into);
+        transaction.execute(&insert, &values).await?;
+    }
+    store.finish(transaction).await
+}
+
+/// Builds the identity of a table from what its catalog calls it and from the names of its columns. The names
+/// make it unlikely that a restore, which renumbers the tables, gives one table the identity of another.
+pub fn table_id(catalog_id: &str, column_names: &str) -> String {
+    // This is 32-bit FNV-1a. The result is stored, so the function must never change.
+    let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
+    format!("{catalog_id}-{:08x}", column_names.bytes().fold(0x811c_9dc5, step))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_stored_identity_does_not_change() {
+        assert_eq!(super::table_id("16384", "a"), "16384-e40c292c");
+    }
+}

@@ -1,0 +1,99 @@
+//! The steps of docs/operations/rebuilding.md, and the mistakes that oncesink reports.
+
+use std::time::{Duration, SystemTime};
+
+use oncesink_test_support::eventually;
+
+use super::{launch, run, run_in};
+use crate::harness::{Home, PATIENCE, Rig, on_all};
+
+on_all!(a_rebuilt_table_continues_with_its_own_group_only);
+
+/// Returns the rig's configuration with another consumer group and this table.
+fn second_group<P: Home>(rig: &Rig<P>, table: &str) -> String {
+    let group = format!("group = \"{}", rig.topic);
+    rig.config().replace(&group, &format!("{group}-v2")) + &format!("table.table = \"{table}\"\n")
+}
+
+/// Fills the table `rebuilt` with a second consumer group.
+async fn rebuild<P: Home>(rig: &Rig<P>, created: SystemTime) {
+    // MySQL identifies a table by the second in which it was created.
+    eventually(PATIENCE, || async { (created.elapsed().unwrap() > Duration::from_secs(1)).then_some(()) })
+        .await;
+    let columns = "partition_id integer, seq bigint, note text, amount numeric(12,2)";
+    rig.schema.execute(&format!("CREATE TABLE rebuilt ({columns})")).await;
+    run(&second_group(rig, "rebuilt"), "run --until-end").await.done();
+}
+
+async fn swap<P: Home>(rig: &Rig<P>, live: &str, retired: &str) {
+    let topic = &rig.topic;
+    let renames =
+        format!("ALTER TABLE \"{topic}\" RENAME TO {retired}; ALTER TABLE {live} RENAME TO \"{topic}\"");
+    rig.schema.execute(&renames).await;
+}
+
+async fn a_rebuilt_table_continues_with_its_own_group_only<P: Home>() {
+    let mut rig = Rig::<P>::of("rebuild", 2).await;
+    let created = SystemTime::now();
+    rig.produce(10).await;
+    rig.run_until_end().await;
+    rebuild(&rig, created).await;
+    // The old group gets ahead of the new one before the swap.
+    rig.produce(5).await;
+    rig.run_until_end().await;
+    swap(&rig, "rebuilt", "retired").await;
+
+    let replaced = "has been replaced by a table that consumer group";
+    run_in(&rig, "check").await.failed(3, replaced);
+    let new = second_group(&rig, &rig.topic);
+    run(&new, &format!("reset {} --to stored --reason swapped", rig.topic)).await.done();
+    rig.produce(5).await;
+    run(&new, "run --until-end").await.done();
+    rig.each_once().await;
+
+    run_in(&rig, "run --until-end").await.failed(3, replaced);
+    rig.each_once().await;
+
+    // After the tables are renamed back, the old group is the right one again.
+    swap(&rig, "retired", "rebuilt").await;
+    run(&new, "run --until-end").await.failed(3, replaced);
+    rig.run_until_end().await;
+    rig.each_once().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_running_sink_warns_when_its_table_is_swapped() {
+    let mut rig = Rig::new("swapped", 1).await;
+    rig.produce(10).await;
+    let process = rig.run();
+    rig.all_once().await;
+    rebuild(&rig, SystemTime::UNIX_EPOCH).await;
+    swap(&rig, "rebuilt", "retired").await;
+    let line = process.wait_for_line(|line| line.text.contains("has been replaced"), PATIENCE).await;
+    assert!(line.text.contains("WARN") && line.text.contains(&format!("{}-v2", rig.topic)), "{line:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_groups_do_not_insert_one_topic_into_one_table() {
+    let mut rig = Rig::new("two_groups", 1).await;
+    rig.produce(10).await;
+    let first = rig.run();
+    rig.all_once().await;
+    let second = second_group(&rig, &rig.topic) + "start = \"latest\"\n";
+    run(&second, "run --until-end").await.failed(3, "also writes topic");
+
+    // A group that has stopped can be replaced. It cannot return once its successor has written rows.
+    first.terminate();
+    assert_eq!(first.wait_exit(PATIENCE).await, 0);
+    let successor = launch(&second, "run").start();
+    successor.wait_for_line(|line| line.text.contains("claimed"), PATIENCE).await;
+    rig.produce(10).await;
+    rig.all_once().await;
+    successor.terminate();
+    assert_eq!(successor.wait_exit(PATIENCE).await, 0);
+    run_in(&rig, "run --until-end").await.failed(3, "also writes topic");
+    rig.each_once().await;
+
+    rig.sink_lines = "into_rows = \"accept\"".to_owned();
+    run_in(&rig, "check").await.done();
+}
