@@ -1,9 +1,10 @@
-//! The books: what became of the records of a batch, topic by topic.
+//! Counts what happened to the records of a batch, topic by topic.
 //!
-//! The sink accounts for the records that it was given, the framework for those that it set aside.
+//! The sink counts the records that it was given. The framework counts the bad records and duplicates that it
+//! left out.
 //!
-//! Invariant: a batch is committed only when its books balance for every topic, so that over time read = written + collapsed + deleted + skipped +
-//! dead-lettered + duplicate holds for each series.
+//! Invariant: a batch commits only if the counts add up for every topic. So `read = written + collapsed +
+//! deleted + skipped + dead-lettered + duplicate` holds for each metric series.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,26 +12,26 @@ use std::sync::Arc;
 use crate::batch::Batch;
 use crate::config::OnBadRecord;
 
-/// What became of some records.
+/// The number of records that were written, skipped, collapsed or deleted a row.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Counts {
     /// Records that became rows (a record may become several).
     pub records: usize,
-    /// Records left out by configuration.
+    /// Records that were left out because of the configuration.
     pub skipped: usize,
-    /// Records folded into another one of the same key.
+    /// Records that were merged into another record with the same key.
     pub collapsed: usize,
     /// Records that deleted a row.
     pub deleted: usize,
 }
 
 impl Counts {
-    /// Number of records accounted for.
+    /// Returns the total number of records.
     pub const fn total(&self) -> usize {
         self.records + self.skipped + self.collapsed + self.deleted
     }
 
-    /// Adds what became of others.
+    /// Adds the counts of `other` to these.
     pub fn add(&mut self, other: &Self) {
         self.records += other.records;
         self.skipped += other.skipped;
@@ -39,26 +40,26 @@ impl Counts {
     }
 }
 
-/// What a sink did with a batch. The framework compares it with what it read.
+/// A sink's report of what it did with a batch. The framework compares it with the records that it read.
 ///
-/// A sink that makes rows of all records says [`Written::records`]. One that leaves some out, folds or deletes counts by topic, with [`Written::topic`],
-/// every record once.
+/// A sink that turns every record into rows returns [`Written::records`]. A sink that skips, collapses or
+/// deletes uses [`Written::topic`] to count each record exactly once under its topic.
 #[derive(Clone, Debug, Default, Eq)]
 pub struct Written {
-    /// Records that became rows, of whatever topic.
+    /// The number of records that became rows and were not counted by topic.
     all: usize,
     topics: BTreeMap<Arc<str>, Counts>,
     rows: BTreeMap<Arc<str>, usize>,
 }
 
-/// By what became of the records: not every sink tells their rows.
+/// Compares only the record counts, because not every sink reports its row counts.
 impl PartialEq for Written {
     fn eq(&self, other: &Self) -> bool {
         (self.all, &self.topics) == (other.all, &other.topics)
     }
 }
 
-/// What was read of a topic in a batch, and what became of it.
+/// How many records of one topic a batch read, and what happened to them.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopicBooks {
@@ -67,7 +68,7 @@ pub struct TopicBooks {
     pub(crate) counts: Counts,
     pub(crate) rows: usize,
     pub(crate) duplicates: usize,
-    /// Records kept as dead letters, by what is wrong with them.
+    /// The number of dead letters for each reason code.
     pub(crate) dead_lettered: BTreeMap<&'static str, usize>,
 }
 
@@ -83,13 +84,13 @@ impl TopicBooks {
         }
     }
 
-    /// Number of records accounted for.
+    /// Returns the number of records that are accounted for.
     fn total(&self) -> usize {
         self.counts.total() + self.duplicates + self.dead_lettered.values().sum::<usize>()
     }
 }
 
-/// What was read of each topic of a batch, and what the framework did with it by itself.
+/// Returns the framework's own counts for each topic: the records read, the duplicates and the bad records.
 fn opened(batch: &Batch, policy: OnBadRecord) -> BTreeMap<Arc<str>, TopicBooks> {
     let mut opened: BTreeMap<Arc<str>, TopicBooks> = BTreeMap::new();
     for part in batch.parts() {
@@ -98,7 +99,7 @@ fn opened(batch: &Batch, policy: OnBadRecord) -> BTreeMap<Arc<str>, TopicBooks> 
         books.read += part.read();
         books.duplicates += part.duplicates();
         match policy {
-            // Nothing is set aside under it; if it were, the books would not balance.
+            // This policy leaves out no bad records. If it did, the counts would not add up.
             OnBadRecord::Stop => {}
             OnBadRecord::DeadLetter => {
                 for (_, bad) in part.bad_records() {
@@ -112,34 +113,37 @@ fn opened(batch: &Batch, policy: OnBadRecord) -> BTreeMap<Arc<str>, TopicBooks> 
 }
 
 impl Written {
-    /// All records of the batch became rows; `records` is their number.
+    /// Reports that all records of the batch became rows. `records` is their number.
     pub const fn records(records: usize) -> Self {
         Self { all: records, topics: BTreeMap::new(), rows: BTreeMap::new() }
     }
 
-    /// The counts of a topic, to add to: `written.topic(record.topic()).records += 1` for a record that became rows.
+    /// Returns the counts of a topic for updating. For example, `written.topic(record.topic()).records += 1`
+    /// counts a record that became rows.
     pub fn topic(&mut self, topic: &str) -> &mut Counts {
-        // Asked for each record: only the first one of a topic costs an allocation.
+        // This runs for every record, so only the first record of a topic may allocate.
         let known = self.topics.get_key_value(topic).map(|(known, _)| Arc::clone(known));
         self.topics.entry(known.unwrap_or_else(|| topic.into())).or_default()
     }
 
-    /// Tells the metrics how many rows the records of a topic held, before any were folded. Without it each record that was written or collapsed counts as one.
+    /// Reports to the metrics how many rows a topic's records contained before any were collapsed. Without
+    /// this call, each written or collapsed record counts as one row.
     pub fn add_rows(&mut self, topic: &Arc<str>, rows: usize) {
         *self.rows.entry(Arc::clone(topic)).or_default() += rows;
     }
 
-    /// The counts of all topics together.
+    /// Returns the sum of the counts of all topics.
     pub fn total(&self) -> Counts {
         let mut total = Counts { records: self.all, ..Counts::default() };
         self.topics.values().for_each(|counts| total.add(counts));
         total
     }
 
-    /// The books of a batch by topic.
+    /// Combines the sink's counts with the framework's, for each topic of the batch.
     ///
     /// # Errors
-    /// Where they do not balance, for people.
+    ///
+    /// Returns a description of the difference if the counts do not add up.
     pub(crate) fn books(&self, batch: &Batch, policy: OnBadRecord) -> Result<Vec<TopicBooks>, String> {
         let mut given: BTreeMap<&Arc<str>, usize> = BTreeMap::new();
         for part in batch.parts() {
@@ -182,7 +186,7 @@ impl Written {
     }
 }
 
-/// The framework's own part of the books is wrong.
+/// Describes a difference in the framework's own counts.
 fn unbalanced(books: &TopicBooks) -> String {
     let (total, read, topic) = (books.total(), books.read, &books.topic);
     format!("and the bad records account for {total} of {read} records of topic {topic:?}")
@@ -252,7 +256,8 @@ mod tests {
         assert!(mixed.books(&batch, OnBadRecord::Stop).is_err());
     }
 
-    /// Topic a: offsets 0 to 4, of which 1 and 3 are bad; topic b: 0 and 1, both bad.
+    /// Builds a batch in which topic a has offsets 0 to 4, of which 1 and 3 are bad, and topic b has two bad
+    /// records.
     fn with_bad_records() -> Batch {
         let mut parts = batch(&[("a", 0, 5), ("b", 0, 2)]).parts().to_vec();
         let bad = |part: &Part, offset, reason| BadRecord {

@@ -1,7 +1,8 @@
-//! Slices, parts and batches: what one transaction writes.
+//! Slices, parts and batches, which hold the records that one transaction writes.
 //!
-//! A *slice* holds the records of one partition in one batch and is immutable once built, so that a retry writes identical rows. A *part* is a run of a
-//! slice's records with the interval of offsets that it passes over. A *batch* is the parts of one transaction, at most one per partition.
+//! A *slice* holds consecutive records of one partition. It is immutable once built, so a retry writes
+//! identical rows. A *part* is a range of a slice's records, together with the interval of offsets that it
+//! covers. A *batch* consists of the parts of one transaction, at most one per partition.
 
 mod part;
 pub use part::{Part, Records};
@@ -17,7 +18,7 @@ use crate::position::{Interval, after};
 use crate::record::{Headers, Record, TopicPartition};
 use crate::schemas::Lookups;
 
-/// A run of bytes in a slice's arena.
+/// A range of bytes in a slice's arena.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Span {
     start: u32,
@@ -30,7 +31,7 @@ impl Span {
     }
 }
 
-/// Name and value of a header.
+/// The location of a header's name and value in a slice's arena.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct HeaderSpan {
     pub(crate) name: Span,
@@ -47,16 +48,18 @@ struct Entry {
     headers: (u32, u32),
 }
 
-/// What is known of the last offset passed over: stored beside the offset.
+/// The leader epoch and timestamp at the end of a slice. They are stored together with the offset.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct SliceEnd {
-    /// Leader epoch of the last record; none when an end of partition or an operator moved the offset, then it is stored as NULL and not checked.
+    /// The leader epoch of the last record. It is `None` if an end-of-partition event or an operator moved
+    /// the offset. In that case it is stored as NULL and is not checked.
     pub leader_epoch: Option<i32>,
-    /// Timestamp of the last record, milliseconds since the epoch.
+    /// The timestamp of the last record, in milliseconds since the Unix epoch.
     pub timestamp: Option<i64>,
 }
 
-/// The records of one partition in one batch, in offset order. Their bytes live in one arena, copied once out of librdkafka.
+/// The records of one partition in one batch, in offset order. Their bytes are copied once from librdkafka
+/// into a single buffer, the arena.
 pub struct Slice {
     place: TopicPartition,
     interval: Interval,
@@ -68,37 +71,38 @@ pub struct Slice {
 }
 
 impl Slice {
-    /// The partition.
+    /// Returns the topic and partition.
     pub fn topic_partition(&self) -> &TopicPartition {
         &self.place
     }
 
-    /// The offsets passed over.
+    /// Returns the interval of offsets that the slice covers.
     pub fn interval(&self) -> Interval {
         self.interval
     }
 
-    /// Number of records; less than the interval's length where offsets carry none.
+    /// Returns the number of records. It is less than the length of the interval if some offsets have no
+    /// record.
     pub fn len(&self) -> usize {
         self.entries.len()
     }
 
-    /// Whether this is progress without rows.
+    /// Returns whether the slice has no records. It may still advance the offset.
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
 
-    /// Offset of the record at an index.
+    /// Returns the offset of the record at `index`.
     pub fn offset(&self, index: usize) -> Option<i64> {
         self.entries.get(index).map(|entry| entry.offset)
     }
 
-    /// Index of the record with this offset.
+    /// Returns the index of the record with this offset.
     pub fn index_of(&self, offset: i64) -> Option<usize> {
         self.entries.binary_search_by_key(&offset, |entry| entry.offset).ok()
     }
 
-    /// The record at an index.
+    /// Returns the record at `index`.
     pub fn record(&self, index: usize) -> Option<Record<'_>> {
         self.entries.get(index).map(|entry| self.view(entry))
     }
@@ -121,7 +125,8 @@ impl Slice {
     }
 }
 
-/// Slices are equal when they stand for the same offsets: the log is immutable, so bytes need no comparison.
+/// Two slices are equal if they cover the same offsets. A Kafka log is immutable, so the bytes need no
+/// comparison.
 impl PartialEq for Slice {
     fn eq(&self, other: &Self) -> bool {
         self.place == other.place
@@ -147,13 +152,13 @@ impl fmt::Debug for Slice {
     }
 }
 
-/// Gathers the records of one partition while the previous batch commits.
+/// Collects the records of one partition while the previous batch commits.
 pub struct SliceBuilder {
     slice: Slice,
 }
 
 impl SliceBuilder {
-    /// Begins at the offset that the previous slice left behind.
+    /// Creates an empty slice that starts at `from`, the offset at which the previous slice ended.
     pub fn new(place: TopicPartition, from: i64) -> Self {
         let slice = Slice {
             place,
@@ -167,14 +172,14 @@ impl SliceBuilder {
         Self { slice }
     }
 
-    /// Makes room for records and bytes.
+    /// Reserves capacity for this many records and bytes.
     pub(crate) fn with_room(mut self, (records, bytes): (usize, usize)) -> Self {
         self.slice.entries.reserve(records);
         self.slice.arena.reserve(bytes);
         self
     }
 
-    /// Takes a record; the caller has checked that its offset is not below [`SliceBuilder::to`].
+    /// Appends a record. The caller must have checked that its offset is not below [`SliceBuilder::to`].
     pub fn push<'h>(
         &mut self,
         offset: i64,
@@ -197,8 +202,8 @@ impl SliceBuilder {
         self.slice.end = SliceEnd { leader_epoch, timestamp };
     }
 
-    /// Moves on to an offset without a record: an end of partition, behind control records or a compacted tail. The end's epoch is not that of a
-    /// record and is not kept.
+    /// Advances to `offset` without a record. This happens at the end of a partition, after control records
+    /// or a compacted tail. The leader epoch is cleared, because no record has one for the new end.
     pub fn pass_to(&mut self, offset: i64) {
         if offset > self.slice.interval.to {
             self.slice.interval.to = offset;
@@ -212,48 +217,50 @@ impl SliceBuilder {
         Span { start, end: self.slice.arena.len() as u32 }
     }
 
-    /// The partition.
+    /// Returns the topic and partition.
     pub fn place(&self) -> &TopicPartition {
         &self.slice.place
     }
 
-    /// Next offset to take.
+    /// Returns the next offset to read.
     pub fn to(&self) -> i64 {
         self.slice.interval.to
     }
 
-    /// Records taken so far.
+    /// Returns the number of records so far.
     pub fn len(&self) -> usize {
         self.slice.entries.len()
     }
 
-    /// Where the slice begins, and the timestamp of its first record; none without a record.
+    /// Returns the offset at which the slice begins and the timestamp of its first record, or `None` if it
+    /// has no records.
     pub(crate) fn first(&self) -> Option<(i64, Option<i64>)> {
         self.slice.entries.first().map(|entry| (self.slice.interval.from, entry.timestamp))
     }
 
-    /// Whether no record was taken; offsets may have been passed over all the same.
+    /// Returns whether the slice has no records. Its offset may have advanced all the same.
     pub fn is_empty(&self) -> bool {
         self.slice.entries.is_empty()
     }
 
-    /// Whether nothing was taken or passed over.
+    /// Returns whether the slice has no records and its offset has not advanced.
     pub fn is_untouched(&self) -> bool {
         self.slice.interval.is_empty()
     }
 
-    /// Payload bytes held.
+    /// Returns the total size of the keys, values and headers.
     pub fn bytes(&self) -> usize {
         self.slice.arena.len()
     }
 
-    /// The finished slice.
+    /// Returns the finished slice.
     pub fn build(self) -> Slice {
         self.slice
     }
 }
 
-/// What a sink made of a batch before the transaction began: wire bytes, bind arrays, whatever it likes.
+/// The result of [`crate::Sink::encode`]. It holds any value that the sink needs to write the batch, such as
+/// wire bytes or arrays of parameters.
 #[derive(Default)]
 pub struct Encoded {
     value: Option<Box<dyn Any + Send + Sync>>,
@@ -264,7 +271,7 @@ pub struct Encoded {
 pub(crate) type StatementId = (usize, &'static str);
 
 impl Encoded {
-    /// Keeps what `encode` made for `write`.
+    /// Wraps a value that `write` can later get from [`Batch::encoded`].
     pub fn new<T: Any + Send + Sync>(value: T) -> Self {
         Self { value: Some(Box::new(value)), statements: None }
     }
@@ -282,63 +289,68 @@ impl Encoded {
 pub struct Batch {
     parts: Vec<Part>,
     encoded: Encoded,
-    /// The number of the sink that encoded it, and which records are bad to that one.
+    /// The number of the sink instance that encoded the batch, and the bad records that it found.
     pub(crate) encoded_by: Option<(u64, Result<(), Vec<BadRecord>>)>,
-    /// Bad records are being looked for among these.
+    /// Whether the writer is searching this batch for bad records.
     suspected: bool,
 }
 
 impl Batch {
-    /// Gathers parts; they are sorted, since offset rows are locked in that order.
+    /// Creates a batch. The parts are sorted by partition, because offset rows are locked in that order.
     pub fn new(mut parts: Vec<Part>) -> Self {
         parts.sort_by(|a, b| a.topic_partition().cmp(b.topic_partition()));
         Self { parts, encoded: Encoded::default(), encoded_by: None, suspected: false }
     }
 
-    /// The parts, sorted by partition.
+    /// Returns the parts, sorted by partition.
     pub fn parts(&self) -> &[Part] {
         &self.parts
     }
 
-    /// The records that are to be written: partition by partition, in offset order within each. Bad ones and duplicates are not among them.
+    /// Iterates over the records to write, partition by partition and in offset order within each. Bad
+    /// records and duplicates are left out.
     pub fn records(&self) -> impl Iterator<Item = Record<'_>> {
         self.parts.iter().flat_map(Part::records)
     }
 
-    /// Number of records to be written.
+    /// Returns the number of records to write.
     pub fn len(&self) -> usize {
         self.parts.iter().map(Part::len).sum()
     }
 
-    /// Number of records read: those to be written, the bad ones and the duplicates.
+    /// Returns the number of records that were read, including bad records and duplicates.
     pub fn read(&self) -> usize {
         self.parts.iter().map(Part::read).sum()
     }
 
-    /// The bad records, in the order of the records.
+    /// Returns the bad records as dead letters, in the order of the batch.
     pub fn dead_letters(&self) -> Vec<DeadLetter<'_>> {
         let of_part = |part| Part::bad_records(part).map(|(record, bad)| DeadLetter::new(record, bad));
         self.parts.iter().flat_map(of_part).collect()
     }
 
-    /// Whether nothing is to be written.
+    /// Returns whether there are no records to write.
     pub fn is_empty(&self) -> bool {
         self.parts.iter().all(Part::is_empty)
     }
 
-    /// Bytes of keys, values and headers.
+    /// Returns the total size of the keys, values and headers.
     pub fn bytes(&self) -> usize {
         self.parts.iter().map(Part::bytes).sum()
     }
 
-    /// Whether these are records of one partition among which some were refused before. A sink that can find out within its transaction which they are may give
-    /// them as [`crate::SinkError::Bad`], all at once: those that the database refused by themselves, on top of everything before them. Otherwise they are looked
-    /// for by halves, each in a transaction.
+    /// Returns whether the batch has a single partition and some of its records were rejected before.
+    ///
+    /// A sink that can identify those records within its transaction may return all of them at once as
+    /// [`crate::SinkError::Bad`]. Each must be a record that the database rejected on its own, after all
+    /// earlier records had been written. Otherwise the framework bisects the batch, with one transaction per
+    /// half.
     pub fn is_suspected(&self) -> bool {
         self.suspected && self.parts.len() == 1
     }
 
-    /// Says which records are duplicates, in place of what was said before. What was encoded for other records is dropped.
+    /// Replaces the set of records that are left out as duplicates. If the set changes, the encoded form of
+    /// the batch is discarded.
     pub(crate) fn leave_out(&mut self, duplicates: &BTreeMap<TopicPartition, Vec<i64>>) {
         for part in &mut self.parts {
             let offsets = duplicates.get(part.topic_partition()).cloned().unwrap_or_default();
@@ -349,17 +361,18 @@ impl Batch {
         }
     }
 
-    /// Says that some of its records were refused before; for the framework, and for tests of a sink.
+    /// Marks the batch as containing records that were rejected before. This is meant for the framework and
+    /// for tests of a sink.
     pub fn suspect(&mut self) {
         self.suspected = true;
     }
 
-    /// What [`crate::Sink::encode`] made of this batch, when it is of this type.
+    /// Returns the value that [`crate::Sink::encode`] produced for this batch, if it has the type `T`.
     pub fn encoded<T: Any>(&self) -> Option<&T> {
         self.encoded.value.as_ref()?.downcast_ref()
     }
 
-    /// Keeps what the sink encoded.
+    /// Stores the result of [`crate::Sink::encode`] in the batch.
     pub fn set_encoded(&mut self, encoded: Encoded) {
         self.encoded = encoded;
     }

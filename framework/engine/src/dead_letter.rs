@@ -1,6 +1,6 @@
-//! A bad record as it is kept beside the rows: coordinates, bytes, and what is wrong with it.
+//! A bad record as the dead-letter table stores it, with its position, its bytes and its error.
 //!
-//! Must not: reach a log. It bears the record's content; whoever needs a line for people takes the [`BadRecord`], which bears none.
+//! A dead letter holds the record's content, so it must never be logged. Log its [`BadRecord`] instead.
 
 use crate::error::{BadRecord, Reason};
 use crate::record::{Record, TopicPartition};
@@ -22,63 +22,64 @@ impl<'r> DeadLetter<'r> {
         self.record
     }
 
-    /// The partition.
+    /// Returns the topic and partition.
     pub fn topic_partition(&self) -> &'r TopicPartition {
         self.record.topic_partition()
     }
 
-    /// Offset in the partition.
+    /// Returns the record's offset in its partition.
     pub fn offset(&self) -> i64 {
         self.record.offset()
     }
 
-    /// Timestamp of the record in milliseconds since the epoch; any number, since producers may write any.
+    /// Returns the record's timestamp in milliseconds since the Unix epoch. Producers choose it, so it can be
+    /// any number.
     pub fn timestamp(&self) -> Option<i64> {
         self.record.timestamp()
     }
 
-    /// Key bytes.
+    /// Returns the bytes of the key.
     pub fn key(&self) -> Option<&'r [u8]> {
         self.record.key()
     }
 
-    /// Value bytes; none for a tombstone.
+    /// Returns the bytes of the value, or `None` for a tombstone.
     pub fn value(&self) -> Option<&'r [u8]> {
         self.record.value()
     }
 
-    /// Headers as the records of Kafka's format 2 have them: a zigzag varint for their number, then for each the length of its name, the name, the length of
-    /// its value or -1 for none, the value. None without headers.
+    /// Returns the headers in Kafka's record format 2, or `None` if there are none. See
+    /// [`Headers::to_wire`](crate::Headers::to_wire) for the layout.
     pub fn headers(&self) -> Option<Vec<u8>> {
         self.record.headers().to_wire()
     }
 
-    /// Stable code of what is wrong; its kind is [`Reason::class`].
+    /// Returns why the record is bad. [`Reason::class`] gives the category of the reason.
     pub fn reason(&self) -> Reason {
         self.bad.reason
     }
 
-    /// The code that is stored: see [`BadRecord::code`].
+    /// Returns the reason code that is stored. See [`BadRecord::code`].
     pub fn code(&self) -> &'static str {
         self.bad.code()
     }
 
-    /// SQLSTATE when the server refused it.
+    /// Returns the SQLSTATE, if the server rejected the record.
     pub fn sql_state(&self) -> Option<&'r str> {
         self.bad.sql_state.as_deref()
     }
 
-    /// Table concerned.
+    /// Returns the affected table, if known.
     pub fn table(&self) -> Option<&'r str> {
         self.bad.table.as_deref()
     }
 
-    /// Column concerned.
+    /// Returns the affected column, if known.
     pub fn column(&self) -> Option<&'r str> {
         self.bad.column.as_deref()
     }
 
-    /// The same record, where it is larger than a database takes: bad, and not to be kept either.
+    /// Returns an error for this record if it is too large for the database to store as a dead letter.
     pub(crate) fn beyond(&self, room: &LetterRoom) -> Option<BadRecord> {
         let bytes = self.bytes() + self.headers().map_or(0, |headers| headers.len());
         let LetterRoom { bytes: most, limit } = room;
@@ -92,7 +93,7 @@ impl<'r> DeadLetter<'r> {
         })
     }
 
-    /// Bytes of key and value: about what it takes on its way to the database.
+    /// Returns the size of the key and value, which is roughly what is sent to the database.
     pub fn bytes(&self) -> usize {
         self.key().map_or(0, <[u8]>::len) + self.value().map_or(0, <[u8]>::len)
     }

@@ -1,6 +1,6 @@
-//! Errors by what is to be done about them.
+//! Error types, classified by how the framework reacts to them.
 //!
-//! A connector gives the class, the framework acts on it: connectors retry nothing and sleep nowhere.
+//! A connector chooses the class and the framework acts on it. Connectors never retry or sleep.
 
 use std::error::Error;
 use std::fmt;
@@ -9,27 +9,33 @@ use crate::record::TopicPartition;
 
 type Source = Box<dyn Error + Send + Sync>;
 
-/// What the framework does about a failure.
+/// The class of a failure, which decides how the framework reacts to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Class {
-    /// Lost connection, serialization failure, deadlock, server out of resources: the same records again, with back-off, for as long as it lasts.
+    /// A lost connection, a serialization failure, a deadlock or a server that is out of resources. The same
+    /// records are retried with back-off for as long as the problem lasts.
     Transient,
-    /// A read-only or recovering server: the connection is closed, the name resolved again, only a writable session accepted.
+    /// The server is read-only or in recovery. The framework closes the connection, resolves the host name
+    /// again, and accepts only a writable session.
     WrongServer,
-    /// A lock timeout, a dropped table, a revoked grant on one table: the next attempt is split, so that healthy partitions flow on.
+    /// One database object is unusable, for example after a lock timeout, a dropped table or a revoked grant.
+    /// The next attempt is split by partition, so that unaffected partitions continue.
     SickObject,
-    /// A timeout of ours on a live session: rolled back and tried again, with an event that names the statement.
+    /// One of our own timeouts expired on a live session. The transaction is rolled back and retried, and the
+    /// log names the statement.
     Timeout,
-    /// The catalog changed under us: the sink is opened again and the batch tried once more, then it is a sick object.
+    /// A table definition has changed. The sink is opened again and the batch is retried once. A second
+    /// failure is treated as [`Class::SickObject`].
     StaleCatalog,
-    /// Data that the target refuses: isolated to one record, then the policy for bad records.
+    /// The target rejected some data. The framework finds the record that caused it and applies
+    /// `on_bad_record`.
     BadRecord,
-    /// Nothing that waiting would mend: the sink ends, the process goes on.
+    /// Retrying cannot help. The sink ends, but the process keeps running.
     Fatal,
 }
 
 impl Class {
-    /// Label value in metrics and logs.
+    /// Returns the label of this class in metrics and logs.
     pub const fn label(self) -> &'static str {
         match self {
             Self::Transient => "transient",
@@ -43,24 +49,26 @@ impl Class {
     }
 }
 
-/// A failed call, with its class and the first cause; causes that came later are attached.
+/// A failed operation, with its class and its first cause. Errors that followed it are kept in `later`.
 #[derive(Debug)]
 pub struct Failure {
-    /// What is to be done.
+    /// How the framework should react.
     pub class: Class,
-    /// What was tried and what went wrong, for people; never a record's content.
+    /// A readable description of what was tried and what went wrong. It never contains a record's content.
     pub message: String,
-    /// SQLSTATE, or the name of SQLite's result code, when the database gave one. A reset, a TLS or a DNS failure has none.
+    /// The SQLSTATE, or the name of SQLite's result code, if the database returned one. A connection reset, a
+    /// TLS failure or a DNS failure has none.
     pub sql_state: Option<String>,
-    /// For class [`Class::BadRecord`]: what the server refused.
+    /// What the server rejected, if the class is [`Class::BadRecord`].
     pub data: Option<Box<DataError>>,
     /// Whether the session can still be used after a rollback.
     pub session_alive: bool,
-    /// Whether the server or a file refuses us: what would stop a start, and is waited for while the sink runs.
+    /// Whether access to the server or to a file was denied. Such a failure prevents a start, but a running
+    /// sink waits for it to be fixed.
     pub refused: bool,
     /// The underlying error.
     pub source: Option<Source>,
-    /// Errors met while cleaning up after this one.
+    /// The errors that occurred while cleaning up after this one.
     pub later: Vec<String>,
 }
 
@@ -87,7 +95,7 @@ impl Failure {
     #[doc(hidden)]
     pub const SINK_SECTION: &'static str = "sinks.<name>";
 
-    /// A failure without a server's answer.
+    /// Creates a failure that has no SQLSTATE.
     pub fn new(class: Class, message: impl Into<String>) -> Self {
         Self {
             class,
@@ -101,7 +109,7 @@ impl Failure {
         }
     }
 
-    /// A fatal failure: configuration or a broken contract.
+    /// Creates a fatal failure, such as an invalid configuration or a violated contract.
     pub fn fatal(message: impl Into<String>) -> Self {
         Self::new(Class::Fatal, message)
     }
@@ -126,14 +134,15 @@ impl Failure {
         self.has_cause(FailureCause::Configuration) || names_section()
     }
 
-    /// Adds what was being done, in front.
+    /// Prefixes the message with the operation that failed.
     #[must_use]
     pub fn context(mut self, doing: &str) -> Self {
         self.message = format!("{doing}: {}", self.message);
         self
     }
 
-    /// Puts a sink's name where its connector, which does not know it, wrote `[sinks.<name>`.
+    /// Replaces the placeholder `[sinks.<name>` in the message with the sink's name, which a connector does
+    /// not know.
     #[must_use]
     pub fn of_sink(mut self, name: &str) -> Self {
         self.message = self.message.replace(&format!("[{}", Self::SINK_SECTION), &format!("[sinks.{name}"));
@@ -152,7 +161,7 @@ impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.message)?;
         match &self.sql_state {
-            // A database without SQLSTATEs has codes of its own, whose names say whose they are.
+            // The code of a database without SQLSTATEs has a name that already identifies the database.
             Some(code) if code.len() != 5 => write!(f, " ({code})"),
             Some(state) => write!(f, " (SQLSTATE {state})"),
             None => Ok(()),
@@ -166,72 +175,73 @@ impl Error for Failure {
     }
 }
 
-/// What of a record the server refused, as far as it says.
+/// The details that the server gave when it rejected a record's data.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DataError {
-    /// Stable code.
+    /// Why the data was rejected.
     pub reason: Reason,
-    /// Table concerned.
+    /// The affected table, if known.
     pub table: Option<String>,
-    /// Column concerned.
+    /// The affected column, if known.
     pub column: Option<String>,
 }
 
-/// The answer to COMMIT when it is no success.
+/// The outcome of a COMMIT that did not clearly succeed.
 #[derive(Debug)]
 pub enum CommitFailure {
-    /// The server said that it rolled back (class 23, 40001, 40P01, P0001), or SQLite left the transaction open and it was rolled back: a verdict.
+    /// The transaction was definitely rolled back. Either the server said so (SQLSTATE class 23, 40001, 40P01
+    /// or P0001), or SQLite left the transaction open and we rolled it back.
     RolledBack(Failure),
-    /// Everything else: the transaction may or may not be applied; only the stored offset tells.
+    /// The transaction may or may not have committed. Only the stored offset can show which.
     InDoubt(Failure),
 }
 
-/// Why a record is bad: a closed list of stable codes.
+/// Why a record is bad. The list is closed, and each reason has a stable code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Reason {
-    /// The value is no JSON, or not of the expected shape.
+    /// The value is not valid JSON, or does not have the expected shape.
     InvalidJson,
-    /// Text that is no UTF-8.
+    /// Some text is not valid UTF-8.
     InvalidUtf8,
-    /// A record without a value where none is expected.
+    /// The record has no value, and the sink does not accept tombstones.
     Tombstone,
-    /// A field that has no column.
+    /// A field has no matching column.
     UnknownField,
-    /// A value of another type than the column's.
+    /// A value's type does not match the column's type.
     WrongType,
-    /// A string that is no number.
+    /// A string cannot be parsed as a number.
     NotANumber,
-    /// A string that is no time of the expected form.
+    /// A string is not a date or time in the expected format.
     NotATime,
-    /// A number beyond the column's range.
+    /// A number is outside the column's range.
     OutOfRange,
-    /// Digits that the column would cut.
+    /// The column would lose some digits of the value.
     Inexact,
-    /// Text longer than the column.
+    /// Some text is longer than the column allows.
     TooLong,
-    /// U+0000 where the target cannot hold it.
+    /// Some text contains U+0000, which the target cannot store.
     NullCharacter,
-    /// Null in a NOT NULL column.
+    /// The value for a NOT NULL column is null.
     NullInNotNull,
-    /// A field that is not there, for a NOT NULL column that nothing else fills.
+    /// The field for a NOT NULL column is missing, and nothing else fills the column.
     MissingField,
-    /// No value for a key column.
+    /// The value for a key column is missing.
     NoKey,
-    /// Null for a key column.
+    /// The value for a key column is null.
     NullInKey,
-    /// No row with the key of a record that updates.
+    /// The record updates a row that does not exist.
     MissingRow,
-    /// A unique constraint.
+    /// The row violates a unique constraint.
     Unique,
-    /// A foreign key.
+    /// The row violates a foreign key.
     ForeignKey,
-    /// A check constraint.
+    /// The row violates a check constraint.
     Check,
-    /// An error raised by a trigger.
+    /// A trigger raised an error.
     Trigger,
-    /// Another data error of the server.
+    /// The server reported some other data error.
     ServerData,
-    /// The connector's own word.
+    /// The connector rejected the record with [`Record::reject`](crate::Record::reject).
     Rejected,
 }
 
@@ -262,8 +272,9 @@ impl Reason {
         Self::Rejected,
     ];
 
-    /// What kind of fault it is, for dead letters: `decode` (the payload cannot be read), `value` (a field does not fit its column), `constraint` (the
-    /// target's rules) or `mapping` (fields and columns do not meet).
+    /// Returns the category that is stored with a dead letter. It is `decode` if the payload cannot be read,
+    /// `value` if a field does not fit its column, `constraint` if the row breaks a rule of the target, and
+    /// `mapping` if the fields do not match the columns.
     pub const fn class(self) -> &'static str {
         match self {
             Self::InvalidJson | Self::InvalidUtf8 | Self::Tombstone | Self::NoKey | Self::NullInKey => {
@@ -289,7 +300,7 @@ impl Reason {
         }
     }
 
-    /// The code in metrics, logs and dead letters.
+    /// Returns the code that appears in metrics, logs and dead letters.
     pub const fn code(self) -> &'static str {
         match self {
             Self::InvalidJson => "invalid_json",
@@ -318,28 +329,29 @@ impl Reason {
     }
 }
 
-/// One record that cannot become a row.
+/// A record that cannot be written, and the reason why.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct BadRecord {
-    /// Its partition.
+    /// The record's topic and partition.
     pub place: TopicPartition,
-    /// Its offset.
+    /// The record's offset.
     pub offset: i64,
-    /// Stable code.
+    /// Why the record is bad.
     pub reason: Reason,
-    /// For people, without the value.
+    /// A readable explanation. It never quotes the value.
     pub message: String,
-    /// SQLSTATE when the server refused it.
+    /// The SQLSTATE, if the server rejected the record.
     pub sql_state: Option<String>,
-    /// Table concerned.
+    /// The affected table, if known.
     pub table: Option<String>,
-    /// Column concerned.
+    /// The affected column, if known.
     pub column: Option<String>,
 }
 
 impl BadRecord {
-    /// Codes beside those of [`Reason`], which programs match whole and which therefore cannot grow. A record with one of them has the reason beside it, and its
-    /// message begins with the code.
+    /// More specific codes than those of [`Reason`], which cannot grow because programs match it
+    /// exhaustively. A record with one of these codes has the paired reason, and its message begins with the
+    /// code.
     const FINER: [(&'static str, Reason); 4] = [
         (Self::UNKNOWN_RECORD, Reason::UnknownField),
         (Self::NO_ID, Reason::NoKey),
@@ -356,15 +368,15 @@ impl BadRecord {
     /// The code of a record without the event id that `dedupe` names.
     pub const NO_ID: &'static str = "no_id";
 
-    /// The code of a record that no section of the file takes.
+    /// The code of a record that matches no section of the configuration.
     pub const UNKNOWN_RECORD: &'static str = "unknown_record";
 
-    /// Every code that [`BadRecord::code`] gives.
+    /// Iterates over every code that [`BadRecord::code`] can return.
     pub fn codes() -> impl Iterator<Item = &'static str> {
         Reason::ALL.into_iter().map(Reason::code).chain(Self::FINER.map(|(code, _)| code))
     }
 
-    /// The code in metrics, logs and dead letters.
+    /// Returns the code that appears in metrics, logs and dead letters.
     pub fn code(&self) -> &'static str {
         let finer =
             Self::FINER.iter().find(|(code, of)| *of == self.reason && self.message.starts_with(code));
@@ -378,12 +390,13 @@ impl fmt::Display for BadRecord {
     }
 }
 
-/// What a sink reports.
+/// An error that a sink returns.
 #[derive(Debug)]
 pub enum SinkError {
-    /// Records known to be bad, with their coordinates; no search is needed. Never empty.
+    /// These records are known to be bad, so no search is needed. The list is never empty.
     Bad(Vec<BadRecord>),
-    /// Anything else. A failure of class [`Class::BadRecord`] means that some record of the batch is bad, and the framework looks for it.
+    /// Any other failure. The class [`Class::BadRecord`] means that some record of the batch is bad, and the
+    /// framework searches for it.
     Failed(Failure),
 }
 
@@ -444,7 +457,7 @@ mod tests {
         );
         let codes: BTreeSet<&str> = Reason::ALL.map(Reason::code).into();
         assert_eq!(codes.len(), Reason::ALL.len());
-        // The table of dead letters takes no others.
+        // The dead-letter table accepts no other classes.
         let classes: BTreeSet<&str> = Reason::ALL.map(Reason::class).into();
         assert_eq!(classes, BTreeSet::from(["constraint", "decode", "mapping", "value"]));
     }

@@ -1,6 +1,6 @@
-//! One record as a sink sees it: borrowed from its slice, with its coordinates.
+//! A Kafka record as a sink sees it, with its topic, partition and offset.
 //!
-//! Must not: copy payloads, or let a value reach a log line.
+//! This module must not copy payloads or let a record's content reach a log line.
 
 use std::fmt;
 use std::sync::Arc;
@@ -10,10 +10,11 @@ use serde::Deserialize;
 use crate::error::{BadRecord, Reason, SinkError};
 use crate::schemas::Lookups;
 
-/// Bytes of a field's name in a message.
+/// The maximum length, in bytes, of a field name that an error message may quote.
 const FIELD_MAX: usize = 64;
 
-/// A partition of a topic. Ordered by topic, then number: the order in which offset rows are locked everywhere.
+/// A partition of a topic. Partitions sort by topic and then by number, and offset rows are always locked in
+/// that order.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct TopicPartition {
     /// Topic name.
@@ -23,7 +24,7 @@ pub struct TopicPartition {
 }
 
 impl TopicPartition {
-    /// Names a partition.
+    /// Creates a value from a topic name and a partition number.
     pub fn new(topic: impl Into<Arc<str>>, partition: i32) -> Self {
         Self { topic: topic.into(), partition }
     }
@@ -35,7 +36,7 @@ impl fmt::Display for TopicPartition {
     }
 }
 
-/// A record, borrowed from the slice that holds it.
+/// A Kafka record, borrowed from the [`Slice`](crate::Slice) that holds it.
 #[derive(Clone, Copy)]
 pub struct Record<'a> {
     pub(crate) place: &'a TopicPartition,
@@ -48,51 +49,54 @@ pub struct Record<'a> {
 }
 
 impl<'a> Record<'a> {
-    /// Topic name.
+    /// Returns the topic name.
     pub fn topic(&self) -> &'a str {
         &self.place.topic
     }
 
-    /// Topic and partition.
+    /// Returns the topic and partition.
     pub fn topic_partition(&self) -> &'a TopicPartition {
         self.place
     }
 
-    /// Partition number.
+    /// Returns the partition number.
     pub fn partition(&self) -> i32 {
         self.place.partition
     }
 
-    /// Offset in the partition.
+    /// Returns the record's offset in its partition.
     pub fn offset(&self) -> i64 {
         self.offset
     }
 
-    /// Timestamp in milliseconds since the epoch, as the broker or the producer set it; none in logs older than Kafka 0.10.
+    /// Returns the timestamp that the broker or producer set, in milliseconds since the Unix epoch. Records
+    /// written before Kafka 0.10 have none.
     pub fn timestamp(&self) -> Option<i64> {
         self.timestamp
     }
 
-    /// Key bytes.
+    /// Returns the bytes of the key.
     pub fn key(&self) -> Option<&'a [u8]> {
         self.key
     }
 
-    /// Value bytes; none for a tombstone.
+    /// Returns the bytes of the value, or `None` for a tombstone.
     pub fn value(&self) -> Option<&'a [u8]> {
         self.value
     }
 
-    /// Headers in the producer's order.
+    /// Returns the headers, in the order in which the producer wrote them.
     pub fn headers(&self) -> Headers<'a> {
         self.headers
     }
 
-    /// The value read as JSON, borrowing from the record.
+    /// Deserializes the value as JSON, borrowing from the record.
     ///
     /// # Errors
-    /// A bad record with reason `tombstone` when there is no value, `invalid_json` when it does not fit `T`. The message names line and column, and the field
-    /// that is missing, there twice or not known; never a value.
+    ///
+    /// Returns a bad record with the reason `tombstone` if there is no value, or `invalid_json` if the value
+    /// does not deserialize into `T`. The message gives the line and column, and names a missing, duplicate
+    /// or unknown field. It never quotes a value.
     pub fn json<T: Deserialize<'a>>(&self) -> Result<T, SinkError> {
         let Some(value) = self.value else {
             return Err(self.bad(Reason::Tombstone, "a record without a value"));
@@ -105,17 +109,20 @@ impl<'a> Record<'a> {
         })
     }
 
-    /// Calls this record bad by the connector's own word, `return Err(record.reject("why"))`; the policy for bad records decides what becomes of it.
+    /// Returns an error that marks this record as bad, as in `return Err(record.reject("why"))`. The option
+    /// `on_bad_record` decides what happens to the record.
     pub fn reject(&self, reason: impl Into<String>) -> SinkError {
         self.bad(Reason::Rejected, reason)
     }
 
-    /// The same with the code that says what is wrong, `return Err(record.bad(Reason::TooLong, "why"))`; `message` must not quote the value.
+    /// Returns an error that marks this record as bad for a specific reason, as in `return
+    /// Err(record.bad(Reason::TooLong, "why"))`. `message` must not quote the value.
     pub fn bad(&self, reason: Reason, message: impl Into<String>) -> SinkError {
         self.bad_record(reason, message).into()
     }
 
-    /// The same for a sink that gathers all bad records of a batch before it returns them, [`SinkError::Bad`].
+    /// Describes this record as bad. Use this to collect all bad records of a batch and return them together
+    /// as [`SinkError::Bad`].
     pub fn bad_record(&self, reason: Reason, message: impl Into<String>) -> BadRecord {
         BadRecord {
             place: self.place.clone(),
@@ -129,8 +136,9 @@ impl<'a> Record<'a> {
     }
 }
 
-/// The field that serde names. Of its messages only those that open with a name: the others quote values ("invalid type: string \"..\"", "unknown variant"), and a
-/// type's own may say anything. What is no plain name is left out as well.
+/// Extracts the problem and the field name from a serde error. Only messages that begin with a field name are
+/// used, because the others quote values ("invalid type", "unknown variant") and a custom message may contain
+/// anything. A name that is long or has unusual characters is left out too.
 fn field(error: &serde_json::Error) -> Option<String> {
     let words = error.to_string();
     ["missing field", "duplicate field", "unknown field"].into_iter().find_map(|what| {
@@ -151,13 +159,13 @@ fn category(error: &serde_json::Error) -> &'static str {
 }
 
 impl fmt::Debug for Record<'_> {
-    /// Coordinates only: the content of a record never reaches a log.
+    /// Prints only the partition and offset, because a record's content must never reach a log.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Record({}@{})", self.place, self.offset)
     }
 }
 
-/// Headers of a record: name and value, in order; names may repeat.
+/// The headers of a record, as ordered pairs of name and value. A name may occur more than once.
 #[derive(Clone, Copy)]
 pub struct Headers<'a> {
     pub(crate) arena: &'a [u8],
@@ -165,7 +173,7 @@ pub struct Headers<'a> {
 }
 
 impl<'a> Headers<'a> {
-    /// All headers in order. A name that is no UTF-8 comes with replacement characters.
+    /// Iterates over the headers in order. Invalid UTF-8 in a name is replaced with U+FFFD.
     pub fn iter(&self) -> impl Iterator<Item = (std::borrow::Cow<'a, str>, Option<&'a [u8]>)> + 'a {
         let Self { arena, spans } = *self;
         spans.iter().map(move |span| {
@@ -173,8 +181,9 @@ impl<'a> Headers<'a> {
         })
     }
 
-    /// As the records of Kafka's format 2 have them: a zigzag varint for their number, then for each the length of its name, the name, the length of its
-    /// value or -1 for none, the value. None without headers.
+    /// Serializes the headers as in Kafka's record format 2, or returns `None` if there are none. The output
+    /// begins with the number of headers. Each header then has the length of its name, the name, the length
+    /// of its value (-1 for null) and the value. All numbers are zigzag varints.
     pub fn to_wire(&self) -> Option<Vec<u8>> {
         if self.spans.is_empty() {
             return None;
@@ -196,18 +205,18 @@ impl<'a> Headers<'a> {
         Some(wire)
     }
 
-    /// All headers in order, with their names as they came.
+    /// Iterates over the headers in order, with each name as raw bytes.
     pub fn bytes(&self) -> impl Iterator<Item = (&'a [u8], Option<&'a [u8]>)> + use<'a> {
         let Self { arena, spans } = *self;
         spans.iter().map(move |span| (span.name.of(arena), span.value.map(|value| value.of(arena))))
     }
 
-    /// The last value of a header.
+    /// Returns the value of the last header with this name, or `None` if it is absent or null.
     pub fn last(&self, name: &str) -> Option<&'a [u8]> {
         self.find(name).flatten()
     }
 
-    /// The last header of this name: its value, which may be none.
+    /// Returns the value of the last header with this name. `Some(None)` means that the value is null.
     pub fn find(&self, name: &str) -> Option<Option<&'a [u8]>> {
         let Self { arena, spans } = *self;
         let found = spans.iter().rev().find(|span| span.name.of(arena) == name.as_bytes());
@@ -215,7 +224,7 @@ impl<'a> Headers<'a> {
     }
 }
 
-/// Seven bits a byte, the lowest first, the sign in the lowest bit.
+/// Appends a zigzag varint: seven bits per byte, least significant first, with the sign in the lowest bit.
 fn varint(wire: &mut Vec<u8>, number: i64) {
     let mut rest = (number << 1 ^ number >> 63) as u64;
     while rest >= 0x80 {

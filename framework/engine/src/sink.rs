@@ -1,4 +1,4 @@
-//! What a connector author writes: rows into the open transaction.
+//! The [`Sink`] trait, which a connector implements to write rows into the open transaction.
 
 use async_trait::async_trait;
 use serde::de::DeserializeOwned;
@@ -11,54 +11,68 @@ use crate::record::Record;
 use crate::store::Store;
 use crate::tables::{Foreseen, Managed};
 
-/// Whose statements run in a sink's transactions, beside the framework's own: how closely a store has to watch over them.
+/// The kind of SQL statements that a sink runs in its transactions. It decides how strictly the store must
+/// protect a transaction from them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Statements {
-    /// Statements of a fixed, known form: none ends the transaction, none is run whose error is passed over. Said by the bundled sinks of tables.
+    /// Statements of a fixed, known form. None of them ends the transaction, and the sink never ignores an
+    /// error. The bundled table sinks use this.
     Known,
-    /// Whatever an author wrote or calls: a procedure may COMMIT, a swallowed deadlock may have ended the transaction. A store that can refuse this beforehand
-    /// does so, where a guard before COMMIT would find it only afterwards.
+    /// Arbitrary statements. A procedure may run COMMIT, and an ignored deadlock may have ended the
+    /// transaction. A store prevents this if it can, because the check before COMMIT detects it only
+    /// afterwards.
     Foreign,
 }
 
 /// Writes the rows of a batch into the transaction that also moves the stored offsets.
 ///
-/// The contract, in the order in which things happen on a writer's connection:
-/// 1. [`open`](Sink::open) on every new connection, and again when the catalog seems to have changed: each writer has its own instance.
-/// 2. [`encode`](Sink::encode) before the transaction begins, on the writer's own thread while the previous batch commits.
-/// 3. [`write`](Sink::write) between the advance of the offsets and the guard before COMMIT.
+/// The framework calls these methods on a writer's connection, in this order:
+/// 1. [`open`](Sink::open) runs on every new connection, and again when the table definitions seem to have
+///    changed. Each writer has its own instance of the sink.
+/// 2. [`encode`](Sink::encode) runs before the transaction begins, on the writer's thread, while the previous
+///    batch commits.
+/// 3. [`write`](Sink::write) runs after the offsets have been advanced and before the store's final check and
+///    COMMIT.
 ///
-/// `encode` and `write` may be called again with the same batch, or with a part of it, in a fresh transaction: they are functions of the batch and the
-/// transaction, and keep no state elsewhere. A sink never commits, rolls back, retries, sleeps, spawns or emits metrics; offset, COMMIT, retry and
-/// settling are the framework's.
+/// `encode` and `write` may be called again with the same batch, or with a part of it, in a new transaction.
+/// They must therefore depend only on the batch and the transaction, and keep no state elsewhere. A sink
+/// never commits, rolls back, retries, sleeps, spawns tasks or emits metrics. The framework stores the
+/// offsets, commits, retries and resolves commits whose outcome is unknown.
 ///
 /// # Errors
-/// By class, see [`crate::Class`]. A record that is known to be bad is reported with its coordinates ([`SinkError::Bad`]); for a data error of the
-/// server whose record is unknown, a failure of class `BadRecord` makes the framework search by prefix.
+///
+/// The [`crate::Class`] of a failure decides what the framework does. Report a record that is known to be bad
+/// as [`SinkError::Bad`], with its partition and offset. If the server reports a data error without naming
+/// the record, return a failure of class `BadRecord`, and the framework bisects the batch to find it.
 #[async_trait]
 pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
-    /// The `kind` in `[sinks.<name>.target]`.
+    /// The value of `kind` in `[sinks.<name>.target]` that selects this sink.
     const KIND: &'static str;
 
-    /// Whose statements [`open`](Sink::open) and [`write`](Sink::write) run. Only a sink whose statements are all of a known form, and whose every error it
-    /// returns, may say [`Statements::Known`].
+    /// The kind of statements that [`open`](Sink::open) and [`write`](Sink::write) run. Use
+    /// [`Statements::Known`] only if all statements have a known form and the sink returns every error.
     const STATEMENTS: Statements = Statements::Foreign;
 
-    /// Keys of `[sinks.<name>.target]` beside the connection's; unknown ones are refused with the nearest known. A sink that also takes
-    /// `[sinks.<name>.table]` and `[sinks.<name>.tables."topic"]` names these keys `table` and `tables`.
+    /// The options in `[sinks.<name>.target]` other than those of the connection. An unknown option is
+    /// rejected, and the error suggests the most similar one. A sink that also accepts `[sinks.<name>.table]`
+    /// and `[sinks.<name>.tables."topic"]` declares them as the fields `table` and `tables`.
     type Config: DeserializeOwned + Send;
 
-    /// Looks at the target within `tx`, which is rolled back afterwards: a missing table stops the start, by name. `topics` are those that the sink reads.
+    /// Creates the sink and inspects its target in `tx`, which is rolled back afterwards. `topics` are the
+    /// topics that the sink reads. A missing table should fail here, with an error that names it.
     ///
     /// # Errors
-    /// `Fatal` for what a person must mend (missing table, column, grant), transient classes for what waiting mends.
+    ///
+    /// Returns `Fatal` for a problem that an operator must fix, such as a missing table, column or grant.
+    /// Returns a transient class for a problem that goes away by itself.
     async fn open(config: Self::Config, topics: &[String], tx: &mut S::Tx) -> Result<Self, SinkError>;
 
-    /// Opens this sink's successor on its session, for its topics and new ones. A sink that keeps what it knows of the old ones starts hundreds of
-    /// topics in linear time.
+    /// Creates a replacement for this sink on the same session, for its current topics and some new ones. A
+    /// sink that reuses what it knows about its current topics can start hundreds of topics in linear time.
     ///
     /// # Errors
-    /// As [`open`](Sink::open), which is then tried on a new connection.
+    ///
+    /// Fails like [`open`](Sink::open). After a failure the framework calls `open` on a new connection.
     async fn open_more(
         &self,
         config: Self::Config,
@@ -68,94 +82,111 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
         Self::open(config, topics, tx).await
     }
 
-    /// Whose statements [`write`](Sink::write) runs, for a sink in which that depends on its configuration.
+    /// Returns the kind of statements that [`write`](Sink::write) runs. Override this if the kind depends on
+    /// the configuration.
     fn statements(&self) -> Statements {
         Self::STATEMENTS
     }
 
-    /// The target that a topic's rows go to, as people write it; part of the sink's identity beside its name.
+    /// Returns the readable name of the target that receives a topic's rows, such as a table name. Together
+    /// with the sink's name, it identifies the sink.
     fn target(&self, topic: &str) -> String;
 
-    /// Whether the target of a topic holds rows before anything of it was written here, so that a first claim would write them twice. Not asked when the
-    /// file says `into_rows = "accept"`. The default suits sinks that write the same record twice without harm.
+    /// Returns whether a topic's target already has rows before this sink has written any. Reading the topic
+    /// from the start could then duplicate them. This is not called if the configuration has
+    /// `into_rows = "accept"`. The default suits sinks for which writing a record twice is harmless.
     ///
     /// # Errors
-    /// The database's, by class: `Fatal` for a missing grant.
+    ///
+    /// Returns the classified database error, for example `Fatal` for a missing grant.
     async fn holds_rows(&self, tx: &mut S::Tx, topic: &str) -> Result<bool, SinkError> {
         let _ = (tx, topic);
         Ok(false)
     }
 
-    /// By which columns the rows of a topic tell the records that they come from, so that a person can be told how to list them; none where they do not.
+    /// Returns the columns that identify the source record of each row, or `None` if a topic's rows have no
+    /// such columns. Messages use them to show an operator how to list those rows.
     fn origin(&self, topic: &str) -> Option<Origin> {
         let _ = topic;
         None
     }
 
-    /// What a record would become, for people who look before they run; none for one that is skipped. Nothing is written.
+    /// Returns the row that a record would become, or `None` if the record would be skipped. Nothing is
+    /// written.
     ///
     /// # Errors
-    /// Why the record is bad; `Fatal` where a sink cannot say.
+    ///
+    /// Returns the reason why the record is bad, or `Fatal` if the sink does not support previews.
     fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError> {
         let _ = record;
         let message = format!("the connector {:?} does not support previewing records", Self::KIND);
         Err(crate::Failure::fatal(message).into())
     }
 
-    /// The same for a sink that makes several rows of a record: each with its target. A delete without a key is one of all rows.
+    /// Returns all rows that a record would become, each with the name of its target. A delete without a key
+    /// stands for deleting all rows.
     ///
     /// # Errors
-    /// As [`preview`](Sink::preview).
+    ///
+    /// Fails like [`preview`](Sink::preview).
     fn previews(&self, record: &Record<'_>) -> Result<Vec<(String, Preview)>, SinkError> {
         Ok(self.preview(record)?.map(|preview| (self.target(record.topic()), preview)).into_iter().collect())
     }
 
-    /// For each of a record's [`Sink::previews`] the columns whose values are added to what the row has.
+    /// Returns, for each row of [`Sink::previews`], the columns whose values are added to the stored values
+    /// instead of replacing them.
     fn sums(&self, record: &Record<'_>) -> Vec<Vec<String>> {
         let _ = record;
         Vec::new()
     }
 
-    /// Which of these top-level fields of values the mapping of a topic knows, and how its records are written, for people who look before they run; none where
-    /// a sink cannot say.
+    /// Reports which of these top-level fields a topic's mapping uses, and how the topic's records are
+    /// written. Returns `None` if the sink cannot tell. The result is shown to users before they run the
+    /// sink.
     fn outlook(&self, topic: &str, fields: &[&str]) -> Option<Outlook> {
         let _ = (topic, fields);
         None
     }
 
-    /// What some records of a topic have of the places that the file names, and what of them goes nowhere; none where a sink has no such places. Asked before
-    /// records are read, and now and then while they are.
+    /// Compares sample records of a topic with the field paths in the configuration, and reports missing and
+    /// unmapped fields. Returns `None` if the sink has no field paths. This is called before reading begins,
+    /// and periodically while the sink runs.
     fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
         let _ = (topic, records);
         None
     }
 
-    /// Which rows a record overwrites or deletes. Asked before a dead letter is replayed: of the letter, and of the records behind it in its partition.
+    /// Returns the rows that a record overwrites or deletes. Before a dead letter is replayed, this is called
+    /// for the dead letter and for the later records of its partition.
     fn touches(&self, record: &Record<'_>) -> Touches {
         let _ = record;
         Touches::Unknown
     }
 
-    /// The tables of a topic that it makes or extends. Where there are any and [`encode`](Sink::encode) fails, the framework asks
-    /// [`foresee`](Sink::foresee), has the store run the statements, and opens the sink again.
+    /// Returns the tables that the sink creates or extends for a topic. If there are any and
+    /// [`encode`](Sink::encode) fails, the framework calls [`foresee`](Sink::foresee), lets the store run the
+    /// resulting statements, and opens the sink again.
     fn managed(&self, topic: &str) -> Vec<Managed> {
         let _ = topic;
         Vec::new()
     }
 
-    /// What must be done to these tables before the records can be written; none where nothing must.
+    /// Returns the changes that the managed tables need before these records can be written, or `None` if
+    /// they need none.
     ///
     /// # Errors
-    /// `SickObject` where a person has to do it.
+    ///
+    /// Returns `SickObject` if an operator has to make the change.
     fn foresee(&self, records: &[Record<'_>]) -> Result<Option<Foreseen<Self>>, crate::Failure> {
         let _ = records;
         Ok(None)
     }
 
-    /// Turns the batch into whatever `write` needs, without the database.
+    /// Converts the batch into whatever `write` needs, without using the database.
     ///
     /// # Errors
-    /// Bad records, all that the batch holds.
+    ///
+    /// Returns all bad records of the batch at once.
     fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
         let _ = batch;
         Ok(Encoded::default())
@@ -164,6 +195,7 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     /// Writes the rows. The offsets have been advanced in the same transaction.
     ///
     /// # Errors
-    /// See the trait. After any error the transaction is rolled back.
+    ///
+    /// See the documentation of the trait. After any error the transaction is rolled back.
     async fn write(&self, tx: &mut S::Tx, batch: &Batch) -> Result<Written, SinkError>;
 }

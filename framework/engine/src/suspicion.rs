@@ -24,7 +24,7 @@ pub enum Suspicion {
 
 struct Mark {
     suspicion: Suspicion,
-    /// Tells one error from another.
+    /// The error code, which distinguishes one error from another.
     code: String,
     /// The part of the message that may quote a value, and the text that replaces it.
     redaction: Option<(String, String)>,

@@ -1,26 +1,28 @@
-//! What a sink reads: topics by name, and patterns for those that are there now or come later.
+//! The topics that a sink reads, given as names or as patterns that also match future topics.
 //!
-//! Invariants: a pattern begins with `^`, which no topic's name can hold, so that one list says both; it is expanded here, by us, and never by librdkafka or the
-//! brokers, whose regex languages differ from each other: what the group is subscribed to is always a list of names that we know. Internal topics, those
-//! whose name begins with `__`, never match.
+//! A pattern begins with `^`, which a topic name cannot contain, so one list can hold both. Internal topics,
+//! whose names begin with `__`, never match a pattern.
+//!
+//! Invariant: patterns are expanded here and never by librdkafka or the brokers, whose regex dialects differ.
+//! The consumer therefore always subscribes to a list of names that we know.
 
 use std::sync::Arc;
 
 use regex::Regex;
 
-/// Longest name of a topic, and of a pattern, which is recorded beside the topics.
+/// The maximum length of a topic name. It also applies to patterns, which are stored with the topics.
 const NAME_MAX: usize = 249;
-/// Brokers keep their own topics under such names: `__consumer_offsets`, `__transaction_state`.
+/// The prefix of Kafka's internal topics, such as `__consumer_offsets` and `__transaction_state`.
 const INTERNAL: &str = "__";
 
-/// The topics of a sink, read from the list in `topics`.
+/// The topic names and patterns in a sink's `topics` option.
 #[derive(Clone, Debug, Default)]
 pub struct Topics {
     names: Vec<Arc<str>>,
     patterns: Vec<Pattern>,
 }
 
-/// Topics by a regex, as it stands in the list: `^shop\.invoice-.*`.
+/// A regex that selects topics, such as `^shop\.invoice-.*`.
 #[derive(Clone, Debug)]
 pub struct Pattern {
     text: Arc<str>,
@@ -28,12 +30,13 @@ pub struct Pattern {
 }
 
 impl Pattern {
-    /// As it stands in the list.
+    /// Returns the pattern as it is written in the configuration.
     pub fn text(&self) -> &Arc<str> {
         &self.text
     }
 
-    /// Whether a topic of this name belongs to it. The regex is anchored at its begin by its `^`; `$` anchors its end.
+    /// Returns whether the pattern matches a topic. The leading `^` anchors the start of the name. The end is
+    /// anchored only if the pattern has a `$`.
     pub fn matches(&self, topic: &str) -> bool {
         !topic.starts_with(INTERNAL) && self.regex.is_match(topic)
     }
@@ -51,10 +54,11 @@ impl Pattern {
 }
 
 impl Topics {
-    /// Reads a list of names and patterns.
+    /// Parses a list of names and patterns.
     ///
     /// # Errors
-    /// The first element that is neither, and why.
+    ///
+    /// Returns an explanation for the first element that is invalid or repeated.
     pub fn parse<T: AsRef<str>>(listed: impl IntoIterator<Item = T>) -> Result<Self, String> {
         let mut topics = Self::default();
         for text in listed {
@@ -79,32 +83,32 @@ impl Topics {
         Ok(())
     }
 
-    /// The topics that are named, in the order of the list.
+    /// Returns the topics that are listed by name, in their original order.
     pub fn names(&self) -> &[Arc<str>] {
         &self.names
     }
 
-    /// The patterns, in the order of the list.
+    /// Returns the patterns, in their original order.
     pub fn patterns(&self) -> &[Pattern] {
         &self.patterns
     }
 
-    /// Whether the list is empty.
+    /// Returns whether there are no names and no patterns.
     pub fn is_empty(&self) -> bool {
         self.names.is_empty() && self.patterns.is_empty()
     }
 
-    /// Whether this topic stands in the list by its name.
+    /// Returns whether this topic is listed by name.
     pub fn is_named(&self, topic: &str) -> bool {
         self.names.iter().any(|name| &**name == topic)
     }
 
-    /// The first pattern that a topic belongs to.
+    /// Returns the first pattern that matches a topic.
     pub fn pattern_of(&self, topic: &str) -> Option<&Pattern> {
         self.patterns.iter().find(|pattern| pattern.matches(topic))
     }
 
-    /// Whether the sink reads this topic, by name or by a pattern.
+    /// Returns whether the sink reads this topic, either by name or through a pattern.
     pub fn select(&self, topic: &str) -> bool {
         self.is_named(topic) || self.pattern_of(topic).is_some()
     }
@@ -116,7 +120,7 @@ fn regex(text: &str) -> Result<Regex, String> {
         return Err(format!("a pattern can have at most {NAME_MAX} characters, but this one has {length}"));
     }
     Regex::new(text).map_err(|error| {
-        // The crate draws the place over several lines; the last one says what is wrong.
+        // The regex crate's message has several lines, and only the last one says what is wrong.
         let words = error.to_string();
         let reason = words.lines().last().unwrap_or_default().trim_start_matches("error: ").to_owned();
         format!("{text:?} is not a valid regex: {reason}")

@@ -1,7 +1,8 @@
-//! A run of a slice's records, and which of them were found bad.
+//! A range of a slice's records, and the bad records among them.
 //!
-//! Invariant: a bad record is passed over with its part and never seen by a sink; wherever a part is cut, each bad record goes with the piece that passes
-//! over its offset. Being bad is part of what a part is: two parts that differ in it are not equal, so that nothing encoded for one is written for the other.
+//! Invariant: the offset of a bad record is committed with its part, but a sink never sees the record. When a
+//! part is split, each bad record goes to the piece that covers its offset. Two parts with different bad
+//! records are not equal, so data encoded for one is never written for the other.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map;
@@ -15,52 +16,53 @@ use crate::position::{Interval, after};
 use crate::record::{Record, TopicPartition};
 use crate::schemas::Lookups;
 
-/// A run of a slice's records, by index, and the interval that it passes over. The whole slice, unless a bad record is being looked for.
+/// A range of a slice's records, and the interval of offsets that it covers. A part is the whole slice unless
+/// the writer has split it, for example to find a bad record.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Part {
     slice: Arc<Slice>,
     first: usize,
     last: usize,
     interval: Interval,
-    /// The records of this run that were found bad, by offset.
+    /// The bad records of this part, by offset.
     bad: Arc<BTreeMap<i64, BadRecord>>,
-    /// Offsets of its other records that one transaction leaves out as duplicates, in order.
+    /// The sorted offsets of the other records that the current transaction leaves out as duplicates.
     pub(super) duplicates: Vec<i64>,
 }
 
 impl Part {
-    /// All of a slice.
+    /// Creates a part that covers a whole slice.
     pub fn whole(slice: Arc<Slice>) -> Self {
         let (last, interval) = (slice.len(), slice.interval());
         Self { slice, first: 0, last, interval, bad: Arc::default(), duplicates: Vec::new() }
     }
 
-    /// The partition.
+    /// Returns the topic and partition.
     pub fn topic_partition(&self) -> &TopicPartition {
         self.slice.topic_partition()
     }
 
-    /// The offsets passed over.
+    /// Returns the interval of offsets that the part covers.
     pub fn interval(&self) -> Interval {
         self.interval
     }
 
-    /// Number of records to be written: those that are neither bad nor duplicates.
+    /// Returns the number of records to write, which excludes bad records and duplicates.
     pub fn len(&self) -> usize {
         self.read() - self.bad.len() - self.duplicates.len()
     }
 
-    /// Whether nothing is to be written.
+    /// Returns whether there are no records to write.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Number of records passed over: those to be written, the bad ones and the duplicates.
+    /// Returns the number of records that were read, including bad records and duplicates.
     pub fn read(&self) -> usize {
         self.last - self.first
     }
 
-    /// Bytes of keys, values and headers, of all records passed over.
+    /// Returns the total size of the keys, values and headers, including those of bad records and duplicates.
     pub fn bytes(&self) -> usize {
         if self.read() == self.slice.len() {
             return self.slice.arena.len();
@@ -78,7 +80,7 @@ impl Part {
         headers + entries.iter().map(|entry| length(entry.key) + length(entry.value)).sum::<usize>()
     }
 
-    /// What is stored beside the offset once this part is committed.
+    /// Returns the leader epoch and timestamp that are stored with the offset when this part commits.
     pub fn end(&self) -> SliceEnd {
         if self.interval.to == self.slice.interval.to {
             return self.slice.end;
@@ -92,7 +94,7 @@ impl Part {
         }
     }
 
-    /// The records to be written, in offset order.
+    /// Iterates over the records to write, in offset order.
     pub fn records(&self) -> Records<'_> {
         Records {
             slice: &self.slice,
@@ -103,7 +105,7 @@ impl Part {
         }
     }
 
-    /// The bad records, with what is wrong with each, in offset order.
+    /// Iterates over the bad records and their errors, in offset order.
     pub fn bad_records(&self) -> impl Iterator<Item = (Record<'_>, &BadRecord)> {
         self.bad.iter().filter_map(|(offset, bad)| {
             let index = self.slice.index_of(*offset)?;
@@ -111,42 +113,44 @@ impl Part {
         })
     }
 
-    /// The bad records with the place of each among all that are passed over, from 0.
+    /// Iterates over the bad records, each with its zero-based index among all records of the part.
     pub(crate) fn bad_places(&self) -> impl Iterator<Item = (usize, &BadRecord)> {
         self.bad
             .iter()
             .filter_map(|(offset, bad)| Some((self.slice.index_of(*offset)?.checked_sub(self.first)?, bad)))
     }
 
-    /// Number of bad records.
+    /// Returns the number of bad records.
     pub fn bad(&self) -> usize {
         self.bad.len()
     }
 
-    /// Number of records left out by `dedupe`.
+    /// Returns the number of records that `dedupe` leaves out.
     pub(crate) fn duplicates(&self) -> usize {
         self.duplicates.len()
     }
 
-    /// Timestamp of the first record, whether it is bad or not; none without a record.
+    /// Returns the timestamp of the first record, even if that record is bad. Returns `None` if the part has
+    /// no records.
     pub(crate) fn first_timestamp(&self) -> Option<Option<i64>> {
         self.entries().first().map(|entry| entry.timestamp)
     }
 
-    /// Whether the record at `offset` is one of those to be written.
+    /// Returns whether the record at `offset` is one of the records to write.
     pub(crate) fn holds(&self, offset: i64) -> bool {
         self.index_of(offset).is_some()
             && !self.bad.contains_key(&offset)
             && self.duplicates.binary_search(&offset).is_err()
     }
 
-    /// The leader epoch under which the record at `offset` was written, if it is in this run.
+    /// Returns the leader epoch of the record at `offset`, if the record is in this part.
     pub(crate) fn leader_epoch(&self, offset: i64) -> Option<i32> {
         self.slice.entries.get(self.index_of(offset)?)?.leader_epoch
     }
 
-    /// Sets a record aside as bad; answers whether it was one of those to be written. The framework does so by the policy for bad records; a store's or a
-    /// sink's own tests may.
+    /// Marks a record as bad, so that it is not written. Returns `false` if it was not among the records to
+    /// write. The framework calls this according to `on_bad_record`, and tests of a store or sink may call it
+    /// too.
     #[must_use]
     pub fn set_aside(&mut self, bad: BadRecord) -> bool {
         let is_news = bad.place == *self.topic_partition() && self.holds(bad.offset);
@@ -157,8 +161,10 @@ impl Part {
     }
 
     #[doc(hidden)]
-    /// Two pieces of a part of two records or more; the left one ends right behind its last record. Halves of what is to be written as long as that is
-    /// several records, then the last such record by itself: whatever stands alone in the end was tried without any other.
+    /// Splits a part of two or more records. The left piece ends directly after its last record.
+    ///
+    /// While there are several records to write, each piece gets half of them. The last such record is then
+    /// separated from the bad ones, so that it is finally tried without any other record.
     pub fn halves(&self) -> Option<(Self, Self)> {
         if self.read() < 2 {
             return None;
@@ -167,7 +173,7 @@ impl Part {
             0 => self.first + self.read() / 2,
             1 => {
                 let only = self.index_of(self.records().next()?.offset())?;
-                // What stands before it goes first; else it goes itself.
+                // Split off the records before it, or, if there are none, the record itself.
                 if only > self.first { only } else { only + 1 }
             }
             more => self.index_of(self.records().nth(more / 2)?.offset())?,
@@ -176,7 +182,7 @@ impl Part {
         Some(self.cut(middle, boundary))
     }
 
-    /// Everything before the record at `offset`, as progress up to exactly that offset, and the rest.
+    /// Splits the part before the record at `offset`. The left piece ends at exactly that offset.
     pub(crate) fn before(&self, offset: i64) -> Option<(Self, Self)> {
         Some(self.cut(self.index_of(offset)?, offset))
     }
@@ -204,7 +210,7 @@ impl Part {
         self.slice.entries.get(self.first..self.last).unwrap_or_default()
     }
 
-    /// Index in the slice of the record at `offset`, if it is in this run.
+    /// Returns the index in the slice of the record at `offset`, if the record is in this part.
     fn index_of(&self, offset: i64) -> Option<usize> {
         self.slice.index_of(offset).filter(|index| (self.first..self.last).contains(index))
     }
@@ -239,7 +245,7 @@ impl fmt::Debug for Part {
     }
 }
 
-/// The records of a part that are to be written, in offset order.
+/// An iterator over the records of a part that are to be written, in offset order.
 #[derive(Clone)]
 pub struct Records<'p> {
     slice: &'p Slice,
@@ -290,7 +296,7 @@ mod tests {
         }
     }
 
-    /// Records at even offsets below 20, with these set aside.
+    /// Builds a part with records at the even offsets below 20, and marks those in `aside` as bad.
     fn part(aside: &[i64]) -> Part {
         let mut builder = SliceBuilder::new(TopicPartition::new("t", 0), 0);
         (0..20).step_by(2).for_each(|offset| builder.push(offset, Some(offset), None, None, Some(b"v"), []));
@@ -353,7 +359,7 @@ mod tests {
         assert!(whole.before(9).is_none());
     }
 
-    /// Cuts until nothing can be cut; every piece smaller than what it was cut from.
+    /// Splits a part as far as possible, and checks that every piece is smaller than its parent.
     fn pieces(part: &Part) -> Vec<Part> {
         let Some((left, right)) = part.halves() else { return vec![part.clone()] };
         assert!(left.read() > 0 && right.read() > 0, "{part:?}");

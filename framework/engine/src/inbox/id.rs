@@ -1,6 +1,7 @@
-//! Where a record has its event id, and the 16 bytes that stand for it.
+//! Reads the event id of a record and hashes it to 16 bytes.
 //!
-//! Must not: change what is hashed, since stored ids would no longer be met; or quote an id.
+//! The input of the hash must never change, because new ids would no longer match the stored ones. No message
+//! may quote an id.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -20,26 +21,31 @@ use crate::schemas::Framed;
 
 const MISSING: &str = "is missing or empty";
 
-/// `dedupe` and `dedupe_for` of a sink.
+/// A sink's `dedupe` and `dedupe_for` options: where a record has its event id, and how long ids are
+/// remembered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Dedupe {
-    /// The parts of the id; at least one.
+    /// The paths of the parts of the id. There is at least one.
     paths: Vec<Path>,
     pub(crate) window: Duration,
 }
 
 impl Dedupe {
-    /// By the id at `header:NAME`, `key`, `key.FIELD` or `value.FIELD`, for 7 days.
+    /// Deduplicates by the id at `header:NAME`, `key`, `key.FIELD` or `value.FIELD`, and remembers ids for 7
+    /// days.
     ///
     /// # Errors
-    /// No such place, for people.
+    ///
+    /// Returns a readable message if `place` is not a valid path.
     pub fn by(place: &str) -> Result<Self, String> {
         Self::by_all([place])
     }
 
-    /// By an id that consists of several parts. Each part is a path as for [`Dedupe::by`], or `topic`.
+    /// Deduplicates by an id that consists of several parts. Each part is a path as for [`Dedupe::by`], or
+    /// `topic`.
     ///
     /// # Errors
+    ///
     /// A path is invalid or repeated, or the list has no part other than `topic`.
     pub fn by_all<T: AsRef<str>>(places: impl IntoIterator<Item = T>) -> Result<Self, String> {
         let mut paths = Vec::new();
@@ -61,31 +67,34 @@ impl Dedupe {
         self.paths.iter().map(Path::to_string).collect()
     }
 
-    /// The same for copies that reach Kafka at most so long after the first.
+    /// Sets the window. A duplicate is detected if it reaches Kafka at most this long after the original.
     #[must_use]
     pub fn within(self, window: Duration) -> Self {
         Self { window, ..self }
     }
 
-    /// Why a record is bad for lack of an id, if it is.
+    /// Returns an error for a record that has no usable event id.
     pub fn refuses(&self, record: &Record<'_>) -> Option<BadRecord> {
         self.id("", record).err().map(|bad| *bad)
     }
 
-    /// How many of these records have the id of an earlier one and another value: a sign that the place holds no id of events.
+    /// Counts the records that have the same id as an earlier one but a different value. Such records suggest
+    /// that the configured path does not hold an event id.
     pub fn unlike_copies(&self, records: &[Record<'_>]) -> usize {
         let mut first = BTreeMap::new();
         let values = records.iter().filter_map(|record| Some((self.id("", record).ok()?, record.value())));
         values.filter(|(id, value)| first.entry(*id).or_insert(*value) != value).count()
     }
 
-    /// SHA-256, since whoever could make two ids collide could suppress another's event.
+    /// Hashes the record's event id. It uses SHA-256, because anyone who could make two ids collide could
+    /// suppress somebody else's event.
     pub(super) fn id(&self, group: &str, record: &Record<'_>) -> Result<Uuid, Box<BadRecord>> {
         let is_composite = self.paths.len() > 1;
         let mut hash = Sha256::new();
         hash.update(&(group.len() as u64).to_be_bytes());
         hash.update(group.as_bytes());
-        // A tombstone has the key, and often the headers, of what it deletes; it is no copy of that.
+        // A tombstone has the key, and often the headers, of the record that it deletes, but it is not a
+        // duplicate of that record.
         hash.update(&[u8::from(record.value().is_none()) | (u8::from(is_composite) << 1)]);
         for path in &self.paths {
             let part = read(path, record).map_err(|flaw| {
@@ -144,7 +153,8 @@ impl fmt::Display for Dedupe {
     }
 }
 
-/// Without the id of a JSON Schema. Only sinks read the other languages.
+/// Returns the JSON of a key or value, without the schema id that may precede it. Avro and Protobuf are
+/// rejected, because only sinks can decode them.
 fn json<'r>(bytes: &'r [u8], framed: Result<Option<Framed<'r>>, String>) -> Result<&'r [u8], &'static str> {
     match framed {
         Ok(Some((_, rest))) if matches!(rest.trim_ascii_start(), [b'{', ..] | [b'"', b'{', ..]) => Ok(rest),
@@ -155,7 +165,7 @@ fn json<'r>(bytes: &'r [u8], framed: Result<Option<Framed<'r>>, String>) -> Resu
     }
 }
 
-/// A string of JSON, borrowed unless it has escapes.
+/// A JSON string, which is borrowed unless it contains escapes.
 #[derive(Deserialize, PartialEq, Eq, PartialOrd, Ord)]
 struct Text<'j>(#[serde(borrow)] Cow<'j, str>);
 
@@ -174,7 +184,8 @@ fn field_of_document<'j>(json: &'j [u8], names: &[String]) -> Result<Cow<'j, [u8
     })
 }
 
-/// A string's characters, or a number as it is written: by way of a float, long ones would fall together.
+/// Returns the content of a string field, or the original text of a number. Converting numbers to floats
+/// would make long ids collide.
 fn field<'j>(mut json: &'j [u8], names: &[String]) -> Result<Cow<'j, [u8]>, &'static str> {
     const NO_OBJECT: &str = "is not inside a valid JSON object";
     for (nth, name) in names.iter().enumerate() {

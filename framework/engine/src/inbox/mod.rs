@@ -1,7 +1,9 @@
-//! The inbox: of all records with one event id, one is written.
+//! The inbox, which writes only one of all the records that have the same event id.
 //!
-//! Invariants: an id is stored by the transaction that writes its record, and by no other. A record is left out only when its id is stored, or is stored by the
-//! same transaction. Which records those are is decided anew for every transaction: the first of an id may turn out bad, or leave with its partition.
+//! Invariants: an id is stored only by the transaction that writes its record. A record is left out only if
+//! its id is already stored, or is stored by the same transaction. The duplicates are determined again for
+//! every transaction, because the first record with an id may turn out to be bad, or its partition may be
+//! revoked.
 
 mod id;
 mod paths;
@@ -23,11 +25,11 @@ use crate::error::{Class, Failure};
 use crate::record::TopicPartition;
 use crate::store::Store;
 
-/// A record and its id.
+/// An event id, together with the partition and offset of a record that has it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub struct Sighting {
-    /// 16 bytes of a hash of group and event id.
+    /// The first 16 bytes of a hash of the consumer group and the event id.
     pub id: Uuid,
     /// The record's partition.
     pub place: TopicPartition,
@@ -35,33 +37,39 @@ pub struct Sighting {
     pub offset: i64,
 }
 
-/// Ids that are stored. Each has the record that it was stored for, if that is among those asked about: a topic that was created again has other records.
+/// The ids that a lookup found to be stored. An id maps to the record that it was stored for, if that record
+/// was part of the lookup. A record at the same offset of a recreated topic is a different record.
 pub type Known = HashMap<Uuid, Option<Sighting>>;
 
-/// The ids that a group has seen, kept where its rows and offsets are: see [`Store::seen_ids`].
+/// The event ids that a consumer group has seen. They are stored in the same database as its rows and
+/// offsets. See [`Store::seen_ids`].
 ///
 /// # Errors
-/// By class, as those of the store.
+///
+/// The methods return classified failures, as those of the store do.
 #[async_trait]
 pub trait SeenIds<Tx>: Send + Sync {
-    /// Makes what they are kept in, where that is not there; then a line for people.
+    /// Creates the tables for the ids if they do not exist. Returns a line for the operator if it created
+    /// them.
     async fn migrate(&self) -> Result<Option<String>, Failure>;
 
-    /// The same as text, for whoever may apply it.
+    /// Returns the SQL that `migrate` would run, so that an administrator can apply it.
     async fn migration_text(&self) -> Result<String, Failure>;
 
-    /// What a person must mend before a start, and how.
+    /// Returns a problem that an operator must fix before the sink can start, with instructions.
     async fn problem(&self) -> Result<Option<String>, Failure>;
 
-    /// Stores ids, which are sorted, all different and at least one. Answers false when one is there already; the transaction is then rolled back. Where an open
-    /// transaction has one, it waits for its end.
+    /// Stores new ids. The list is sorted, is not empty and has no repeated ids. Returns `false` if an id is
+    /// already stored, and the caller then rolls back. If another open transaction has inserted one of the
+    /// ids, this waits for that transaction to end.
     async fn note(&self, tx: &mut Tx, new: &[Sighting]) -> Result<bool, Failure>;
 
-    /// Which of these ids are stored. They are sorted and at least one.
+    /// Returns those of the ids that are stored. The list is sorted and is not empty.
     async fn look(&self, tx: &mut Tx, asked: &[Sighting]) -> Result<Known, Failure>;
 
-    /// In a transaction of its own, deletes at most `most` ids that were stored longer than `window` before the time until which all these topics are
-    /// [complete](Store::note_complete). Answers how many.
+    /// Deletes at most `most` expired ids in a separate transaction, and returns their number. An id has
+    /// expired if it was stored more than `window` before the time up to which all these topics are
+    /// [complete](Store::note_complete).
     async fn forget(&self, topics: &[&str], window: Duration, most: u64) -> Result<u64, Failure>;
 
     /// Returns the record of the paths from which the ids were read. Without one, a change of `dedupe` is not
@@ -71,10 +79,11 @@ pub trait SeenIds<Tx>: Send + Sync {
     }
 }
 
-/// The ids of a store.
+/// Returns the event ids of a store.
 ///
 /// # Errors
-/// `Fatal` for one that keeps none.
+///
+/// Returns `Fatal` if the store cannot keep event ids.
 pub fn of<S: Store>(store: &S) -> Result<Box<dyn SeenIds<S::Tx> + '_>, Failure> {
     store.seen_ids().ok_or_else(|| {
         Failure::fatal(
@@ -84,7 +93,7 @@ pub fn of<S: Store>(store: &S) -> Result<Box<dyn SeenIds<S::Tx> + '_>, Failure> 
     })
 }
 
-/// No record is at fault when the table of ids refuses.
+/// Reclassifies a failure of the table of event ids, so that no record is blamed for it.
 pub(crate) fn of_the_table(failure: Failure) -> Failure {
     let class = match failure.class {
         Class::BadRecord | Class::StaleCatalog => Class::SickObject,
@@ -93,7 +102,7 @@ pub(crate) fn of_the_table(failure: Failure) -> Failure {
     Failure { class, ..failure.context("event ids") }
 }
 
-/// An id was not there at the look, and was there a moment later.
+/// Returns the failure for ids that another writer stored between our lookup and our insert.
 pub(crate) fn overtaken() -> Failure {
     Failure::new(Class::Transient, "event ids: another writer stored some of them first")
 }

@@ -16,7 +16,8 @@ use crate::store::operator_rules::VerbError;
 /// The record of the paths from which the stored ids of a group were read.
 ///
 /// # Errors
-/// Those of the store.
+///
+/// The methods return the failures of the store.
 #[async_trait]
 pub trait IdPaths: Send + Sync {
     /// Returns the paths that were recorded last.
@@ -85,6 +86,7 @@ fn refusal(sink: &str, old: &[String], new: &[String]) -> String {
 /// again after an interruption.
 ///
 /// # Errors
+///
 /// It is refused while the sink runs, because a running process would keep storing ids from the old paths.
 #[doc(hidden)]
 pub async fn change_paths<S: Store>(

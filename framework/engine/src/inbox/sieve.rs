@@ -1,6 +1,7 @@
-//! Which records of one transaction are written, and which are duplicates. Pure.
+//! Decides which records of one transaction are written and which are duplicates. This module does no I/O.
 //!
-//! Must not: outlive the transaction. Only there is it certain that the first record of an id commits if its copies are passed over.
+//! A decision must not outlive its transaction. Only within one transaction is it certain that the first
+//! record with an id commits whenever its duplicates are left out.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -9,22 +10,22 @@ use crate::batch::Batch;
 use crate::error::BadRecord;
 use crate::record::TopicPartition;
 
-/// The records of a batch that are not known to be bad: by id, then in the order of the batch.
+/// The event ids of a batch's records, except known bad ones. They are sorted by id, then in batch order.
 pub(crate) struct Ids(pub(crate) Vec<Sighting>);
 
-/// What becomes of them.
+/// The ids that a transaction must store, and the records that it leaves out as duplicates.
 #[derive(Default)]
 pub(crate) struct Sifted {
-    /// The ids to store. Sorted, or two writers would wait for each other.
+    /// The ids to store. They are sorted, because two writers could otherwise deadlock.
     pub(crate) new: Vec<Sighting>,
-    /// Offsets that are left out, in order.
+    /// The sorted offsets of the duplicates in each partition.
     pub(crate) duplicates: BTreeMap<TopicPartition, Vec<i64>>,
     /// The first and the second record of each new id that has several.
     pairs: Vec<(Sighting, Sighting)>,
 }
 
 impl Ids {
-    /// Or all records that have none.
+    /// Reads the ids of a batch. If some records have no id, returns all of those as bad records.
     pub(crate) fn of(batch: &Batch, dedupe: &Dedupe, group: &str) -> Result<Self, Vec<BadRecord>> {
         let (mut ids, mut without) = (Vec::with_capacity(batch.len()), Vec::new());
         for record in batch.records() {
@@ -48,7 +49,7 @@ impl Ids {
         for same in self.0.chunk_by(|one, next| one.id == next.id) {
             let first = &same[0];
             let written = match known.get(&first.id) {
-                // The very record, read again after a reset, is no copy of itself.
+                // A record that is read again after a reset is not a duplicate of itself.
                 Some(stored_for) => stored_for.as_ref(),
                 None => {
                     sifted.new.push(first.clone());
@@ -66,8 +67,8 @@ impl Ids {
 }
 
 impl Sifted {
-    /// Of the records that a target refused, those that are bad for certain. The copy of a bad record takes its place, and what stands behind that copy may have
-    /// been refused only for the lack of its row.
+    /// Keeps only those rejected records that are certainly bad. The duplicate of a bad record is written in
+    /// its place, so records after that duplicate may have been rejected only because its row was missing.
     pub(crate) fn certain(&self, mut refused: Vec<BadRecord>) -> Vec<BadRecord> {
         let bad: HashSet<_> = refused.iter().map(|bad| (&bad.place, bad.offset)).collect();
         let of_bad = self.pairs.iter().filter(|(first, _)| bad.contains(&(&first.place, first.offset)));
@@ -85,7 +86,7 @@ mod tests {
     use super::*;
     use crate::{Part, Reason, SliceBuilder};
 
-    /// A partition for each word, a record for each letter, which is its id.
+    /// Builds a batch with one partition per word and one record per letter. The letter is the event id.
     fn batch(words: &str) -> (Batch, Ids) {
         let parts = (0..).zip(words.split(' ')).map(|(partition, word)| {
             let mut slice = SliceBuilder::new(TopicPartition::new("t", partition), 0);

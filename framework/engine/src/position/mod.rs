@@ -1,31 +1,32 @@
-//! Positions in a partition: intervals of offsets, start policies, positions that cannot be.
+//! Positions in a partition: intervals of offsets, and policies for where to start.
 //!
-//! Invariant: an offset is only ever increased by one in [`after`]; everywhere else intervals are compared and joined.
+//! Invariant: [`after`] is the only place that adds one to an offset. All other code compares and joins
+//! intervals.
 
 use std::fmt;
 
-/// The offset that follows `offset`: the next one to read once this one is stored.
+/// Returns the offset that follows `offset`, which is the next one to read once that record is stored.
 pub const fn after(offset: i64) -> i64 {
     offset + 1
 }
 
-/// The offsets `from <= offset < to` of one partition. `to` is the next offset to read, so an interval may hold fewer records than
-/// `to - from`: control records, aborted records and compacted ones take offsets without being delivered.
+/// The offsets `from <= offset < to` of one partition. An interval may hold fewer than `to - from` records,
+/// because control records, aborted records and compacted records use offsets but are not delivered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Interval {
-    /// First offset, the stored offset that the transaction expects to find.
+    /// The first offset. A transaction expects to find this as the stored offset.
     pub from: i64,
-    /// Next offset to read, the stored offset that the transaction leaves behind.
+    /// The next offset to read. A transaction stores this as the new offset.
     pub to: i64,
 }
 
 impl Interval {
-    /// An interval that holds nothing yet.
+    /// Creates an empty interval that starts and ends at `at`.
     pub const fn empty(at: i64) -> Self {
         Self { from: at, to: at }
     }
 
-    /// Whether no offset is passed over.
+    /// Returns whether the interval contains no offsets.
     pub const fn is_empty(&self) -> bool {
         self.from == self.to
     }
@@ -37,15 +38,17 @@ impl fmt::Display for Interval {
     }
 }
 
-/// Where a partition begins when nothing is stored for it.
+/// Where to start reading a partition that has no stored offset.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum StartPolicy {
     /// The log start offset.
     #[default]
     Earliest,
-    /// The last stable offset, before which no transaction is open; read once when the topic is first claimed.
+    /// The last stable offset, before which no transaction is open. It is read once, when the topic is first
+    /// claimed.
     Latest,
-    /// The first record at or after this time, milliseconds since the epoch; the high watermark when there is none.
+    /// The first record at or after this time, in milliseconds since the Unix epoch. If there is no such
+    /// record, reading starts at the high watermark.
     Timestamp(i64),
 }
 

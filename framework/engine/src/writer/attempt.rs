@@ -1,4 +1,5 @@
-//! What runs beside the writer's thread: connect, open the sink, encode when that was not done before, one transaction.
+//! One attempt to write a batch. It runs as a task beside the writer's thread, and connects, opens the sink,
+//! encodes the batch if necessary and runs one transaction.
 
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -16,20 +17,22 @@ use crate::writer::gate::Gate;
 use crate::writer::inbox::Inbox;
 use crate::writer::transaction::{Outcome, Took, transaction};
 
-/// No server closes a session that was silent for less.
+/// After encoding for at least this long, the session is checked. No server closes an idle session sooner.
 pub(super) const LONG_ENCODE: Duration = Duration::from_secs(1);
 
-/// Makes a sink's configuration anew for every connection: secrets are read again.
+/// A function that builds a sink's configuration. It is called for every connection, so that secrets are read
+/// again.
 pub type ConfigSource<C> = Arc<dyn Fn() -> Result<C, Failure> + Send + Sync>;
 
-/// A session with the sink that was opened on it.
+/// A database session, and the sink that was opened on it.
 #[doc(hidden)]
 pub struct Connection<S: Store, K> {
     pub session: S::Session,
     pub sink: Opened<K>,
 }
 
-/// A sink, the topics that it was opened for, and a number that tells it from its predecessors.
+/// An open sink, with the topics that it was opened for and a number that distinguishes it from earlier
+/// instances.
 #[doc(hidden)]
 pub struct Opened<K> {
     pub sink: Arc<K>,
@@ -44,7 +47,7 @@ impl<K> Clone for Opened<K> {
 }
 
 impl<K> Opened<K> {
-    /// Encodes a batch, unless this sink did so already: then its verdict holds.
+    /// Encodes a batch. If this instance has already encoded it, returns the earlier result.
     pub fn encode<S: Store>(&self, batch: &mut Batch) -> Result<(), SinkError>
     where
         K: Sink<S>,
@@ -52,7 +55,8 @@ impl<K> Opened<K> {
         if let Some((_, verdict)) = batch.encoded_by.as_ref().filter(|(by, _)| *by == self.number) {
             return verdict.clone().map_err(SinkError::Bad);
         }
-        // On the writer's own thread a panic would end more than this connector's sink, and name nobody.
+        // An uncaught panic on the writer's thread would end more than this sink, and would not name the
+        // connector.
         let encoding = AssertUnwindSafe(|| self.sink.encode(batch));
         let encoded = catch_unwind(encoding).unwrap_or_else(|_| {
             Err(Failure::fatal(format!("the connector {:?} panicked while it encoded a batch", K::KIND))
@@ -74,7 +78,7 @@ impl<K> Opened<K> {
     }
 }
 
-/// One transaction with everything that it needs but a connection.
+/// Everything that one transaction needs, except for the connection.
 #[doc(hidden)]
 pub struct Attempt<S: Store, K: Sink<S>> {
     pub store: Arc<S>,
@@ -83,21 +87,21 @@ pub struct Attempt<S: Store, K: Sink<S>> {
     pub steps: Vec<Step>,
     pub gate: Arc<Gate>,
     pub policy: OnBadRecord,
-    /// With `dedupe`.
+    /// The deduplication state, if the sink has `dedupe`.
     pub inbox: Option<Arc<Inbox>>,
-    /// The sink of the connection at hand is not to be used again.
+    /// Whether the sink must be opened again, even if the connection is reused.
     pub reread: bool,
-    /// Our own timer for every call, above the server's statement timeout.
+    /// The client-side timeout for each call. It is longer than the server's statement timeout.
     pub call_max: Duration,
-    /// For a sink opened on the way.
+    /// The number to give to a sink that this attempt opens.
     pub next_number: u64,
-    /// The sink that was used, to encode the next batch with.
+    /// The sink that the attempt used. The writer encodes the next batch with it.
     pub sink: Option<Opened<K>>,
-    /// How long its phases took.
+    /// The duration of each phase of the transaction.
     pub took: Took,
 }
 
-/// An attempt that has ended, the connection if that can be used again, and how it ended.
+/// A finished attempt, its connection if that can be reused, and its outcome.
 #[doc(hidden)]
 pub type Ended<S, K> = (Attempt<S, K>, Option<Connection<S, K>>, Outcome);
 
@@ -148,8 +152,8 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         }
     }
 
-    /// The session, if it has outlasted the encoding. If not, the batch is out of time, and is halved: a new session has a new sink, which would encode
-    /// as long again.
+    /// Returns the session if it is still open after encoding. Otherwise returns a timeout, so that the batch
+    /// is halved. A plain retry would open a new sink, which would take just as long to encode the batch.
     async fn outlasted(&self, session: S::Session, encoding: Duration) -> Result<S::Session, Failure> {
         if encoding < LONG_ENCODE {
             return Ok(session);
@@ -167,7 +171,7 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         self.batch.parts().iter().map(|part| part.topic_partition().topic.to_string()).collect()
     }
 
-    /// The connection at hand, or a new one, with the sink opened for all topics of the batch.
+    /// Returns the given connection or a new one, with the sink opened for all topics of the batch.
     pub(super) async fn connected(
         &self,
         connection: Option<Connection<S, K>>,
@@ -186,7 +190,7 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
             }
         }
         match self.open(None, None, &wanted).await {
-            // One table that is missing must not hold back the topics of another.
+            // A missing table must not block the topics of other tables.
             Err(failure) if failure.class == Class::SickObject && wanted.len() > self.topics().len() => {
                 self.open(None, None, &self.topics()).await
             }
@@ -194,12 +198,13 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         }
     }
 
-    /// The session, if its server has not closed it since it was last used.
+    /// Returns the session unless the server has closed it since it was last used.
     async fn rested(&self, session: S::Session) -> Option<S::Session> {
         tokio::time::timeout(self.call_max, self.store.rested(session)).await.ok().flatten()
     }
 
-    /// Opens the sink on this session, or on a new one; as the successor of the one `before`, or afresh.
+    /// Opens the sink on this session, or on a new one. If `before` is given, the new sink may reuse what
+    /// that one knows.
     async fn open(
         &self,
         session: Option<S::Session>,
@@ -262,7 +267,8 @@ async fn open_behind<S: Store, K: Sink<S>>(
     Ok((session, sink))
 }
 
-/// At run time a server that refuses us, or a secret that cannot be read, is waited for: the start has proved that both are there.
+/// Turns a fatal connection failure into a transient one. A running sink waits when the server rejects it or
+/// a secret cannot be read, because both worked at startup.
 fn refused_while_running(failure: Failure) -> Failure {
     match failure.class {
         Class::Fatal => Failure { class: Class::Transient, refused: true, ..failure },
@@ -270,7 +276,8 @@ fn refused_while_running(failure: Failure) -> Failure {
     }
 }
 
-/// What stops a start is a sick object once the sink runs: it is waited for, and other tables flow on.
+/// Turns a failure that would prevent a start into `SickObject`. A running sink waits for the affected table,
+/// and other tables continue.
 fn sick_while_running(failure: Failure) -> Failure {
     match failure.class {
         Class::Fatal | Class::StaleCatalog | Class::BadRecord => {

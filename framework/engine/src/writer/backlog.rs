@@ -1,21 +1,23 @@
-//! Batches that are closed and wait for their turn, and whether the queue is drained for more.
+//! The closed batches that wait to be written, and the decision whether to read more from the Kafka queue.
 //!
-//! Invariant: the queue is drained to its end, or to this backlog's limit, or not at all. librdkafka lets a partition fetch only while the queue that it shares with
-//! others is below its limit, and asks the partitions in a fixed order. A writer that takes a little whenever it has room makes room for the first of them alone:
-//! the others starve for as long as the first one has records, which may be hours behind a slow database.
+//! Invariant: the writer drains the queue completely, or until the backlog is full, or not at all. librdkafka
+//! fetches for a partition only while the shared queue is below its limit, and it checks the partitions in a
+//! fixed order. A writer that took a few records whenever it had room would make room only for the first
+//! partition. The others would starve for as long as that one has records, which can be hours if the database
+//! is slow.
 
 use std::collections::VecDeque;
 
 use crate::batch::{Batch, Part};
 use crate::record::TopicPartition;
 
-/// Closed batches in the order in which they run.
+/// The closed batches that wait to be written, in order.
 pub(crate) struct Backlog {
     waiting: VecDeque<Batch>,
     bytes: usize,
-    /// Bytes of payload from which no more is drained.
+    /// Draining stops when the waiting batches hold this many payload bytes.
     limit: usize,
-    /// The queue is being drained, and has not been found empty since.
+    /// Whether draining has begun and the queue has not been found empty since.
     draining: bool,
 }
 
@@ -29,7 +31,7 @@ impl Backlog {
         self.waiting.is_empty() || self.draining
     }
 
-    /// The queue was found empty: what waits is run before it is looked at again.
+    /// Records that the queue was found empty. The waiting batches are written before it is read again.
     pub(crate) fn drained(&mut self) {
         self.draining = self.waiting.is_empty();
     }
@@ -43,7 +45,7 @@ impl Backlog {
         }
     }
 
-    /// Takes the batch whose turn it is.
+    /// Removes and returns the next batch to write.
     pub(crate) fn pop(&mut self) -> Option<Batch> {
         let batch = self.waiting.pop_front()?;
         self.bytes = self.bytes.saturating_sub(batch.bytes());
@@ -51,17 +53,18 @@ impl Backlog {
         Some(batch)
     }
 
-    /// The batch whose turn is next.
+    /// Returns the next batch to write.
     pub(crate) fn front_mut(&mut self) -> Option<&mut Batch> {
         self.waiting.front_mut()
     }
 
-    /// Everything that waits.
+    /// Iterates over the parts of all waiting batches.
     pub(crate) fn parts(&self) -> impl Iterator<Item = &Part> {
         self.waiting.iter().flat_map(|batch| batch.parts())
     }
 
-    /// Drops what waits of a partition. The batches that it was in are encoded again without it, when they run.
+    /// Drops the waiting records of a partition. The affected batches are encoded again when they are
+    /// written.
     pub(crate) fn discard(&mut self, place: &TopicPartition) {
         let holds = |batch: &Batch| batch.parts().iter().any(|p| p.topic_partition() == place);
         for batch in self.waiting.iter_mut().filter(|batch| holds(batch)) {

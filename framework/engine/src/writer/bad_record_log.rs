@@ -1,7 +1,8 @@
-//! The log lines of bad records that were set aside: a few a second for a whole sink, then one line that says how many more there were; and remarks on records that are not
-//! bad, each once.
+//! Logs skipped and dead-lettered records, and warnings about fields of good records. A sink logs a few bad
+//! records per second, followed by the number of those left out. Each field warning is logged once.
 //!
-//! Must not: bear anything of a record but its coordinates. A line is written when its record was passed over for good, not when it was found.
+//! A line must not contain a record's content. A bad record is logged when its offset is committed, not when
+//! it is found.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
@@ -10,31 +11,32 @@ use std::time::{Duration, Instant};
 use crate::config::OnBadRecord;
 use crate::error::BadRecord;
 
-/// Lines within a window.
+/// The maximum number of bad records that are logged per window.
 const LINES_MAX: usize = 5;
 const WINDOW: Duration = Duration::from_secs(1);
 
-/// How often records that are not bad are looked at.
+/// How often good records are sampled for missing and unmapped fields.
 const REMARKS_EVERY: Duration = Duration::from_secs(10);
 
-/// Fields that go nowhere are named up to here: records may have names without end.
+/// The maximum number of unmapped fields that are logged. Records can have any number of field names.
 const FIELDS_MAX: usize = 100;
 
-/// What was told, shared by the writers of a sink.
+/// The rate limit for logging bad records and the warnings already logged. The writers of a sink share it.
 #[derive(Debug, Default)]
 pub(crate) struct BadRecordLog(Mutex<Window>, Mutex<Remarks>);
 
-/// What was remarked on, and when records were last looked at for it.
+/// The field warnings that were logged, and when records were last sampled.
 #[derive(Debug, Default)]
 struct Remarks {
-    /// At few and at many: the look at one record must not keep off that at a batch, of which more follows.
+    /// When a small and a large batch were last sampled. They are timed separately, so that sampling a single
+    /// record does not delay sampling a large batch, which reveals more.
     looked: [Option<Instant>; 2],
     told: BTreeSet<String>,
     fields: BTreeSet<String>,
 }
 
 impl BadRecordLog {
-    /// Records were set aside.
+    /// Logs skipped or dead-lettered records, within the rate limit.
     pub(crate) fn aside<'b>(
         &self,
         policy: OnBadRecord,
@@ -50,7 +52,7 @@ impl BadRecordLog {
         }
     }
 
-    /// Whether it is time to look at records again.
+    /// Returns whether it is time to sample records again, and restarts the timer if so.
     pub(crate) fn looks(&self, at_many: bool, now: Instant) -> bool {
         let mut remarks = self.1.lock().unwrap_or_else(PoisonError::into_inner);
         let looked = &mut remarks.looked[usize::from(at_many)];
@@ -61,13 +63,13 @@ impl BadRecordLog {
         due
     }
 
-    /// Whether this field of a topic, which goes nowhere, is still to be named.
+    /// Returns whether this unmapped field of a topic still has to be logged, and remembers it.
     pub(crate) fn is_new_field(&self, topic: &str, field: &str) -> bool {
         let fields = &mut self.1.lock().unwrap_or_else(PoisonError::into_inner).fields;
         fields.len() < FIELDS_MAX && fields.insert(format!("{topic} {field}"))
     }
 
-    /// Tells a remark on a topic's records, unless one of its name was told before.
+    /// Logs a warning about a topic's records, unless one with this name was logged before.
     pub(crate) fn remark(&self, topic: &str, name: &str, text: &str) {
         let is_news =
             self.1.lock().unwrap_or_else(PoisonError::into_inner).told.insert(format!("{topic} {name}"));
@@ -76,7 +78,7 @@ impl BadRecordLog {
         }
     }
 
-    /// Says what was left out, when its time has come. Called often.
+    /// Logs how many bad records were left out of the log, if the current window has ended. Call this often.
     pub(crate) fn rest(&self, now: Instant) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).rest(now);
     }
@@ -115,7 +117,7 @@ struct Window {
 }
 
 impl Window {
-    /// Whether there is room for a line.
+    /// Counts a bad record, and returns whether it may still be logged in this window.
     fn takes(&mut self, now: Instant) -> bool {
         self.began.get_or_insert(now);
         let room = self.lines < LINES_MAX;
@@ -127,7 +129,7 @@ impl Window {
         room
     }
 
-    /// Ends a window that is over; answers how many records it left out.
+    /// Closes the window if it has ended, and returns how many records it left out of the log.
     fn rest(&mut self, now: Instant) -> usize {
         if self.began.is_some_and(|began| now.saturating_duration_since(began) >= WINDOW) {
             self.close()

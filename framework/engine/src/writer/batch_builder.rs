@@ -1,4 +1,5 @@
-//! What came in since the last batch was closed: one slice builder per partition, bounded in rows and bytes.
+//! Collects the records that arrived since the last batch was closed. It has one slice builder per partition,
+//! and limits on rows and bytes.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -8,39 +9,41 @@ use crate::batch::{Part, SliceBuilder};
 use crate::record::TopicPartition;
 use crate::writer::buffered::First;
 
-/// How often progress without rows may begin a transaction of its own.
+/// The minimum time between transactions that only advance offsets and write no rows.
 const PROGRESS_EVERY: Duration = Duration::from_secs(1);
 
-/// Timers count in whole milliseconds, and are about one late.
+/// Timers count in whole milliseconds and fire about one millisecond late.
 const TIMER_STEP: Duration = Duration::from_millis(1);
 
-/// Caps of a batch.
+/// The limits on the size of a batch and on how long it waits to fill.
 #[derive(Clone, Copy, Debug)]
 pub struct BatchLimits {
-    /// Records in one transaction, at most.
+    /// The maximum number of records in one transaction.
     pub rows: usize,
-    /// Payload bytes in one transaction, about at most: a record is never cut.
+    /// The maximum number of payload bytes in one transaction. The last record may exceed it, because a
+    /// record is never split.
     pub bytes: usize,
-    /// How long a first record waits for company when nothing is in flight.
+    /// How long the first record of a batch waits for more records when no transaction is running.
     pub linger: Duration,
 }
 
-/// The batch that fills while another one commits.
+/// Builds the next batch while the previous one commits.
 pub(crate) struct BatchBuilder {
     limits: BatchLimits,
     builders: Vec<SliceBuilder>,
-    /// Where a partition's builder stands in `builders`.
+    /// The index of each partition's builder in `builders`.
     slots: HashMap<TopicPartition, usize>,
     topics: HashSet<Arc<str>>,
     last: Option<TopicPartition>,
-    /// The slot of the record before: records come from a partition in runs.
+    /// The index used for the previous record. Consecutive records usually belong to the same partition.
     last_slot: usize,
-    /// Records and bytes that a partition had on average in the batch before: room for the next one, so that it need not grow step by step.
+    /// The average records and bytes per partition in the previous batch. New slices reserve this capacity,
+    /// so that they need not grow step by step.
     room: (usize, usize),
     rows: usize,
     bytes: usize,
     first_record: Option<Instant>,
-    /// From when on progress without rows may begin a transaction; in the past at first.
+    /// The earliest time for a transaction that only advances offsets. It starts in the past.
     progress_from: Instant,
 }
 
@@ -61,7 +64,7 @@ impl BatchBuilder {
         }
     }
 
-    /// The owned name of a partition, without an allocation when it is that of the record before.
+    /// Returns an owned `TopicPartition`. It does not allocate if the topic has been seen before.
     pub(crate) fn place(&mut self, topic: &str, partition: i32) -> TopicPartition {
         if let Some(last) = &self.last
             && last.partition == partition
@@ -82,7 +85,7 @@ impl BatchBuilder {
         place
     }
 
-    /// The builder of a partition; a new one begins at `from`.
+    /// Returns the builder of a partition. A new builder starts at offset `from`.
     fn builder(&mut self, place: &TopicPartition, from: i64) -> &mut SliceBuilder {
         if self.builders.get(self.last_slot).is_none_or(|builder| builder.place() != place) {
             self.last_slot = self.slots.get(place).copied().unwrap_or(self.builders.len());
@@ -94,8 +97,8 @@ impl BatchBuilder {
         &mut self.builders[self.last_slot]
     }
 
-    /// The builder of a partition, to go on at `from`, where its intake stands; the offset at which it stands itself when that is another: then something
-    /// was taken and did not get here.
+    /// Returns the builder of a partition, which must end at offset `from`. If it ends elsewhere, an accepted
+    /// record never reached it, and the error holds the offset at which it does end.
     pub(crate) fn follow(&mut self, place: &TopicPartition, from: i64) -> Result<&mut SliceBuilder, i64> {
         let builder = self.builder(place, from);
         if builder.to() == from { Ok(builder) } else { Err(builder.to()) }
@@ -108,11 +111,11 @@ impl BatchBuilder {
         self.first_record.get_or_insert(now);
     }
 
-    /// Drops what was gathered of a partition; answers the number of records.
+    /// Drops the collected records of a partition, and returns their number.
     pub(crate) fn discard(&mut self, place: &TopicPartition) -> usize {
         let Some(slot) = self.slots.remove(place) else { return 0 };
         let builder = self.builders.swap_remove(slot);
-        // The last builder stands here now.
+        // `swap_remove` has moved the last builder into this slot.
         if let Some(moved) = self.builders.get(slot) {
             self.slots.insert(moved.place().clone(), slot);
         }
@@ -124,12 +127,13 @@ impl BatchBuilder {
         builder.len()
     }
 
-    /// Whether no more is taken before this batch is closed.
+    /// Returns whether the batch has reached its limit of rows or bytes.
     pub(crate) fn is_full(&self) -> bool {
         self.rows >= self.limits.rows || self.bytes >= self.limits.bytes
     }
 
-    /// When the batch may begin, given that nothing is in flight; none while there is nothing to do.
+    /// Returns when the batch should be written if no transaction is running, or `None` if there is nothing
+    /// to write.
     pub(crate) fn due(&self) -> Option<Instant> {
         if let Some(first) = self.first_record {
             return Some(if self.is_full() {
@@ -144,7 +148,7 @@ impl BatchBuilder {
         Some(self.progress_from)
     }
 
-    /// Closes the batch: every partition's slice, whole.
+    /// Closes the batch, and returns each partition's slice as one part.
     pub(crate) fn take_parts(&mut self, now: Instant) -> Vec<Part> {
         self.progress_from = now + PROGRESS_EVERY;
         self.first_record = None;
@@ -162,7 +166,7 @@ impl BatchBuilder {
         parts
     }
 
-    /// What was gathered: partition, number of records, and the first of them.
+    /// Iterates over the partitions, each with its number of collected records and the first of them.
     pub(crate) fn held(&self) -> impl Iterator<Item = (&TopicPartition, usize, Option<First>)> {
         self.builders.iter().map(|builder| {
             let first = builder.first().map(|(from, timestamp)| First { from, timestamp });
@@ -175,7 +179,7 @@ impl BatchBuilder {
 mod tests {
     use super::*;
 
-    /// Takes records `from..to` of a partition.
+    /// Adds the records `from..to` of a partition.
     fn gather(gathering: &mut BatchBuilder, partition: i32, from: i64, to: i64) {
         let place = gathering.place("t", partition);
         for offset in from..to {
@@ -238,7 +242,7 @@ mod tests {
         assert!(!gathering.is_full());
         // The partition comes back at the offset where it was.
         gather(&mut gathering, 0, 5, 8);
-        // The other one goes on where it was, wherever its builder stands now.
+        // The other partition continues where it was, although its builder has moved.
         gather(&mut gathering, 1, 4, 6);
         assert_eq!(closed(&mut gathering), [(0, 5, 8, 3), (1, 0, 6, 6)]);
         assert_eq!(closed(&mut gathering), []);

@@ -1,7 +1,8 @@
-//! What a writer holds of its partitions: records read and not yet committed, and the timestamps of those that come first. For metrics.
+//! Tracks, for the metrics, how many uncommitted records a writer holds per partition and the timestamp of
+//! the oldest one.
 //!
-//! Invariant: a timestamp is kept with the offset at which it stands, so that whoever compares it with the stored offset sees a fact or nothing, however
-//! late what is published here arrives.
+//! Invariant: each timestamp is kept with its offset. A reader that looks it up by the stored offset gets the
+//! right timestamp or none, however late the data is published.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -12,15 +13,16 @@ use crate::error::BadRecord;
 use crate::record::TopicPartition;
 use crate::writer::batch_builder::BatchBuilder;
 
-/// Between two publications: a scrape is no more often than this, and a thousand partitions cost nothing.
+/// The minimum time between two publications. Metrics are not scraped more often, and at this rate a thousand
+/// partitions cost almost nothing.
 const EVERY: Duration = Duration::from_millis(100);
 
-/// The first record at or after an offset.
+/// The timestamp of the first record at or after an offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct First {
-    /// Nothing stands between this offset and the record.
+    /// An offset such that no other record lies between it and the record.
     pub(crate) from: i64,
-    /// Of the record; milliseconds since the epoch.
+    /// The record's timestamp, in milliseconds since the Unix epoch.
     pub(crate) timestamp: Option<i64>,
 }
 
@@ -30,16 +32,16 @@ impl First {
     }
 }
 
-/// What is held of a partition.
+/// The uncommitted records that a writer holds for one partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct BufferedRecords {
-    /// Records read and not yet committed.
+    /// The number of records that have been read but not committed.
     pub(crate) records: usize,
     firsts: Vec<First>,
 }
 
 impl BufferedRecords {
-    /// The first record that is not stored, given the stored offset.
+    /// Returns the first uncommitted record, given the stored offset.
     pub(crate) fn first_at(&self, stored: i64) -> Option<First> {
         self.firsts.iter().find(|first| first.from == stored).copied()
     }
@@ -50,15 +52,16 @@ impl BufferedRecords {
     }
 }
 
-/// As others see it.
+/// The published view of a writer's uncommitted records, which other threads read.
 pub(crate) type Buffered = Arc<Mutex<HashMap<TopicPartition, BufferedRecords>>>;
 
-/// As the writer's thread keeps it.
+/// The writer thread's own bookkeeping of its uncommitted records.
 #[derive(Debug, Default)]
 pub(crate) struct BufferedCounts {
-    /// Of the batch that runs or waits to be run again.
+    /// The records of the batch that is running or waits for a retry.
     running: HashMap<TopicPartition, BufferedRecords>,
-    /// What is still known of partitions that were given up: a stopped one stands at a record whose time we saw.
+    /// The timestamps that are still known for partitions that the writer gave up. A stopped partition waits
+    /// at a record whose timestamp we have seen.
     known: HashMap<TopicPartition, Vec<First>>,
     shared: Buffered,
     changed: bool,
@@ -66,17 +69,17 @@ pub(crate) struct BufferedCounts {
 }
 
 impl BufferedCounts {
-    /// The end for those who look.
+    /// Returns the handle through which other threads read the published counts.
     pub(crate) fn shared(&self) -> Buffered {
         Arc::clone(&self.shared)
     }
 
-    /// Something changed in what is gathered.
+    /// Notes that the batch being built has changed.
     pub(crate) fn touch(&mut self) {
         self.changed = true;
     }
 
-    /// A batch begins.
+    /// Starts tracking a batch that is about to be written.
     pub(crate) fn begin(&mut self, parts: &[Part]) {
         self.changed = true;
         for part in parts {
@@ -86,7 +89,7 @@ impl BufferedCounts {
         }
     }
 
-    /// A part of the batch is run: it may begin further on than the batch did.
+    /// Notes the first records of a transaction, which may start later than its batch did.
     pub(crate) fn run(&mut self, parts: &[Part]) {
         for part in parts {
             let (Some(held), Some(first)) = (self.running.get_mut(part.topic_partition()), First::of(part))
@@ -100,7 +103,7 @@ impl BufferedCounts {
         }
     }
 
-    /// Records of a batch are bad: each partition will stop at its first one.
+    /// Notes the first bad record of each partition, at which the partition will stop.
     pub(crate) fn bad(&mut self, parts: &[Part], records: &[BadRecord]) {
         for part in parts {
             let place = part.topic_partition();
@@ -108,12 +111,13 @@ impl BufferedCounts {
             let Some((_, from_bad)) = first.and_then(|offset| part.before(offset)) else { continue };
             let known = self.known.entry(place.clone()).or_default();
             known.extend(First::of(&from_bad).filter(|first| !known.contains(first)));
-            // Shown before the stop is: a partition that stands at an old record must not look as if it stood at the end.
+            // Publish this before the stop is reported. Otherwise a partition that waits at an old record
+            // would look as if it had caught up.
             (self.changed, self.published) = (true, None);
         }
     }
 
-    /// The stored offset has moved on.
+    /// Notes that `records` records were committed and that the stored offset is now `offset`.
     pub(crate) fn stored(&mut self, place: &TopicPartition, offset: i64, records: usize) {
         self.changed = true;
         if let Some(firsts) = self.known.get_mut(place) {
@@ -128,7 +132,7 @@ impl BufferedCounts {
         }
     }
 
-    /// A partition was given up, or begins anew.
+    /// Stops counting the records of a partition that was given up or restarts, but keeps their timestamps.
     pub(crate) fn discard(&mut self, place: &TopicPartition) {
         self.changed = true;
         if let Some(held) = self.running.remove(place) {
@@ -138,13 +142,14 @@ impl BufferedCounts {
         }
     }
 
-    /// A partition begins here: its records come again.
+    /// Forgets the timestamps of a partition that was handed to this writer, because its records are read
+    /// again.
     pub(crate) fn hand_over(&mut self, place: &TopicPartition) {
         self.known.remove(place);
         self.changed = true;
     }
 
-    /// Shows what changed, unless that was done a moment ago.
+    /// Publishes the counts if they have changed, at most once per [`EVERY`].
     pub(crate) fn publish<'a>(&mut self, gathering: &BatchBuilder, ready: impl Iterator<Item = &'a Part>) {
         if !self.changed || self.published.is_some_and(|at| at.elapsed() < EVERY) {
             return;
@@ -155,7 +160,7 @@ impl BufferedCounts {
         *self.shared.lock().unwrap_or_else(PoisonError::into_inner) = all;
     }
 
-    /// Shows what runs, without waiting for the next turn.
+    /// Publishes the counts of the running batch immediately.
     #[cfg(test)]
     pub(crate) fn show_at_once(&self) {
         self.shared.lock().unwrap().clone_from(&self.running);
@@ -191,7 +196,7 @@ mod tests {
         TopicPartition::new("t", 0)
     }
 
-    /// Records at these offsets, each with ten times its offset as timestamp.
+    /// Builds a part with records at these offsets. Each timestamp is ten times the offset.
     fn part(from: i64, offsets: &[i64]) -> Part {
         let mut slice = SliceBuilder::new(place(), from);
         offsets.iter().for_each(|offset| slice.push(*offset, Some(offset * 10), None, None, None, []));

@@ -1,4 +1,4 @@
-//! The gate before COMMIT: either COMMIT is sent, or the transaction was withdrawn, never both.
+//! Ensures that a transaction is either committed or withdrawn, never both.
 
 use std::sync::atomic::{AtomicU8, Ordering};
 
@@ -8,7 +8,8 @@ const OPEN: u8 = 0;
 const COMMITTING: u8 = 1;
 const WITHDRAWN: u8 = 2;
 
-/// Shared by the transaction and the writer that may have to take a partition out of it.
+/// Decides atomically whether a transaction sends COMMIT or is withdrawn. The transaction shares it with its
+/// writer, which withdraws the transaction when one of its partitions is taken away.
 #[derive(Debug, Default)]
 pub struct Gate {
     state: AtomicU8,
@@ -23,17 +24,17 @@ impl Gate {
         }
     }
 
-    /// Passes to COMMIT; false when the transaction was withdrawn.
+    /// Claims the right to send COMMIT. Returns `false` if the transaction was withdrawn.
     pub fn pass(&self) -> bool {
         self.turn(COMMITTING)
     }
 
-    /// Whether COMMIT was, or is about to be, sent.
+    /// Returns whether COMMIT was sent or is about to be sent.
     pub fn passed(&self) -> bool {
         self.state.load(Ordering::Acquire) == COMMITTING
     }
 
-    /// Waits until the transaction is withdrawn; for ever when it commits.
+    /// Waits until the transaction is withdrawn. It never returns if the transaction commits.
     pub async fn withdrawn(&self) {
         loop {
             let changed = self.changed.notified();

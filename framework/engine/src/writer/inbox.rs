@@ -1,6 +1,8 @@
-//! The attempt of a sink with `dedupe`: its transaction without the duplicates, and again when an id turns out to be stored.
+//! The attempt of a sink that has `dedupe`. It runs the transaction without the duplicates, and runs it again
+//! if an id turns out to be stored already.
 //!
-//! Must not: let the writer's state know of duplicates. It cuts and drops parts, which changes who is the first of an id.
+//! The writer's state machine must not know about duplicates. It splits and drops parts, which changes which
+//! record is the first one with an id.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -13,18 +15,19 @@ use crate::writer::attempt::{Attempt, Opened};
 use crate::writer::transaction::{Outcome, abandon};
 use crate::{Class, Failure};
 
-/// Duplicates come in runs: for so many batches after one, a look first is cheaper than a transaction that fails.
+/// After a duplicate is found, this many batches look up their ids first. Duplicates come in runs, and a
+/// lookup is cheaper than a failed transaction.
 const WARY_BATCHES: u32 = 8;
-/// How often others may get ahead of a batch before it backs off.
+/// How often a batch is retried at once when other writers store its ids first. After that it backs off.
 const ROUNDS: usize = 8;
 
-/// What the writers of such a sink share.
+/// The deduplication settings and state that the writers of a sink share.
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct Inbox {
     dedupe: Dedupe,
     group: Arc<str>,
-    /// Batches that still begin with a look. Only speed depends on it.
+    /// The number of batches that will still look up their ids first. This affects only speed.
     wary: AtomicU32,
 }
 
@@ -51,7 +54,8 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
             Ok(ids) => ids,
             Err(without) => return (Outcome::Bad(without), Some(session)),
         };
-        // What cannot be encoded never reaches the table of ids, and is not bad if it is a duplicate.
+        // A record that cannot be encoded never gets as far as inserting its id, yet it is not bad if it is a
+        // duplicate. So an encoding error also requires a lookup.
         let mut looks = inbox.looks_first() || sink.encode::<S>(&mut self.batch).is_err();
         for _ in 0..ROUNDS {
             let mut known = Known::new();
@@ -75,7 +79,8 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         (Outcome::Seen, Some(session))
     }
 
-    /// In a transaction of its own, so that the batch is encoded again while nothing is locked.
+    /// Looks up which ids are stored. It uses a separate transaction, so that no locks are held while the
+    /// batch is encoded again.
     async fn look(&self, session: S::Session, ids: &Ids) -> Result<(Known, S::Session), Outcome> {
         let id = S::session_id(&session);
         let looking = async {

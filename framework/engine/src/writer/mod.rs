@@ -1,6 +1,7 @@
-//! A writer: one connection, one transaction at a time, over any number of partitions.
+//! A writer, which writes any number of partitions over one connection, one transaction at a time.
 //!
-//! [`state`] decides, [`run`] acts; [`transaction`] is the one function that owns a transaction.
+//! [`state`] makes the decisions and [`run`] carries them out. [`transaction`] is the only function that
+//! commits a transaction.
 
 mod attempt;
 mod backlog;

@@ -1,7 +1,9 @@
-//! The writer's thread: drains its queue, gathers, and carries out what the state machine decides.
+//! The writer's thread. It drains its Kafka queue, builds batches, and carries out the decisions of the state
+//! machine.
 //!
-//! Invariants: instructions are taken between two drains, with everything popped already dispatched, so that no record of an earlier assignment is taken for
-//! one of a later; a transaction runs beside the thread and is never raced against anything but its gate and its timers.
+//! Invariants: instructions are handled between two drains, when every polled record has been dispatched, so
+//! a record of an earlier assignment is never mistaken for one of a later assignment. A transaction runs as a
+//! separate task, and only its gate or its timeouts can interrupt it.
 
 mod outcome;
 mod suspect;
@@ -41,48 +43,50 @@ use crate::writer::schema_wait::{SchemaWait, Waited};
 use crate::writer::state::{BadDescription, Break, Effect, Event, Gone, Report, Taken, Verdict, WriterState};
 use crate::writer::transaction::{Outcome, Took};
 
-/// Items popped before the writer looks at anything else.
+/// The maximum number of items that the writer polls before it attends to anything else.
 const DRAIN_MAX: usize = 512;
-/// The writer looks at its queue this often even when nothing woke it.
+/// The writer polls its queue at least this often, even without a wake-up.
 const TICK: Duration = Duration::from_millis(200);
-/// A failed transaction is tried again after this time at first.
+/// The initial back-off before a failed transaction is retried.
 const AGAIN_AFTER: Duration = Duration::from_millis(50);
 
-/// What the supervisor tells a writer.
+/// A message from the supervisor to a writer.
 #[derive(Debug)]
 pub(crate) enum Instruction {
-    /// A claimed partition begins here; records below `waited` have waited for the rows that they refer to.
+    /// Start writing a claimed partition at offset `start`. Records below `waited` have already waited for
+    /// the rows that their foreign keys refer to.
     HandOver { place: TopicPartition, claim: ClaimNumber, fence: Fence, start: i64, alone: bool, waited: i64 },
-    /// A partition is taken away; with `finish`, a running transaction is waited for.
+    /// Stop writing a partition. With `finish`, a running transaction may complete first.
     Release { place: TopicPartition, claim: ClaimNumber, finish: bool },
-    /// Drop the queue and end; a transaction that runs is waited for by nobody.
+    /// Drop the queue and end the thread, without waiting for a running transaction.
     End,
 }
 
-/// What a writer tells the supervisor.
+/// A message from a writer to the supervisor.
 #[derive(Debug)]
 pub(crate) enum WriterMessage {
-    /// Nothing of an earlier claim is taken any more.
+    /// The writer has taken over the partition, and accepts no more records of an earlier claim.
     HandedOver { place: TopicPartition, claim: ClaimNumber },
-    /// The partition is out of this writer.
+    /// The writer no longer writes this partition.
     Released { place: TopicPartition, claim: ClaimNumber },
-    /// With `tells_ends`: Kafka's client stands at the end of the partition's log, so that the log goes as far as what is stored.
+    /// The consumer has reached the end of the partition, which proves that the log extends to the stored
+    /// offset. This is sent only if `reports_ends` is set.
     AtEnd { place: TopicPartition, claim: ClaimNumber },
     /// See [`Report`].
     Report(Report),
-    /// Why the partition that is reported next does not flow: for people.
+    /// A readable explanation of why the partition in the next report cannot be written.
     Sick { place: TopicPartition, reason: String, sql_state: Option<String> },
-    /// Nothing of this writer's is written: the database does not answer, or refuses it. For people.
+    /// The writer cannot write anything, because the database is unreachable or rejects it. Holds the reason.
     Ill(String),
-    /// It commits again.
+    /// The writer commits again after a database failure.
     Well,
-    /// Why it waits for schemas, for people; none when that is over.
+    /// Why the writer waits for the schema registry, or `None` when the wait has ended.
     Registry(Option<String>),
     /// The partition is about to stop at a bad record. Holds the missing schemas, if they are the cause.
     Awaits { place: TopicPartition, schemas: Option<Awaited> },
-    /// What is in doubt is about to be settled: its rows will bear this token.
+    /// The writer is about to resolve a commit in doubt, and will write this token into its offset rows.
     Settles(Uuid),
-    /// The sink cannot go on.
+    /// The sink cannot continue.
     Fatal(Failure),
 }
 
@@ -90,28 +94,28 @@ pub(crate) enum WriterMessage {
 #[derive(Clone, Debug)]
 pub(crate) struct WriterSettings {
     pub(crate) batch: BatchLimits,
-    /// Bytes of payload in closed batches from which the queue is not drained.
+    /// The writer stops draining its queue when its closed batches hold this many payload bytes.
     pub(crate) ahead: usize,
-    /// Our own timer for a call, above the server's statement timeout.
+    /// The client-side timeout for each call. It is longer than the server's statement timeout.
     pub(crate) call_max: Duration,
     pub(crate) group: Arc<str>,
-    /// What becomes of bad records.
+    /// What to do with bad records.
     pub(crate) policy: OnBadRecord,
-    /// From when on they are an outage.
+    /// The number of bad records at which the partition stops, because they indicate an outage.
     pub(crate) bad_records_max: Option<BadRecordsMax>,
-    /// Of the whole sink: tells of them in the log.
+    /// The log of bad records, which all writers of the sink share.
     pub(crate) told: Arc<BadRecordLog>,
-    /// Whether somebody waits for the ends of partitions.
+    /// Whether to report to the supervisor when the end of a partition is reached.
     pub(crate) tells_ends: bool,
-    /// With `dedupe`.
+    /// The deduplication state, if the sink has `dedupe`.
     pub(crate) inbox: Option<Arc<Inbox>>,
     pub(crate) schemas: Schemas,
 }
 
-/// A kind of failure: class, whether it is a refusal, SQL state.
+/// A kind of failure: its class, whether access was denied, and its SQLSTATE.
 type Trouble = (Class, bool, Option<String>);
 
-/// Everything that a writer's thread owns.
+/// The state that a writer's thread owns.
 struct WriterLoop<S: Store, K: Sink<S>> {
     index: usize,
     store: Arc<S>,
@@ -121,9 +125,9 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     runtime: tokio::runtime::Handle,
     state: WriterState,
     gathering: BatchBuilder,
-    /// Full batches that were closed while their predecessors commit.
+    /// Full batches that were closed while earlier ones were being written.
     backlog: Backlog,
-    /// The one of them whose turn it is.
+    /// The batch from the backlog that is being started.
     next: Option<Batch>,
     attempt: Option<JoinHandle<Ended<S, K>>>,
     examination: Option<JoinHandle<Examined<S, K>>>,
@@ -132,17 +136,18 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     connection: Option<Connection<S, K>>,
     sink: Option<Opened<K>>,
     sinks_opened: u64,
-    /// The sink of the connection at hand is to be opened again.
+    /// Whether the sink must be opened again on the current connection.
     reread: bool,
-    /// The token that every attempt at the present settle writes.
+    /// The token that every attempt to resolve the current commit in doubt writes.
     settle_token: Option<Uuid>,
-    /// The books of the transaction in doubt, to be counted if it was applied.
+    /// The batch and counts of the transaction in doubt. They go into the metrics if it turns out to have
+    /// committed.
     doubtful: Option<(Batch, Box<[TopicBooks]>)>,
     wake_at: Option<Instant>,
     schema_wait: Option<SchemaWait>,
-    /// Since when failures are waited out, and of which kinds they were.
+    /// When the current series of database failures began, and the kinds that have been logged.
     trouble: Option<(Instant, Vec<Trouble>)>,
-    /// The last failure of an object's own.
+    /// The message of the last failure that concerned a single table or other object.
     sick: String,
     /// The SQLSTATE of that failure.
     sick_state: Option<String>,
@@ -155,7 +160,7 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     meters: HashMap<Arc<str>, TopicMeter>,
 }
 
-/// What woke the loop.
+/// The event that woke the writer's loop.
 enum Wakeup<S: Store, K: Sink<S>> {
     Instruction(Option<Instruction>),
     Ended(Box<Result<Ended<S, K>, tokio::task::JoinError>>),
@@ -189,7 +194,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     not_empty = true;
                 }
                 Wakeup::Due => {
-                    // The slow look at the queue, against a wake-up that never came.
+                    // Poll the queue on every tick, in case a wake-up was lost.
                     not_empty = true;
                     self.due();
                 }
@@ -203,7 +208,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
     }
 
-    /// Waits for one thing. With records at hand it only looks, and does not sleep: a timer would, since its ticks are milliseconds.
+    /// Waits for the next event. While there are records to drain it only yields, because even the shortest
+    /// timer would sleep for a millisecond.
     async fn wait(
         &mut self,
         inbox: &mut UnboundedReceiver<Instruction>,
@@ -243,7 +249,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     fn instruct(&mut self, instruction: Instruction) {
         match instruction {
             Instruction::HandOver { place, claim, fence, start, alone, waited } => {
-                // Its counters are there from now on, at 0.
+                // Create the topic's counters now, so that they are exported with the value 0.
                 self.meter(&place.topic);
                 let begins = place.clone();
                 self.step(Event::HandedOver { place, claim, fence, start, alone, waited });
@@ -280,14 +286,14 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         self.schema_wait.is_some()
     }
 
-    /// Closes the batch that was being gathered.
+    /// Closes the batch that was being built, and returns its parts.
     fn take_parts(&mut self, now: Instant) -> Vec<Part> {
         let parts = self.gathering.take_parts(now);
         self.settings.schemas.serve(&parts);
         parts
     }
 
-    /// Pops and dispatches; answers whether the queue may hold more.
+    /// Polls the queue and dispatches its items. Returns whether the queue may hold more.
     fn drain(&mut self, queue: &mut DrainQueue) -> bool {
         let now = Instant::now();
         for _ in 0..DRAIN_MAX {
@@ -363,12 +369,13 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
     }
 
-    /// Records were lost between the queue and the batch. What stands before them is whole, and nothing behind them is taken.
+    /// Reports that records were lost between the queue and the batch. The records before the gap are
+    /// complete, and no later record is accepted.
     fn missing(&mut self, place: TopicPartition, from: i64, to: i64) {
         self.step(Event::Broken { place, why: Break::Missing { from, to } });
     }
 
-    /// Begins what can begin: the next run when idle, else the encoding of a full batch.
+    /// Starts the next transaction if the writer is idle. Otherwise closes the current batch if it is full.
     fn begin_next(&mut self) {
         if !self.state.is_idle() {
             if self.gathering.is_full() && self.backlog.may_drain() {
@@ -385,12 +392,12 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         };
         self.holdings.begin(&parts);
         self.step(Event::Gathered { parts });
-        // What was prepared and not run belonged to partitions that have left.
+        // If the prepared batch was not used, it belonged to partitions that have left this writer.
         self.next = None;
         self.encode_ahead();
     }
 
-    /// Closes a full batch while its predecessors run.
+    /// Closes the current batch and adds it to the backlog while earlier batches are being written.
     fn prepare(&mut self) {
         let first = self.backlog.front_mut().is_none();
         let parts = self.take_parts(Instant::now());
@@ -400,7 +407,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
     }
 
-    /// Encodes the batch whose turn is next while its predecessor runs. Bad records show again, and are acted upon, when it runs.
+    /// Encodes the next batch while the previous one is being written. Errors are ignored here, because they
+    /// occur again and are handled when the batch is written.
     fn encode_ahead(&mut self) {
         if let (Some(batch), Some(sink)) = (self.backlog.front_mut(), &self.sink) {
             let _ = sink.encode::<S>(batch);
@@ -444,7 +452,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     }
 
     fn say(&self, said: WriterMessage) {
-        // The supervisor outlives its writers; when it is gone, nobody is left to tell.
+        // The supervisor outlives its writers. If it is gone, nobody needs the message.
         let _ = self.said.send((self.index, said));
     }
 
@@ -475,16 +483,16 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 
     fn start_attempt(&mut self, parts: Vec<Part>, steps: Vec<Step>, suspected: bool) {
         self.holdings.run(&parts);
-        // Whatever was in doubt before is settled, or left to others.
+        // Any earlier commit in doubt has been resolved, or is left to the partitions' next owners.
         (self.settle_token, self.doubtful) = (None, None);
-        // What was prepared may be the batch behind a run that is tried again: that one stays.
+        // During a retry, the prepared batch may be a later one. In that case it is kept.
         let ours = self.next.take_if(|next| next.parts() == parts);
         let mut batch = ours.unwrap_or_else(|| Batch::new(parts));
         if suspected {
             batch.suspect();
         }
         if let Some(sink) = &self.sink {
-            // Errors show again in the attempt, which gives them a place in the order of things.
+            // An error occurs again in the attempt, which handles it in the right order.
             let _ = sink.encode::<S>(&mut batch);
         }
         let attempt = Attempt { reread: std::mem::take(&mut self.reread), ..self.new_attempt(batch, steps) };
@@ -514,10 +522,11 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     fn settle(&mut self, steps: Vec<Step>) {
         let token = self.settle_token.unwrap_or_else(Uuid::new_v4);
         if self.settle_token.replace(token).is_none() {
-            // Before it is written, or whoever looks at the rows would take it for a word from outside.
+            // Announce the token before writing it, or the supervisor would mistake our write for somebody
+            // else's.
             self.say(WriterMessage::Settles(token));
         }
-        // The old connection is closed: its session is shut out by the settle.
+        // Close the old connection. Resolving the commit fences its session.
         self.connection = None;
         let (store, call_max) = (Arc::clone(&self.store), self.settings.call_max);
         self.settle = Some(self.runtime.spawn(async move {

@@ -1,4 +1,5 @@
-//! A writer's wait for schemas. It is a back-off that lasts until they are there: no transaction is open, and partitions can leave at once.
+//! A writer's wait for schemas from the registry. It is a back-off that lasts until the schemas arrive, so no
+//! transaction is open and partitions can be released at once.
 
 use std::time::{Duration, Instant};
 
@@ -6,22 +7,23 @@ use crate::batch::Part;
 use crate::record::TopicPartition;
 use crate::schemas::{Progress, Schemas};
 
-/// A registry that takes less is not worth a word.
+/// A wait that is shorter than this is not reported.
 const USUAL: Duration = Duration::from_secs(1);
-/// Reasons of one wait that are logged.
+/// The maximum number of different reasons that are logged for one wait.
 const LOGGED_MAX: usize = 8;
 
 pub(super) struct SchemaWait {
     parts: Vec<Part>,
     since: Instant,
     logged: Vec<String>,
-    /// When the supervisor last heard of it.
+    /// When the wait was last reported to the supervisor.
     told: Option<Instant>,
 }
 
 pub(super) enum Waited {
     Over,
-    /// With the reason, now and then: partitions that came or got records meanwhile stand still too.
+    /// The wait continues. The reason is included periodically, because partitions that were assigned or
+    /// received records in the meantime are blocked too.
     GoesOn(Option<String>),
 }
 

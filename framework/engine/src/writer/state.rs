@@ -1,12 +1,17 @@
-//! The life of a writer as a pure function: what it owns, what is in flight, and what an outcome means.
+//! The writer's state machine. It tracks the writer's partitions and pending transactions, and decides what
+//! each outcome means.
 //!
-//! Free of clocks, I/O and randomness: time, tokens and everything that happened come in as events. Invariants:
-//! - a record is taken only by a partition that was handed over and was not taken away since, and only at or above its next offset;
-//! - parts of one partition run in offset order, and nothing runs behind an undecided one;
-//! - parts of one partition follow each other without a gap; one that does not is not run, and neither is what comes behind it;
-//! - a record is passed over only with its part, written or set aside in it, and set aside only by a verdict on the record itself;
-//! - an outcome counts only for the claim under which its part was run;
-//! - a transaction in doubt is settled before anything of its partitions runs again.
+//! It uses no clock, I/O or randomness. Time, tokens and everything else arrive as events. Its invariants
+//! are:
+//! - A record is accepted only for a partition that was handed over and not released since, and only at or
+//!   above the partition's next offset.
+//! - The parts of a partition are written in offset order, and none is written after one whose outcome is
+//!   open.
+//! - The parts of a partition follow each other without a gap. After a gap, no further part is written.
+//! - A record's offset is committed only with its part, in which the record is either written or marked as
+//!   bad. It is marked as bad only because of an error in that record itself.
+//! - An outcome counts only for the claim under which its part was written.
+//! - A commit in doubt is resolved before anything else of its partitions is written.
 
 mod bad;
 use bad::Streak;
@@ -31,61 +36,63 @@ use crate::position::{Interval, after};
 use crate::record::TopicPartition;
 use crate::store::{Fence, Settled, Step};
 
-/// How often a transaction may be found not applied before its parts are run apart.
+/// After a commit in doubt has turned out this often not to be applied, the transaction is split by
+/// partition.
 const UNDONE_MAX: u32 = 3;
-/// How often a transaction may run out of time before it is taken for too large; its halves are split at the first time.
+/// After this many timeouts a transaction is considered too large and is halved. Its halves are split again
+/// at their first timeout.
 const OVERDUE_MAX: u32 = 2;
 
-/// What a writer knows of a partition that was handed over to it.
+/// The writer's state for one partition that was handed over to it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Intake {
     claim: ClaimNumber,
     fence: Fence,
-    /// Next offset to take from the queue.
+    /// The next offset to accept from the queue.
     next: i64,
-    /// Where the last part ended that was put into a run: the next one begins there.
+    /// The end of the last part that was put into a transaction. The next part must begin there.
     gathered: i64,
-    /// Runs in a transaction of its own until it has committed once: it was sick.
+    /// Whether the partition gets its own transactions until it has committed once, because it failed before.
     alone: bool,
-    /// Closed by an event that is no record: nothing is taken until it is handed over again.
+    /// Whether records are accepted. A queue error closes the partition until it is handed over again.
     open: bool,
-    /// Stored so far.
+    /// The offset that has been committed so far.
     stored: i64,
-    /// Why it was closed, to be reported when everything taken before is stored.
+    /// Why the partition was closed. This is reported once all records accepted before are committed.
     broken: Option<Break>,
-    /// Records below this offset have waited for the rows that they refer to.
+    /// Records below this offset have already waited for the rows that their foreign keys refer to.
     waited: i64,
-    /// The bad records at the end of what is stored.
+    /// The series of bad records at the end of what has been committed.
     streak: Streak,
 }
 
 /// The state of one writer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct WriterState {
-    /// What becomes of bad records.
+    /// What to do with bad records.
     policy: OnBadRecord,
-    /// From when on they are an outage.
+    /// The number of bad records at which a partition stops, because they indicate an outage.
     bad_records_max: Option<BadRecordsMax>,
     intakes: BTreeMap<TopicPartition, Intake>,
     queue: VecDeque<PendingTransaction>,
     phase: Phase,
-    /// Releases to be acknowledged when the running transaction has ended.
+    /// The releases to acknowledge when the running transaction has ended.
     leaving: BTreeSet<(TopicPartition, ClaimNumber)>,
     size_limit: SizeLimit,
 }
 
 impl WriterState {
-    /// A writer without partitions.
+    /// Creates the state of a writer that has no partitions.
     pub(crate) fn new(policy: OnBadRecord) -> Self {
         Self { policy, ..Self::default() }
     }
 
-    /// The same, for which so many bad records are an outage.
+    /// Sets the number of bad records at which a partition stops.
     pub(crate) fn stopping_at(self, bad_records_max: Option<BadRecordsMax>) -> Self {
         Self { bad_records_max, ..self }
     }
 
-    /// Whether nothing is in flight and nothing waits.
+    /// Returns whether no transaction is running or waiting.
     pub(crate) fn is_idle(&self) -> bool {
         self.phase == Phase::Idle
     }
@@ -95,13 +102,14 @@ impl WriterState {
         self.size_limit.records()
     }
 
-    /// The parts that run when the back-off is over, during one.
+    /// During a back-off, returns the parts that will be retried after it.
     pub(crate) fn backing_off(&self) -> Option<Vec<Part>> {
         let run = self.queue.front().filter(|_| self.phase == Phase::BackingOff)?;
         Some(run.held.iter().map(|held| held.part.clone()).collect())
     }
 
-    /// Takes a record at `offset`, or not: answers the offset from which a slice that begins with it begins.
+    /// Decides whether to accept the record at `offset`. If so, the result holds the offset at which a slice
+    /// that begins with this record starts.
     pub(crate) fn take(&mut self, place: &TopicPartition, offset: i64) -> Taken {
         match self.intakes.get_mut(place) {
             Some(intake) if intake.open && offset >= intake.next => {
@@ -114,12 +122,14 @@ impl WriterState {
         }
     }
 
-    /// Under which claim records of the partition are taken now; none when they are not.
+    /// Returns the claim under which the partition's records are accepted, or `None` if they are not
+    /// accepted.
     pub(crate) fn claim(&self, place: &TopicPartition) -> Option<ClaimNumber> {
         self.intakes.get(place).filter(|intake| intake.open).map(|intake| intake.claim)
     }
 
-    /// Passes over everything below `end`, an end of partition; answers like [`WriterState::take`].
+    /// Advances to `end`, the end of the partition, without a record. The result is as for
+    /// [`WriterState::take`].
     pub(crate) fn pass(&mut self, place: &TopicPartition, end: i64) -> Taken {
         match self.intakes.get_mut(place) {
             Some(intake) if intake.open && end > intake.next => {
@@ -132,7 +142,7 @@ impl WriterState {
         }
     }
 
-    /// The whole state-by-event table.
+    /// Handles one event, and returns the effects that the writer's loop must carry out.
     pub(crate) fn step(&mut self, event: Event) -> Vec<Effect> {
         let mut effects = Vec::new();
         match event {
@@ -160,7 +170,7 @@ impl WriterState {
             Event::BackedOff if matches!(self.phase, Phase::BackingOff | Phase::SettleBackingOff) => {
                 self.go_on(&mut effects);
             }
-            // A wait that nobody waits for any more.
+            // This back-off is obsolete.
             Event::BackedOff => {}
             Event::Settled { verdicts } => self.settled(&verdicts, &mut effects),
             Event::SettleFailed => self.settle_failed(&mut effects),
@@ -187,14 +197,14 @@ impl WriterState {
                 run.held.retain(|held| held.claim != claim || held.place() != place);
                 continue;
             }
-            // Kept until the answer, which comes in the order of the run.
+            // Keep the part until the result arrives, because the result lists the parts by position.
             for held in run.held.iter_mut().filter(|held| held.claim == claim && held.place() == place) {
                 held.released = true;
                 in_transaction = self.phase == Phase::Running;
             }
         }
         if !in_transaction {
-            // In doubt: the next owner's claim finds out.
+            // If a commit is in doubt, the next owner's claim finds out its outcome.
             effects.push(Effect::AcknowledgeRelease { place: place.clone(), claim });
             return;
         }
@@ -204,8 +214,9 @@ impl WriterState {
         }
     }
 
-    /// Intake ends here. Records that stand before a damaged batch are good, and are stored first: dropped with it, they would be read and dropped again for
-    /// ever. Where the log itself is not what it was, what was read of it is dropped.
+    /// Stops accepting records of a partition. The records before a damaged batch are good and are committed
+    /// first, because they would otherwise be read and dropped forever. If the log itself has changed, the
+    /// records already read are dropped.
     fn broken(&mut self, place: TopicPartition, why: Break, effects: &mut Vec<Effect>) {
         if let Some(intake) = self.intakes.get_mut(&place).filter(|intake| intake.open) {
             intake.open = false;
@@ -244,10 +255,11 @@ impl WriterState {
         self.go_on(effects);
     }
 
-    /// Runs what stands in front.
+    /// Starts the transaction at the front of the queue, or resumes resolving it if it is in doubt.
     fn go_on(&mut self, effects: &mut Vec<Effect>) {
         while self.queue.front().is_some_and(|run| run.held.is_empty()) {
-            // What was waited for, or was in doubt, has gone: the next run starts afresh.
+            // All partitions of the waiting or doubtful transaction have left, so the next one starts from
+            // scratch.
             self.queue.pop_front();
             self.phase = Phase::Idle;
         }
@@ -339,12 +351,13 @@ impl WriterState {
             }
             Event::Bad { records } => self.bad(run, records, effects),
             Event::Unkept { records } => self.unkept(run, records, effects),
-            // It may have been a record of a partition that was taken away meanwhile: what is left is run again before anything is concluded from it.
+            // The cause may have been a record of a partition that has since been released. Retry the rest
+            // before drawing any conclusion.
             Event::BadSomewhere { .. } if some_left => self.queue.push_front(run),
             Event::BadSomewhere { description } => self.search(run, description, effects),
             Event::RolledBack { class } => match class {
                 Class::Fatal => {
-                    // Nothing more is handed to a connector that broke its contract.
+                    // A connector that has violated its contract gets no more records.
                     self.queue.clear();
                     self.intakes.clear();
                     effects.push(Effect::Report(Report::Fatal));
@@ -367,7 +380,7 @@ impl WriterState {
         }
     }
 
-    /// A part is stored: its partition is past it, and stops when a bad record stands right behind.
+    /// Records that a part was committed. If the partition was to leave after this part, reports why.
     fn stored(&mut self, held: Held, effects: &mut Vec<Effect>) {
         let (place, claim, offset) = (held.place().clone(), held.claim, held.part.interval().to);
         let mut broken = None;
@@ -394,7 +407,7 @@ impl WriterState {
         }
     }
 
-    /// Drops a partition: what was gathered, what is queued, and its intake.
+    /// Drops a partition with its collected and queued records, and reports why.
     fn give_up(&mut self, held: Held, why: Gone, effects: &mut Vec<Effect>) {
         let (place, claim) = (held.place().clone(), held.claim);
         self.forget(&place, claim, effects);
@@ -445,7 +458,8 @@ impl WriterState {
         self.queue.push_front(run);
     }
 
-    /// A table is sick: partitions run apart, so that healthy ones commit; one that stands alone leaves the queue.
+    /// Handles a failing table by splitting the transaction by partition, so that healthy partitions can
+    /// commit. A partition that fails alone is given up.
     fn sick(&mut self, mut run: PendingTransaction, effects: &mut Vec<Effect>) {
         if run.held.len() > 1 {
             let right = run.held.split_off(run.held.len() / 2);
@@ -478,7 +492,8 @@ impl WriterState {
         self.phase = Phase::SettleBackingOff;
     }
 
-    /// The parts that are still mine decide for the transaction, and must agree.
+    /// Handles the offsets that were read to resolve a commit in doubt. The partitions that this writer still
+    /// owns determine the outcome, and they must agree.
     fn settled(&mut self, verdicts: &[Settled], effects: &mut Vec<Effect>) {
         if self.phase != Phase::Settling {
             return;
@@ -497,13 +512,14 @@ impl WriterState {
                 }
             }
         }
-        // Nothing more is done for what was released meanwhile, but what became of the transaction is told all the same.
+        // Released partitions need no further action, but the outcome of the transaction is still reported.
         let verdict = verdict(if mine.is_empty() { &released } else { &mine });
         effects.push(Effect::Verdict(verdict));
         for held in fenced {
             self.give_up(held, Gone::NotMine, effects);
         }
-        // One transaction: where a part of it is stored, none of the others can be found undone.
+        // The transaction was atomic. If one of its parts is stored, no other part may be retried as not
+        // applied.
         let contradicted = mine.iter().any(|(held, offset)| *offset == held.part.interval().to);
         for (held, found) in mine {
             let from = held.part.interval().from;
@@ -527,7 +543,7 @@ impl WriterState {
         self.go_on(effects);
     }
 
-    /// The settle wrote a new fence: everything of this claim carries it from now on.
+    /// Applies the new fence that resolving a commit wrote to everything that belongs to the same claim.
     fn adopt(&mut self, held: &mut Held, fence: Fence, effects: &mut Vec<Effect>) {
         held.fence = fence;
         let (place, claim) = (held.place().clone(), held.claim);
@@ -543,7 +559,7 @@ impl WriterState {
     }
 }
 
-/// The parts that are still mine, with the offsets found, decide for the transaction.
+/// Derives the outcome of a commit in doubt from the offsets found for the parts that this writer still owns.
 fn verdict(mine: &[(Held, i64)]) -> Verdict {
     let all = |end: fn(&Part) -> i64| mine.iter().all(|(held, found)| *found == end(&held.part));
     if mine.is_empty() {

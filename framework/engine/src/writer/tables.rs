@@ -1,4 +1,4 @@
-//! What an attempt does for a sink that makes and extends its tables, before its transaction begins.
+//! Creates and extends a sink's managed tables before an attempt begins its transaction.
 
 use super::attempt::{Attempt, Connection, Opened};
 use super::transaction::Outcome;
@@ -7,14 +7,14 @@ use crate::tables::{self, Managed, Rounds};
 use crate::{Class, Sink, SinkError};
 
 impl<S: Store, K: Sink<S>> Attempt<S, K> {
-    /// The connection, with a sink whose tables have room for the batch.
+    /// Returns the connection once the sink's tables exist and have all columns that the batch needs.
     pub(super) async fn with_tables(
         &mut self,
         mut connection: Connection<S, K>,
     ) -> Result<Connection<S, K>, Outcome> {
         let mut rounds = Rounds::default();
         while !self.is_ready(&connection.sink, &mut rounds).await? {
-            // All sinks of one attempt have the same number.
+            // All sinks that one attempt opens have the same number, so the cached encoding must be cleared.
             (self.reread, self.batch.encoded_by) = (true, None);
             connection =
                 self.call("connect", self.connected(Some(connection))).await?.map_err(Outcome::RolledBack)?;
@@ -29,13 +29,14 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
             return Ok(true);
         }
         let (is_new, topics) = (sink.number == self.next_number, self.topics());
-        // A table that is there is noted once; one that is not must not hold back other topics.
+        // An existing table is recorded once per new sink. A missing table must not block other topics.
         managed.retain(|table| if table.exists { is_new } else { topics.contains(&table.topic) });
         let needed = match sink.encode::<S>(&mut self.batch) {
             Err(SinkError::Failed(failure))
                 if matches!(failure.class, Class::StaleCatalog | Class::SickObject) =>
             {
-                // Mostly another writer was first, and a look costs others no lock.
+                // Usually another writer has already altered the table. Reading its definition again takes no
+                // lock.
                 if !is_new {
                     return Ok(false);
                 }

@@ -1,7 +1,9 @@
-//! The one function that owns the transaction: begin, advance the offsets, store the event ids, write the rows, keep the dead letters, guard, commit.
+//! Runs one transaction. It begins, advances the offsets, stores the event ids, writes the rows and the dead
+//! letters, lets the store check the transaction, and commits.
 //!
-//! Invariants: the offsets are advanced first, so that a stale owner stops before it writes and a claim waits for the outcome; COMMIT is sent once and never
-//! again; whatever ends otherwise is rolled back, or its connection is closed. A dropped statement ends its session.
+//! Invariants: the offsets are advanced first, so that a stale owner stops before it writes and a new claim
+//! waits for the outcome. COMMIT is sent at most once. A transaction that does not commit is rolled back, or
+//! its connection is closed. Cancelling a statement ends its session.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -22,60 +24,63 @@ const ROLLBACK_MAX: Duration = Duration::from_secs(1);
 /// How a transaction ended.
 #[derive(Debug)]
 pub enum Outcome {
-    /// Rows and offsets are stored; what became of the records, by topic.
+    /// The rows and offsets are committed. Holds the record counts of each topic.
     Committed(Vec<TopicBooks>),
-    /// Rolled back: some rows were not mine, or not at the expected offset.
+    /// It was rolled back because some offset rows have another owner or an unexpected offset. Holds whether
+    /// each row matched.
     NotMine(Vec<bool>),
-    /// Rolled back at the advance: these rows are locked by others.
+    /// It was rolled back because other transactions have locked these offset rows.
     Contended(Vec<TopicPartition>),
-    /// Rolled back: one of the event ids is stored already.
+    /// It was rolled back because one of the event ids is already stored.
     Seen,
-    /// Not begun, or rolled back: the sink looked up schemas that are not fetched yet.
+    /// It was rolled back or never began, because the sink needs schemas that have not been fetched yet.
     Unfetched,
-    /// Rolled back: these records are bad.
+    /// It was rolled back because these records are bad.
     Bad(Vec<BadRecord>),
-    /// Rolled back: these are bad, and too large to be kept as dead letters.
+    /// It was rolled back because these bad records are too large to store as dead letters.
     Unkept(Vec<BadRecord>),
-    /// Rolled back, or refused by the server; the class says what follows.
+    /// It was rolled back or rejected by the server. The failure's class decides what happens next.
     RolledBack(Failure),
-    /// Given up before COMMIT was sent.
+    /// It was abandoned before COMMIT was sent.
     Withdrawn,
-    /// COMMIT was sent; its outcome is unknown. The books are those of the case that it was done.
+    /// COMMIT was sent, but its outcome is unknown. The record counts apply if it turns out to have
+    /// committed.
     InDoubt(Failure, Option<Box<[TopicBooks]>>),
 }
 
-/// Seconds by phase, for the histogram.
+/// The duration of each phase of a transaction, for the metrics.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Took {
-    /// Moving the offsets.
+    /// The time spent advancing the offsets.
     pub advance: Duration,
-    /// Writing rows and dead letters.
+    /// The time spent writing rows and dead letters.
     pub write: Duration,
-    /// Looking at what the connector did.
+    /// The time spent checking that the connector left the transaction intact.
     pub guard: Duration,
-    /// COMMIT.
+    /// The time spent on COMMIT.
     pub commit: Duration,
 }
 
 impl Took {
-    /// Label and time of every phase.
+    /// Returns the label and duration of each phase.
     pub fn phases(&self) -> [(&'static str, Duration); 4] {
         [("advance", self.advance), ("write", self.write), ("guard", self.guard), ("commit", self.commit)]
     }
 }
 
-/// Why the body ended before COMMIT.
+/// Why a transaction ended before COMMIT, which decides whether its session can be reused.
 enum Stop {
-    /// A call failed; the transaction can be rolled back.
+    /// A call failed, and the transaction can be rolled back.
     Outcome(Outcome),
-    /// A call was dropped in its middle: the session is unusable.
+    /// A call was cancelled while it was running, so the session is unusable.
     Dropped(Outcome),
-    /// Failed after the connector had its turn: rolled back, and the session is closed, since a half-read answer may be left on it; unless data was refused in
-    /// an orderly way, and the session answers a question after its rollback.
+    /// The failure came during or after the connector's write. The transaction is rolled back and the session
+    /// is closed, because it may hold a half-read response. The session is kept only if data was rejected
+    /// cleanly and the session still responds after the rollback.
     Write(Outcome),
 }
 
-/// Runs one transaction. Gives the session back when it can be used again.
+/// Runs one transaction. Returns its outcome, and the session if that can be reused.
 pub(crate) async fn transaction<S: Store, K: Sink<S>>(
     attempt: &Attempt<S, K>,
     sink: &K,
@@ -145,7 +150,8 @@ async fn end_early<S: Store>(
     match stop {
         Stop::Outcome(outcome) => {
             let session = roll_back(store, tx).await;
-            // A server that no longer accepts writes is left, and the next connection looks for one that does.
+            // Drop the session of a server that no longer accepts writes. The next connection looks for a
+            // writable one.
             let left =
                 matches!(&outcome, Outcome::RolledBack(failure) if failure.class == Class::WrongServer);
             (outcome, session.filter(|_| !left))
@@ -177,7 +183,8 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         let matched = match matched {
             Ok(matched) => matched,
             Err(failure) if failure.class == Class::SickObject => return Err(self.contended(failure).await),
-            // No record is at fault when the offsets table refuses (a trigger or a check that somebody put on it).
+            // No record is at fault if the offsets table rejects the update, for example through an added
+            // trigger or check.
             Err(failure) if failure.class == Class::BadRecord => {
                 let failure = Failure { class: Class::SickObject, ..failure };
                 return Err(Stop::Outcome(Outcome::RolledBack(failure.context("advance"))));
@@ -208,7 +215,8 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         self.balance(&written)
     }
 
-    /// Before the rows: a duplicate is then never refused by their table, and who waits for an id holds no row.
+    /// Stores the event ids. This precedes the rows, so that the target table never rejects a duplicate and a
+    /// writer that waits for an id holds no lock on a target row.
     async fn note_ids(&self, tx: &mut S::Tx, ids: &[Sighting]) -> Result<(), Stop> {
         if ids.is_empty() {
             return Ok(());
@@ -230,7 +238,8 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         }
     }
 
-    /// The bad records of the batch, on the same transaction. It must take all of them; what it does not take is no record's fault.
+    /// Stores the batch's dead letters in the same transaction. All of them must be stored, and a failure to
+    /// do so is never blamed on a record.
     async fn keep_dead_letters(&self, tx: &mut S::Tx) -> Result<(), Stop> {
         let letters = self.batch.dead_letters();
         if self.policy != OnBadRecord::DeadLetter || letters.is_empty() {
@@ -253,7 +262,7 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         })
     }
 
-    /// The books: every record read is accounted for.
+    /// Checks that every record that was read is accounted for, and returns the counts.
     fn balance(&self, written: &Written) -> Result<Vec<TopicBooks>, Stop> {
         written.books(&self.batch, self.policy).map_err(|difference| {
             let message = format!(
@@ -264,7 +273,8 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         })
     }
 
-    /// A lock timeout at the advance: which rows are locked is asked outside, so that the others can go on.
+    /// Handles a lock timeout on the offset rows. It finds the locked rows from outside the transaction, so
+    /// that the other partitions can continue.
     async fn contended(&self, failure: Failure) -> Stop {
         match self.call("looking for locks", self.store.locked(&self.steps)).await {
             Ok(Ok(locked)) => Stop::Outcome(Outcome::Contended(locked)),
@@ -276,7 +286,8 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         }
     }
 
-    /// Races a call against our timer and a withdrawal. Either drops the call, and with it the session.
+    /// Runs a call until it completes, times out or is withdrawn. A timeout or withdrawal cancels the call,
+    /// which makes the session unusable.
     pub(super) async fn call<T>(
         &self,
         name: &'static str,
@@ -292,7 +303,8 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
     }
 }
 
-/// Whether data was refused by a server, or by a connector, that was heard out: while a bad record is looked for, that comes again and again.
+/// Returns whether the server or connector rejected data and the response was read completely. This happens
+/// repeatedly during the search for a bad record, so the session is worth keeping.
 fn is_orderly(outcome: &Outcome) -> bool {
     match outcome {
         Outcome::Bad(_) => true,
@@ -311,7 +323,8 @@ async fn roll_back<S: Store>(store: &Arc<S>, tx: S::Tx) -> Option<S::Session> {
     tokio::time::timeout(ROLLBACK_MAX, store.rollback(tx)).await.unwrap_or(None)
 }
 
-/// A session dropped in mid-statement may go on in the server and hold its locks: it is ended from another one, beside our way.
+/// Ends a session from another connection, in the background. A session that was dropped in the middle of a
+/// statement may otherwise keep running on the server and hold its locks.
 pub(super) fn abandon<S: Store>(store: &Arc<S>, id: S::SessionId) -> Option<S::Session> {
     let store = Arc::clone(store);
     tokio::spawn(async move {

@@ -1,4 +1,5 @@
-//! How an attempt ended: counted, told to people, and turned into the machine's words.
+//! Handles the outcome of an attempt: updates the metrics, logs it, and turns it into an event for the state
+//! machine.
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -45,7 +46,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         self.step(Event::RolledBack { class: Class::Fatal });
     }
 
-    /// For those of the parts that are still to be written.
+    /// Starts waiting for the schemas of the parts that are still to be written.
     fn wait_for_schemas(&mut self) {
         self.step(Event::RolledBack { class: Class::Transient });
         if let Some(parts) = self.state.backing_off() {
@@ -103,9 +104,10 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         self.well();
     }
 
-    /// Now and then a look at what records have of the places that the file names: what is missing there makes none of them bad.
+    /// Periodically compares a batch's records with the configured field paths, and logs missing and unmapped
+    /// fields. Such fields do not make a record bad, so they would otherwise go unnoticed.
     fn account(&self, batch: &Batch) {
-        /// Of what fewer records lack nothing follows.
+        /// A field that is missing from fewer records than this is not reported.
         const RECORDS_MIN: usize = 10;
         const RECORDS_MAX: usize = 1_000;
         let Some(opened) = &self.sink else { return };
@@ -143,7 +145,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
     }
 
-    /// The books by topic.
+    /// Adds a committed batch to the metrics of its topics.
     pub(super) fn count_records(&mut self, batch: &Batch, books: &[TopicBooks]) {
         for part in batch.parts() {
             self.meter(&part.topic_partition().topic).latency(part);
@@ -153,7 +155,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
     }
 
-    /// Coordinates that the connector was never given would be looked for again and again.
+    /// Turns a connector's bad records into an event. The sink ends if none of them is in the batch, because
+    /// the writer would otherwise search for them forever.
     pub(super) fn bad(&mut self, records: Vec<BadRecord>, batch: &Batch) -> Event {
         let known = |bad: &BadRecord| {
             batch.parts().iter().any(|part| *part.topic_partition() == bad.place && part.holds(bad.offset))
@@ -178,7 +181,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             Outcome::Unkept(records) => Event::Unkept { records },
             Outcome::Withdrawn => Event::Withdrawn,
             Outcome::Seen => self.rolled_back(crate::inbox::overtaken()),
-            // Taken care of by the caller, which has the batch.
+            // The caller handles this outcome, because it needs the batch.
             Outcome::InDoubt(..) => Event::InDoubt,
             Outcome::Unfetched => Event::RolledBack { class: Class::Transient },
             Outcome::RolledBack(failure) => self.rolled_back(failure),
@@ -200,7 +203,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 self.fatal(failure);
                 Event::RolledBack { class }
             }
-            // Not the server is ill but an object: told of its partitions, once they stand alone.
+            // The problem is one object and not the server. It is reported for each affected partition once
+            // that partition fails alone.
             Class::SickObject | Class::StaleCatalog => {
                 tracing::debug!(class = class.label(), "{failure}");
                 self.sick = failure.to_string();
@@ -214,8 +218,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
     }
 
-    /// One line when trouble of a kind begins, none per attempt. Another answer of the server is another kind: what began as an outage may go on as a
-    /// refusal, which a person must mend.
+    /// Logs and reports a database failure once per kind, not once per attempt. A different response from the
+    /// server is a new kind, because an outage can turn into denied access, which an operator must fix.
     pub(super) fn ill(&mut self, failure: &Failure) {
         let kind = (failure.class, failure.refused, failure.sql_state.clone());
         let (_, said) = self.trouble.get_or_insert_with(|| (Instant::now(), Vec::new()));
@@ -238,7 +242,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     }
 }
 
-/// A server's refusal as a bad record in waiting.
+/// Converts a server's data error into the description of a bad record that has yet to be identified.
 pub(super) fn describe(failure: Failure) -> BadDescription {
     let Failure { message, sql_state, data, .. } = failure;
     let unknown = || DataError { reason: Reason::ServerData, table: None, column: None };

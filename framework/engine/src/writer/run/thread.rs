@@ -1,4 +1,4 @@
-//! Starts a writer's thread, and lets the supervisor see from outside whether it turns.
+//! Starts a writer's thread, and lets the supervisor observe whether its loop makes progress.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -7,7 +7,7 @@ use tokio::sync::mpsc::unbounded_channel;
 use super::*;
 use crate::writer::buffered::Buffered;
 
-/// The supervisor's end.
+/// The supervisor's handle to a writer's thread.
 pub(crate) struct WriterHandle {
     pub(crate) instructions: UnboundedSender<Instruction>,
     last_turn: Moment,
@@ -17,12 +17,12 @@ pub(crate) struct WriterHandle {
 }
 
 impl WriterHandle {
-    /// Time since the loop's last turn.
+    /// Returns the time since the last iteration of the writer's loop.
     pub(crate) fn idle_for(&self) -> Duration {
         self.last_turn.elapsed()
     }
 
-    /// Time since the queue was last found empty: from then on there was room for more.
+    /// Returns the time since the queue was last found empty, when it certainly had room for more records.
     pub(crate) fn full_for(&self) -> Duration {
         self.last_empty.elapsed()
     }
@@ -96,7 +96,7 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
     Ok(WriterHandle { instructions, last_turn, last_empty, buffered, thread: Some(thread) })
 }
 
-/// When something last happened, for those who look from outside.
+/// The time at which something last happened, shared between threads.
 #[derive(Clone)]
 pub(super) struct Moment {
     /// Milliseconds since `started`.

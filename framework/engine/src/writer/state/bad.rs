@@ -1,14 +1,19 @@
-//! Bad records: found by the connector with their coordinates, or by the server without, and then looked for.
+//! Handles bad records. A connector names them by offset. A server does not, so the writer has to search for
+//! them.
 //!
-//! Invariants: nothing commits beyond a record that is undecided; a record that the server refuses is bad only when it fails by itself on top of everything
-//! before it; each verdict takes a record out of what is run, so that no record is judged twice; where so many are bad that they are an outage, their partition stops
-//! before the first of them that is not stored yet. Must not: be reached by a failure of any other class.
+//! Invariants: nothing commits beyond a record whose fate is undecided. A record that the server rejects is
+//! bad only if it fails alone after all earlier records are written. Each decision removes a record from the
+//! transaction, so no record is judged twice. If so many records are bad that they indicate an outage, the
+//! partition stops before the first of them that is not committed yet.
+//!
+//! Failures of other classes must never reach this module.
 
 use super::*;
 use crate::error::{BadRecord, Reason};
 
 impl WriterState {
-    /// Known bad records. The catalog is read once more before any is believed.
+    /// Handles records that the connector reported as bad. The table definitions are read once more before
+    /// the report is trusted.
     pub(super) fn bad(
         &mut self,
         mut run: PendingTransaction,
@@ -31,13 +36,14 @@ impl WriterState {
         if is_news {
             self.queue.push_front(run);
         } else {
-            // A verdict on nothing that runs here: believed, it would come again for ever.
+            // The report names no record of this transaction, so a retry would fail in the same way forever.
             self.sick(run, effects);
         }
     }
 
-    /// Bad records that cannot be kept, however long one waits. None is passed over without that, so that each partition stops before its first one, whatever the
-    /// policy. Tried once more before, on a new connection: what a server lets through is settled when one is made.
+    /// Handles bad records that are too large to store as dead letters. They must not be dropped, so each
+    /// partition stops before its first one, whatever the policy. The transaction is first retried once on a
+    /// new connection, because the server's size limit is fixed when a connection is made.
     pub(super) fn unkept(
         &mut self,
         mut run: PendingTransaction,
@@ -61,7 +67,8 @@ impl WriterState {
         self.queue.push_front(run);
     }
 
-    /// Some record is bad: halves, the left one first, until one record stands alone on top of everything before it.
+    /// Bisects a transaction that contains an unidentified bad record. The left half runs first, until a
+    /// single record fails after all earlier ones are written.
     pub(super) fn search(
         &mut self,
         mut run: PendingTransaction,
@@ -84,13 +91,14 @@ impl WriterState {
                 run.held.extend(self.decide(held, vec![bad], effects));
                 self.queue.push_front(run);
             }
-            // No record at all: our own tables refuse, which no record can mend.
+            // The transaction has no record to write, so the error comes from our own tables.
             None => self.give_up(held, Gone::Sick, effects),
         }
     }
 
-    /// What becomes of the bad records of a part: set aside in it; or, by the policy or because a record has yet to wait for another row, the partition
-    /// leaves before the first of them. Answers what is still to be run.
+    /// Applies the policy to the bad records of a part, and returns what remains to be written. The records
+    /// are marked as bad in the part, or the partition leaves before the first of them. It leaves if the
+    /// policy says so, or if a record still has to wait for the row that its foreign key refers to.
     pub(super) fn decide(
         &mut self,
         mut held: Held,
@@ -109,7 +117,7 @@ impl WriterState {
             }
             match self.policy {
                 OnBadRecord::Stop => return self.stop_before(held, bad, effects),
-                // One that is new is set aside; `holds` said so.
+                // `holds` has shown that the record is not marked yet, so this cannot fail.
                 OnBadRecord::DeadLetter | OnBadRecord::Skip => {
                     let _ = held.part.set_aside(bad);
                 }
@@ -123,7 +131,8 @@ impl WriterState {
         }
     }
 
-    /// Whether the bad records of a part, together with those right before it, are an outage: the first of them here, and how many there are.
+    /// Checks whether the bad records of a part, together with those directly before it, indicate an outage.
+    /// If so, returns the first of them in this part and their total number.
     fn flood(&self, held: &Held) -> Option<(BadRecord, u64)> {
         let intake = self.intakes.get(held.place()).filter(|intake| intake.claim == held.claim);
         let mut streak = intake.map(|intake| intake.streak.clone()).unwrap_or_default();
@@ -131,8 +140,9 @@ impl WriterState {
         Some((first, streak.bad))
     }
 
-    /// The end of the records that wait together with the one at `offset`. Everything that was read by now has been here as long as it by the end of its wait,
-    /// so that a partition with many such records waits once for all of them. Where a person would have to come, each has a wait of its own.
+    /// Returns the end offset of the records that share the foreign-key wait of the record at `offset`. All
+    /// records read so far will have waited equally long when that wait ends, so a partition with many such
+    /// records waits only once. If a bad record would stop the partition, each record gets its own wait.
     fn waits_with(&self, held: &Held, offset: i64) -> i64 {
         let read = self.intakes.get(held.place()).filter(|intake| intake.claim == held.claim);
         match self.policy {
@@ -143,7 +153,7 @@ impl WriterState {
         }
     }
 
-    /// A person decides on this record, everything before it is stored.
+    /// Stops the partition at this record until an operator acts. All earlier records are committed first.
     pub(super) fn stop_before(
         &mut self,
         held: Held,
@@ -154,7 +164,8 @@ impl WriterState {
         self.leave_before(held, offset, Gone::Stopped { bad, leader_epoch }, effects)
     }
 
-    /// Cuts a part before a record at which its partition leaves; answers what is still to be run before that.
+    /// Cuts a part before the record at which its partition leaves the writer. Returns the piece that must
+    /// still be written, if any.
     pub(super) fn leave_before(
         &mut self,
         held: Held,
@@ -173,17 +184,19 @@ impl WriterState {
     }
 }
 
-/// Bad records of a partition for one reason, with as few good ones between them as the limit allows.
+/// A series of bad records in one partition that have the same reason, with no more good records between them
+/// than `bad_records_max` allows.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Streak {
     reason: Option<Reason>,
     bad: u64,
-    /// All records since the first of them.
+    /// The number of all records, good or bad, since the series began.
     read: u64,
 }
 
 impl Streak {
-    /// Goes on over a part. Where the limit is reached in it: the first bad record of the streak that stands in this part, with all of them counted.
+    /// Extends the series with the records of a part. If the limit is reached in this part, returns the first
+    /// bad record of the series that lies in the part, and counts the rest of the series.
     pub(super) fn pass<'p>(&mut self, part: &'p Part, limit: Option<BadRecordsMax>) -> Option<&'p BadRecord> {
         let limit = limit?;
         let (mut first, mut next, mut reached) = (None, 0, false);
@@ -207,7 +220,7 @@ impl Streak {
         None
     }
 
-    /// Whether so many good records behind the last bad one end the streak.
+    /// Counts `good` records after the last bad one, and returns whether they end the series.
     fn broken_by(&mut self, good: usize, limit: BadRecordsMax) -> bool {
         self.read += good as u64;
         good > 0 && self.bad * 100 < self.read * limit.share
@@ -215,7 +228,7 @@ impl Streak {
 }
 
 impl BadDescription {
-    /// The record that was found.
+    /// Builds the bad record once its partition and offset are known.
     pub(super) fn of(self, place: TopicPartition, offset: i64) -> BadRecord {
         let Self { reason, message, sql_state, table, column } = self;
         BadRecord { place, offset, reason, message, sql_state, table, column }

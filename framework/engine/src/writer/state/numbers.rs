@@ -1,10 +1,12 @@
-//! The numbers in a writer's state that only grow, for the model of the protocol: it must know a state again that comes back with higher ones.
+//! Exposes the ever-growing numbers in a writer's state to the model check. The check renumbers them, so that
+//! it recognizes a state that recurs with higher numbers.
 
 use super::*;
 use crate::model_check::Number;
 
 impl WriterState {
-    /// Shows every claim number and every fence, to be read or replaced. Counts that only lengthen a wait begin anew.
+    /// Passes every claim number and fence to `show`, which may replace it. Resets the counters that only
+    /// lengthen a back-off.
     pub(crate) fn numbers(&mut self, show: &mut dyn FnMut(Number<'_>)) {
         for (place, intake) in &mut self.intakes {
             show(Number::Claim(&mut intake.claim));

@@ -1,4 +1,4 @@
-//! The machine as a table.
+//! Tests of the state machine's response to each event.
 
 mod random;
 mod suspect;
@@ -19,7 +19,7 @@ fn fence(epoch: i64) -> Fence {
     Fence { epoch, token: Uuid::from_u128(epoch as u128) }
 }
 
-/// A part over records `from..to`, dense.
+/// Builds a part with a record at every offset in `from..to`.
 fn part(partition: i32, from: i64, to: i64) -> Part {
     let mut builder = SliceBuilder::new(place(partition), from);
     for offset in from..to {
@@ -28,7 +28,7 @@ fn part(partition: i32, from: i64, to: i64) -> Part {
     Part::whole(Arc::new(builder.build()))
 }
 
-/// A writer that holds partitions 0..n at offset 0 under claim n+1 and has taken `records` of each.
+/// Builds a writer that holds the partitions from offset 0 and has accepted `records` records of each.
 fn writer(partitions: i32, records: i64) -> WriterState {
     writer_with(OnBadRecord::Stop, partitions, records)
 }
@@ -79,7 +79,7 @@ fn bad(partition: i32, offset: i64) -> BadRecord {
     }
 }
 
-/// Records are written under epoch 0 here.
+/// The records in these tests have leader epoch 0.
 fn stopped(partition: i32, offset: i64) -> Gone {
     Gone::Stopped { bad: bad(partition, offset), leader_epoch: Some(0) }
 }
@@ -93,7 +93,7 @@ fn describing(reason: Reason) -> BadDescription {
     BadDescription { reason, message, sql_state, table: Some("t".into()), column: None }
 }
 
-/// Intervals of every run told, in order.
+/// Returns the intervals of every transaction that the effects start, in order.
 fn runs(effects: &[Effect]) -> Vec<Vec<(i32, i64, i64)>> {
     let interval = |part: &Part| (part.topic_partition().partition, part.interval().from, part.interval().to);
     effects
@@ -144,12 +144,13 @@ fn records_are_taken_only_at_or_above_the_next_offset_of_a_partition_that_is_her
 
 #[test]
 fn an_end_of_partition_never_passes_over_records_that_were_not_taken() {
-    // Records 3.. are behind an event that is no record: not taken, still to be read when the partition comes back.
+    // Records from offset 3 on follow a queue error. They are not accepted, and are read again when the
+    // partition returns.
     let mut broken = writer(1, 3);
     broken.step(Event::Broken { place: place(0), why: Break::Error });
     assert_eq!(broken.take(&place(0), 3), Taken::Unwanted);
     assert_eq!(broken.pass(&place(0), 10), Taken::Unwanted);
-    // Taken and queued ones are within the slice that the end closes.
+    // The end of the partition extends the slice that holds the accepted records.
     let mut queued = writer(1, 3);
     assert_eq!(queued.pass(&place(0), 10), Taken::From(3));
     assert_eq!(queued.take(&place(0), 5), Taken::Below);
@@ -183,7 +184,7 @@ fn c111_nothing_is_run_that_does_not_follow_what_was_gathered_before() {
     for partition in 0..2 {
         assert_eq!(writer.take(&place(partition), 29), Taken::From(10));
     }
-    // 10 to 19 of partition 0 were taken and are nowhere.
+    // Records 10 to 19 of partition 0 were accepted but are missing from the batch.
     let effects = writer.step(Event::Gathered { parts: vec![part(0, 20, 30), part(1, 10, 30)] });
     assert_eq!(gone(&effects), [(0, Gone::Broken(Break::Missing { from: 10, to: 20 }))]);
     let run = effects.iter().find_map(|effect| match effect {
@@ -239,13 +240,14 @@ fn transient_failures_wait_and_run_the_identical_parts() {
 #[test]
 fn in_doubt_is_settled_before_anything_runs_and_the_parts_still_mine_decide() {
     let table = [
-        // verdict of partition 0, of partition 1: stored, gone, runs
+        // Each case gives the results for partitions 0 and 1, then the expected commits, departures and
+        // retries.
         (mine(2), mine(2), vec![(0, 2), (1, 2)], vec![], vec![]),
         (mine(0), mine(0), vec![], vec![], vec![vec![(0, 0, 2), (1, 0, 2)]]),
         (Settled::Fenced, mine(2), vec![(1, 2)], vec![(0, Gone::NotMine)], vec![]),
         (Settled::Fenced, mine(0), vec![], vec![(0, Gone::NotMine)], vec![vec![(1, 0, 2)]]),
         (Settled::Fenced, Settled::Fenced, vec![], vec![(0, Gone::NotMine), (1, Gone::NotMine)], vec![]),
-        // They disagree: neither is believed.
+        // The partitions disagree, so neither is trusted.
         (mine(2), mine(0), vec![], vec![(0, Gone::Odd { found: 2 }), (1, Gone::Odd { found: 0 })], vec![]),
         (mine(7), mine(7), vec![], vec![(0, Gone::Odd { found: 7 }), (1, Gone::Odd { found: 7 })], vec![]),
         (
@@ -255,7 +257,7 @@ fn in_doubt_is_settled_before_anything_runs_and_the_parts_still_mine_decide() {
             vec![(0, Gone::Rewound { found: -1 }), (1, Gone::Rewound { found: -1 })],
             vec![],
         ),
-        // A failover took an earlier transaction of one of them with it: the other one stands where it began.
+        // A failover lost an earlier transaction of one partition. The other is still at its start offset.
         (mine(-1), mine(0), vec![], vec![(0, Gone::Rewound { found: -1 })], vec![vec![(1, 0, 2)]]),
     ];
     let verdicts = [
@@ -426,7 +428,7 @@ fn a_release_waits_for_the_transaction_and_withdraws_it_unless_it_is_to_be_finis
     let effects = writer.step(Event::Withdrawn);
     assert!(acknowledged(&effects, 0), "{effects:?}");
     assert_eq!(runs(&effects), [[(1, 0, 2)]], "the shared transaction runs again without it");
-    // COMMIT had been sent: it counts for both.
+    // COMMIT had already been sent, so it counts for both partitions.
     let effects = committed.step(Event::Committed);
     assert!(acknowledged(&effects, 0) && stored(&effects) == [(0, 2), (1, 2)], "{effects:?}");
     assert!(committed.is_idle());
@@ -441,7 +443,7 @@ fn a_release_outside_a_transaction_is_acknowledged_at_once() {
     assert_eq!(waiting.step(Event::BackedOff), []);
     assert!(waiting.is_idle());
 
-    // In doubt: the next owner's claim finds out.
+    // The commit is in doubt, and the next owner's claim finds out its outcome.
     let (mut doubtful, _) = gathered(2, 2);
     doubtful.step(Event::InDoubt);
     assert!(acknowledged(&doubtful.step(release.clone()), 0));

@@ -2,17 +2,17 @@
 
 use super::*;
 
-/// A part with the claim and the fence that make it ours to write.
+/// A part, with the claim and the fence that entitle this writer to write it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Held {
     pub(super) part: Part,
     pub(super) claim: ClaimNumber,
     pub(super) fence: Fence,
-    /// Why the partition leaves behind this part.
+    /// Why the partition leaves the writer after this part, if it does.
     pub(super) behind: Option<Gone>,
-    /// As the intake's.
+    /// Records below this offset have already waited for the rows that their foreign keys refer to.
     pub(super) waited: i64,
-    /// Taken away while the transaction was running.
+    /// Whether the partition was released while the transaction was running.
     pub(super) released: bool,
 }
 
@@ -31,7 +31,7 @@ impl Held {
     }
 }
 
-/// The parts of one transaction and what was tried with them.
+/// A transaction that has not committed yet, with its parts and the history of its attempts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct PendingTransaction {
     pub(super) held: Vec<Held>,
@@ -39,7 +39,7 @@ pub(super) struct PendingTransaction {
     pub(super) undone: u32,
     pub(super) overdue: u32,
     pub(super) reopened: bool,
-    /// Whether the connection was replaced because of what cannot be kept.
+    /// Whether it was already retried on a new connection because a dead letter was too large.
     pub(super) renewed: bool,
     /// The codes of the suspicious errors that it has failed with.
     pub(super) errors: Vec<String>,
@@ -76,7 +76,8 @@ impl PendingTransaction {
     }
 }
 
-/// Halves of a run: by partitions as long as there are several, then by records; the left one goes first.
+/// Splits a transaction in two: by partition if it has several, and otherwise by record. The left half runs
+/// first.
 pub(super) fn split(run: &PendingTransaction) -> Option<(PendingTransaction, PendingTransaction)> {
     if run.held.len() > 1 {
         let (left, right) = run.held.split_at(run.held.len() / 2);
@@ -85,7 +86,7 @@ pub(super) fn split(run: &PendingTransaction) -> Option<(PendingTransaction, Pen
     }
     let held = run.held.first()?;
     let (left, right) = held.part.halves()?;
-    // The end, when there is one, stands behind the right half.
+    // If the partition is to leave, it does so after the right half.
     let left = Held { part: left, behind: None, ..held.clone() };
     let right = Held { part: right, ..held.clone() };
     Some((

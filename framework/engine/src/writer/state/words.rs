@@ -1,4 +1,4 @@
-//! The machine's words: what can happen to a writer, what its loop is told to do, what the supervisor hears.
+//! The inputs and outputs of the writer's state machine: events, effects, and reports to the supervisor.
 
 use crate::batch::Part;
 use crate::error::{BadRecord, Class};
@@ -7,26 +7,27 @@ use crate::record::TopicPartition;
 use crate::store::{Fence, Settled, Step};
 use crate::suspicion::Suspicion;
 
-/// Where the run at the front of the queue stands.
+/// The state of the transaction at the front of the writer's queue.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) enum Phase {
-    /// No run: the next batch may be gathered into one.
+    /// There is no transaction, so the next batch may start.
     #[default]
     Idle,
     /// A transaction is running.
     Running,
-    /// Waiting before the run is tried again.
+    /// The writer waits before it retries the transaction.
     BackingOff,
-    /// In doubt: the stored offsets decide.
+    /// The commit is in doubt, and the stored offsets are being read to resolve it.
     Settling,
-    /// In doubt, waiting before the settle is tried again.
+    /// The commit is in doubt, and the writer waits before it tries again to resolve it.
     SettleBackingOff,
 }
 
-/// Everything that can happen to a writer.
+/// An input to the writer's state machine.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Event {
-    /// A claimed partition begins here, at its stored offset; taken between two drains. Records below `waited` have waited for the rows that they refer to.
+    /// A claimed partition starts at its stored offset. This event is handled between two drains. Records
+    /// below `waited` have already waited for the rows that their foreign keys refer to.
     HandedOver {
         place: TopicPartition,
         claim: ClaimNumber,
@@ -35,23 +36,27 @@ pub(crate) enum Event {
         alone: bool,
         waited: i64,
     },
-    /// A partition is taken away. With `finish`, a transaction that is running is waited for instead of withdrawn.
+    /// A partition is taken away. With `finish`, a running transaction may complete instead of being
+    /// withdrawn.
     Released { place: TopicPartition, claim: ClaimNumber, finish: bool },
-    /// An event on the queue that is neither a record nor an end of partition.
+    /// The queue delivered an error for this partition, or records are missing.
     Broken { place: TopicPartition, why: Break },
-    /// What was gathered becomes the next run; only while idle.
+    /// A batch is ready to become the next transaction. This is sent only while the writer is idle.
     Gathered { parts: Vec<Part> },
     /// The transaction is committed.
     Committed,
-    /// Rolled back: these steps did not match, in the order of the run.
+    /// The transaction was rolled back because some offset rows did not match. `matched` has one entry per
+    /// part.
     NotMine { matched: Vec<bool> },
-    /// Rolled back at the advance: these offset rows are locked by others.
+    /// The transaction was rolled back because other transactions have locked these offset rows.
     Contended { locked: Vec<TopicPartition> },
-    /// Rolled back, or never begun: these records are bad.
+    /// The transaction was rolled back or never began, because these records are bad.
     Bad { records: Vec<BadRecord> },
-    /// Rolled back: these records are bad, and too large to be kept aside. The connection is a new one afterwards.
+    /// The transaction was rolled back because these bad records are too large to store as dead letters. The
+    /// next transaction uses a new connection.
     Unkept { records: Vec<BadRecord> },
-    /// Rolled back: some record is bad; the message describes it when it stands alone.
+    /// The transaction was rolled back because an unidentified record is bad. The description applies to that
+    /// record once it is found.
     BadSomewhere { description: BadDescription },
     /// Rolled back with an error that a record may have caused, although its code does not say so.
     Suspect(SuspectError),
@@ -63,28 +68,29 @@ pub(crate) enum Event {
     Withdrawn,
     /// COMMIT was sent and its outcome is unknown.
     InDoubt,
-    /// The verdicts of the settle, in the order of its steps.
+    /// The results of resolving a commit in doubt, one for each of its steps.
     Settled { verdicts: Vec<Settled> },
-    /// The settle itself failed.
+    /// The attempt to resolve a commit in doubt failed.
     SettleFailed,
     /// The back-off is over.
     BackedOff,
 }
 
-/// Why intake of a partition ended.
+/// Why a writer stopped accepting the records of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Break {
-    /// The broker has nothing at our offset; may belong to an earlier assignment.
+    /// The broker has no record at our offset. This error may belong to an earlier assignment.
     OutOfRange,
-    /// The leader epoch of our offset is not the log's: its tail was lost. Up to `intact` it is the one that was read, if that is known.
+    /// The log was truncated, so the leader epoch of our offset no longer matches. `intact` is the offset up
+    /// to which the log is unchanged, if that is known.
     Truncated { intact: Option<i64> },
     /// A damaged batch or another error.
     Error,
-    /// What was taken at `from` and up to `to` is missing from what is to be written: a fault of ours.
+    /// The accepted records `from..to` are missing from the batch. This indicates a bug in oncesink.
     Missing { from: i64, to: i64 },
 }
 
-/// A server's refusal, to become a bad record when it is found to stand alone.
+/// The server's description of a data error. It becomes a [`BadRecord`] once the record is identified.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct BadDescription {
     pub(crate) reason: crate::error::Reason,
@@ -98,7 +104,7 @@ pub(crate) struct BadDescription {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct SuspectError {
     pub(crate) suspicion: Suspicion,
-    /// Tells one error from another.
+    /// The error code, which distinguishes one error from another.
     pub(crate) code: String,
     pub(crate) description: BadDescription,
 }
@@ -121,51 +127,53 @@ pub(crate) enum Evidence {
     NoComparison,
 }
 
-/// Everything that a writer's loop is told to do.
+/// An action that the state machine asks the writer's loop to carry out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Effect {
-    /// Tell the supervisor that the partition begins here: nothing of an earlier claim is taken any more.
+    /// Tell the supervisor that the partition has been taken over, and that no record of an earlier claim is
+    /// accepted.
     AcknowledgeHandOver { place: TopicPartition, claim: ClaimNumber },
-    /// Tell the supervisor that the partition is out of this writer.
+    /// Tell the supervisor that this writer no longer writes the partition.
     AcknowledgeRelease { place: TopicPartition, claim: ClaimNumber },
-    /// Drop what was gathered of a partition.
+    /// Drop the collected records of a partition.
     Discard { place: TopicPartition },
-    /// Run a transaction over these parts; `suspected` when some of their records were refused before.
+    /// Run a transaction for these parts. `suspected` means that some of their records were rejected before.
     Run { parts: Vec<Part>, steps: Vec<Step>, suspected: bool },
     /// Find out which records of these parts fail alone, then [`Event::Examined`]. Nothing is committed.
     /// The records of the `queued` parts can be used for comparison.
     Examine { parts: Vec<Part>, steps: Vec<Step>, queued: Vec<Part> },
-    /// Open the sink again, on a connection of its own, before the run that follows.
+    /// Open the sink again on a new connection before the next transaction.
     Reopen,
-    /// Open the sink again, on the connection at hand, before the run that follows: what is wrong may be our picture of the catalog.
+    /// Open the sink again on the current connection before the next transaction, because its table
+    /// definitions may be outdated.
     Reread,
-    /// Give the running transaction up unless COMMIT was sent.
+    /// Abandon the running transaction unless COMMIT has been sent.
     Withdraw,
     /// Wait, then [`Event::BackedOff`].
     BackOff { attempts: u32 },
-    /// Read on a new session what became of these steps.
+    /// Use a new session to find out whether these steps were committed.
     Settle { steps: Vec<Step> },
-    /// A transaction in doubt is settled.
+    /// Report the outcome of a commit that was in doubt.
     Verdict(Verdict),
-    /// Tell the supervisor.
+    /// Send this report to the supervisor.
     Report(Report),
 }
 
-/// What settling found out about a whole transaction.
+/// The outcome of a commit that was in doubt, as the stored offsets show it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
-    /// COMMIT was done: all its rows are there.
+    /// The transaction committed, so all its rows are stored.
     Applied,
-    /// It was not: the parts run again.
+    /// The transaction did not commit, so its parts are written again.
     NotApplied,
-    /// Every part belongs to another owner by now, whose claim found out.
+    /// Other owners have claimed all its partitions, and their claims have resolved the commit.
     Fenced,
-    /// A row stands at neither end of its part.
+    /// A stored offset is at neither the start nor the end of its part, or the parts disagree.
     Rewound,
 }
 
 impl Verdict {
-    /// Label value in metrics.
+    /// Returns the label of this outcome in metrics.
     pub(crate) const fn label(self) -> &'static str {
         match self {
             Self::Applied => "applied",
@@ -176,14 +184,14 @@ impl Verdict {
     }
 }
 
-/// What the supervisor hears of a partition.
+/// A report from the writer's state machine to the supervisor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Report {
-    /// The stored offset moved on.
+    /// The stored offset has advanced.
     Stored { place: TopicPartition, claim: ClaimNumber, offset: i64, fence: Fence, records: usize },
-    /// A settle wrote a new fence: what later looks at the row are compared with.
+    /// Resolving a commit wrote a new fence. Later reads of the offset row must be compared with this one.
     Refenced { place: TopicPartition, claim: ClaimNumber, fence: Fence },
-    /// The writer gave the partition up, for this reason; the supervisor decides what follows.
+    /// The writer has given up the partition. The supervisor decides what happens next.
     Gone { place: TopicPartition, claim: ClaimNumber, why: Gone },
     /// The sink must end.
     Fatal,
@@ -192,36 +200,40 @@ pub(crate) enum Report {
 /// Why a writer gave a partition up.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Gone {
-    /// The row was not mine, or not where it was expected.
+    /// The offset row belongs to another owner, or does not have the expected offset.
     NotMine,
     /// Its offset row is locked by another transaction.
     Contended,
-    /// Its table is locked, missing or forbidden, while others flow on.
+    /// The partition's table is locked, missing or not permitted. Other partitions continue.
     Sick,
-    /// The settle found the row below the offset that was certain.
+    /// While resolving a commit, the writer found a stored offset below one that had certainly been
+    /// committed.
     Rewound { found: i64 },
-    /// The settle found the row at an offset that is neither end of the step.
+    /// While resolving a commit, the writer found a stored offset that fits neither outcome of the
+    /// transaction.
     Odd { found: i64 },
-    /// A bad record, written to the log under this leader epoch: everything before it is stored.
+    /// The partition stops at a bad record that has this leader epoch. All earlier records are committed.
     Stopped { bad: BadRecord, leader_epoch: Option<i32> },
-    /// So many bad records one behind the other that they are an outage, this one among them: nothing from it on was passed over.
+    /// So many bad records occurred in a row that they indicate an outage. Nothing from this record on is
+    /// committed.
     Flooded { bad: BadRecord, records: u64 },
-    /// A record that refers to a row which is not there (yet): everything before it is stored. What was read below `read` waits together with it.
+    /// A record's foreign key refers to a row that does not exist yet. All earlier records are committed. The
+    /// records below `read` share its wait.
     Orphan { bad: BadRecord, read: i64 },
     /// This record cannot be written now but is not known to be bad. Everything before it is stored. It is
     /// retried until it can be written or an operator skips it.
     Waiting { bad: BadRecord },
-    /// The queue delivered an event that is no record.
+    /// The queue delivered an error, or records are missing.
     Broken(Break),
 }
 
-/// Whether an offset was taken.
+/// Whether the writer accepts a record or an end-of-partition offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Taken {
-    /// Taken; a slice that begins with it begins at this offset.
+    /// It is accepted. A slice that begins with it starts at this offset.
     From(i64),
-    /// Below the next offset: going back is suspicious.
+    /// It is rejected, because it is below the next expected offset. Offsets should never go backwards.
     Below,
-    /// No such partition here, or its intake is closed.
+    /// It is rejected, because the writer does not have the partition or has closed it.
     Unwanted,
 }

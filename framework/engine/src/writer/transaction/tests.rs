@@ -1,4 +1,4 @@
-//! The order of a transaction's calls, as a store and a sink see it that write down what they are asked.
+//! Tests the order of a transaction's calls, with a store and a sink that record each call.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -36,7 +36,7 @@ enum Commit {
     Silence,
 }
 
-/// A store that does as it is told, and a sink on top of it.
+/// A scripted store, which also acts as the sink.
 #[derive(Clone)]
 struct Script {
     calls: Calls,
@@ -52,16 +52,16 @@ struct Script {
     policy: OnBadRecord,
     gate: Arc<Gate>,
     withdrawn_in_write: bool,
-    /// Whether the session is still there when it is asked.
+    /// Whether the session is still open when it is checked.
     there: bool,
-    /// Whether the sink looks up a schema while it writes, and goes on without it.
+    /// Whether the sink looks up a schema while it writes, and continues without it.
     looks_up: bool,
-    /// How long it encodes.
+    /// How long encoding takes.
     encoding: Duration,
 }
 
 impl Script {
-    /// Everything goes well with two partitions of one record each.
+    /// Returns a script in which two partitions with one record each commit successfully.
     fn well() -> Self {
         Self {
             calls: Calls::default(),
@@ -83,7 +83,7 @@ impl Script {
 
     async fn run(&self) -> Outcome {
         let batch = Batch::new((0..2).map(|partition| part(partition, self.bad)).collect());
-        // Nothing here fetches.
+        // This test never fetches from the registry.
         Schemas::registry(RegistrySettings::new("http://registry.invalid").unwrap())
             .unwrap()
             .serve(batch.parts());
@@ -112,7 +112,7 @@ impl Script {
     }
 }
 
-/// One record, and with `bad` a bad one behind it.
+/// Builds a part with one good record. With `bad`, a bad record follows it.
 fn part(partition: i32, bad: bool) -> Part {
     let place = TopicPartition::new("t", partition);
     let mut builder = SliceBuilder::new(place.clone(), 7);
@@ -332,7 +332,8 @@ async fn a_bad_record_is_not_passed_over_unless_it_is_kept() {
     assert_eq!(told.calls.all().last(), Some(&"rollback"));
 }
 
-/// Waiting would not make it smaller: it is named with its coordinates, for its partition to stop before it.
+/// Retrying cannot make the record smaller, so it is reported with its offset and its partition stops before
+/// it.
 #[tokio::test]
 async fn a_dead_letter_that_no_table_could_take_is_named_and_not_tried() {
     let told = Script { bad: true, policy: OnBadRecord::DeadLetter, room: 0, ..Script::well() };
@@ -396,7 +397,7 @@ async fn a_commit_without_a_clear_answer_is_in_doubt_and_sent_once() {
     }
 }
 
-/// Not an error of the transaction, which has not begun: a connection is made anew, with the sink opened on it.
+/// The transaction has not begun, so this is not an error. The attempt connects again and reopens the sink.
 #[tokio::test]
 async fn a_session_that_its_server_closed_while_it_rested_is_replaced_before_the_transaction() {
     for there in [true, false] {

@@ -1,8 +1,9 @@
-//! Bad records under the policies that go on behind them.
+//! Tests of the policies that continue after a bad record.
 
 use super::*;
 
-/// What a server that refuses these records makes of everything that the writer runs: transactions, and what was written and set aside.
+/// The result of writing a batch to a simulated server: the number of transactions, and the fate of each
+/// record.
 #[derive(Default)]
 struct Served {
     transactions: usize,
@@ -12,7 +13,8 @@ struct Served {
     gone: Vec<(i32, Gone)>,
 }
 
-/// Runs to the end of what was gathered. The server refuses each run that holds one of `bad`, and does not say which.
+/// Writes the batch to its end. The server rejects each transaction that contains one of `bad`, without
+/// naming the record.
 fn serve(writer: &mut WriterState, mut effects: Vec<Effect>, bad: &[(i32, i64)]) -> Served {
     let mut served = Served::default();
     loop {
@@ -158,7 +160,7 @@ fn a_part_without_anything_to_be_written_that_is_refused_is_sick() {
     writer.step(Event::Bad { records: records.clone() });
     let effects = writer.step(Event::Bad { records });
     assert_eq!(aside(&effects), [(0, 0), (0, 1)]);
-    // Our own table refuses: looked for, but no record is to blame.
+    // Our own table rejects the write. The writer searches, but no record is to blame.
     writer.step(Event::BadSomewhere { description: description() });
     let effects = writer.step(Event::BadSomewhere { description: description() });
     assert_eq!((gone(&effects), runs(&effects)), (vec![(0, Gone::Sick)], vec![]));
@@ -202,7 +204,7 @@ fn an_orphan_waits_once_with_everything_that_was_read_and_is_set_aside_afterward
     let effects = writer.step(Event::Committed);
     assert_eq!(gone(&effects), [(0, Gone::Orphan { bad: orphan(2), read: 9 })]);
 
-    // The wait is over, the rows did not come.
+    // The wait has ended, and the referenced rows are still missing.
     let again = ClaimNumber(9);
     let fence = fence(2);
     writer.step(Event::HandedOver { place: place(0), claim: again, fence, start: 2, alone: true, waited: 9 });
@@ -235,7 +237,8 @@ fn under_policy_stop_an_orphan_waits_by_itself_and_stops_its_partition_afterward
 #[test]
 fn a_refusal_that_a_partition_which_left_may_have_caused_blames_no_other() {
     for policy in [OnBadRecord::Stop, OnBadRecord::DeadLetter, OnBadRecord::Skip] {
-        // Read anew already, and both partitions in flight.
+        // The table definitions have already been read again, and both partitions are in the running
+        // transaction.
         let (mut writer, _) = gathered_with(policy, 2, 1);
         writer.step(Event::Bad { records: vec![bad(0, 0)] });
         writer.step(Event::Released { place: place(0), claim: claim(0), finish: false });
@@ -250,12 +253,13 @@ fn a_refusal_that_a_partition_which_left_may_have_caused_blames_no_other() {
     }
 }
 
-/// Faults that users met: a wrong mapping sets a whole topic aside.
+/// Cases in which a wrong mapping would make every record of a topic a dead letter.
 mod reports {
     use super::*;
     use crate::config::BadRecordsMax;
 
-    /// A partition whose records come in batches of this many; those that `is_bad` says are bad. The offsets set aside, and where it stopped.
+    /// Writes `batches` batches of `each` records, of which `is_bad` selects the bad ones. Returns the
+    /// offsets that were marked as bad, and where the partition stopped.
     fn flood(
         policy: OnBadRecord,
         limit: BadRecordsMax,

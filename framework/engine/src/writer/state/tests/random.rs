@@ -1,4 +1,5 @@
-//! The machine under random sequences of events, against a small database that keeps the fence.
+//! Tests the state machine with random sequences of events, against a simulated database that enforces the
+//! fence.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,7 +7,8 @@ use proptest::prelude::*;
 
 use super::*;
 
-/// What the property drives: the machine, its loop's buffers, and a database that keeps epoch, token and offset.
+/// The simulated system: the state machine, its loop's buffers, and a database that stores epoch, token and
+/// offset.
 #[derive(Default)]
 struct World {
     writer: WriterState,
@@ -20,10 +22,10 @@ struct World {
     running: Option<(Vec<Part>, Vec<Step>)>,
     settling: Option<Vec<Step>>,
     waiting: bool,
-    /// Fence that the present settle writes.
+    /// The fence that is written to resolve the current commit in doubt.
     settle_fence: i64,
     policy: OnBadRecord,
-    /// Records below have waited for the rows that they refer to, by partition.
+    /// For each partition, the offset below which records have waited for the rows that they refer to.
     waited: BTreeMap<i32, i64>,
     /// How often each record was set aside in a committed transaction.
     aside: BTreeMap<(i32, i64), u32>,
@@ -41,7 +43,7 @@ fn is_control(offset: i64) -> bool {
     offset % 7 == 6
 }
 
-/// What is wrong with a record, under a policy that goes on behind it; under stop there is one bad record only.
+/// Returns why a record is bad, if it is. Under the policy `stop` there is only one bad record.
 fn fault(policy: OnBadRecord, partition: i32, offset: i64) -> Option<Reason> {
     match (partition, offset) {
         (1, 33) => Some(Reason::Check),
@@ -118,7 +120,7 @@ impl World {
         });
     }
 
-    /// Another owner claims: the row is not ours any more.
+    /// Simulates another owner claiming the partition.
     fn fenced(&mut self, partition: i32) {
         self.epochs += 1;
         self.rows.entry(partition).or_default().epoch = self.epochs;
@@ -154,7 +156,7 @@ impl World {
         }
     }
 
-    /// Runs the transaction in the database; `how` decides what becomes of its answer.
+    /// Runs the transaction in the database. `how` decides what happens to the response.
     fn transact(&mut self, how: u8) {
         let Some((parts, steps)) = self.running.take() else { return };
         let matched: Vec<bool> = steps
@@ -228,7 +230,8 @@ impl World {
                 verdicts.push(Settled::Fenced);
             }
         }
-        // A settle may be applied and its answer lost: the next attempt writes the same fence.
+        // The write that resolves a commit may succeed while its response is lost. The retry writes the same
+        // fence.
         if fails {
             return self.step(Event::SettleFailed);
         }
@@ -246,8 +249,9 @@ impl World {
 proptest! {
     #![proptest_config(ProptestConfig { cases: oncesink_test_support::cases(400), ..ProptestConfig::default() })]
 
-    /// Whatever happens in whatever order: no record is written twice or left out, nothing is believed that is not stored; and when the faults end, everything
-    /// up to the one bad record arrives, or everything, with each bad record set aside once and no other.
+    /// In any order of events, no record is duplicated or lost, and nothing counts as stored unless it is.
+    /// Once the faults end, all records up to the bad one arrive under `stop`. Under the other policies all
+    /// good records arrive, and each bad record is marked exactly once.
     #[test]
     fn random_sequences_neither_lose_nor_double(
         policy in prop_oneof![Just(OnBadRecord::Stop), Just(OnBadRecord::DeadLetter), Just(OnBadRecord::Skip)],
