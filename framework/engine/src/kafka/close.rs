@@ -1,8 +1,9 @@
-//! The end of the consumer thread.
+//! Shuts down the consumer thread.
 //!
-//! Invariant: everything is unassigned, then the writers' queues are destroyed, then the client is closed and dropped, in this order: a queue that is
-//! still forwarded to makes the close hang for ever. When the deadline passes first the client is left behind, whole, and never dropped: what protects
-//! the data stands in the database.
+//! Invariant: first all partitions are unassigned, then the writers' queues are destroyed, and then the
+//! client is closed and dropped. Closing hangs forever while a partition is still forwarded to a queue. If
+//! the deadline passes first, the client is leaked intact. That is safe, because the database protects the
+//! data.
 
 use std::mem::ManuallyDrop;
 use std::sync::Arc;
@@ -16,11 +17,11 @@ use super::context::Note;
 use super::events::{Command, Event};
 use super::starts;
 
-/// So much is left for leaving even when the writers took all the time there was.
+/// The minimum time for leaving the group, even if the writers have used up the deadline.
 const LAST: Duration = Duration::from_secs(1);
 
 impl Turner {
-    /// Closes by the deadline, or leaves the client behind; says which.
+    /// Closes the client, or leaks it if the deadline passes. [`Event::Stopped`] reports which happened.
     pub(super) fn close(mut self, mut deadline: Instant) {
         starts::answer_revoke(&self.client, &starts::assigned(&self.client));
         let events = self.events.clone();
@@ -31,7 +32,8 @@ impl Turner {
         let _ = events.send(Event::Stopped { clean });
     }
 
-    /// Some of librdkafka's calls have no deadline, dropping a client for one, so a thread of its own is given one.
+    /// Leaves the group on a separate thread, and waits for that thread until the deadline. Some librdkafka
+    /// calls, such as dropping a client, have no timeout.
     fn leave_in_time(self, deadline: Instant) -> bool {
         let deadline = deadline.max(Instant::now() + LAST);
         let (done, left) = mpsc::channel();
@@ -39,13 +41,13 @@ impl Turner {
             let clean = self.leave(deadline) && self.drop_client();
             let _ = done.send(clean);
         };
-        // A refused thread drops the closure, but never the client in it.
+        // If the thread cannot start, the closure is dropped, but `ManuallyDrop` protects the client in it.
         let thread = std::thread::Builder::new().name("oncesink-close".into()).spawn(leaving);
         thread.is_ok()
             && left.recv_timeout(deadline.saturating_duration_since(Instant::now())).unwrap_or(false)
     }
 
-    /// Waits until nobody but this thread holds a writer's queue, and destroys them.
+    /// Waits until the writers have dropped their queue handles, and then destroys the queues.
     fn wait_for_writers(&mut self, deadline: &mut Instant) -> bool {
         loop {
             self.answer_everything();
@@ -68,7 +70,7 @@ impl Turner {
     /// Leaves the group and closes the consumer.
     fn leave(&self, deadline: Instant) -> bool {
         if self.client.client().fatal_error().is_some() {
-            // The group has dropped us and librdkafka refuses to close; dropping is all that is left.
+            // After a fatal error librdkafka refuses to close, so the client can only be dropped.
             return true;
         }
         if let Err(error) = self.client.close_queue() {
@@ -80,14 +82,14 @@ impl Turner {
                 return false;
             }
             self.answer_everything();
-            // The end of the close comes without a wake-up.
+            // librdkafka sends no wake-up when the close completes.
             self.wake.wait(Duration::from_millis(5));
             self.wake.clear();
         }
         true
     }
 
-    /// Nothing is assigned any more, so that each is answered with nothing.
+    /// Answers all pending rebalances with an empty list, because nothing is assigned any more.
     fn answer_everything(&self) {
         loop {
             let polled = self.poll();
@@ -107,7 +109,7 @@ impl Turner {
         }
     }
 
-    /// Drops the closed client. Any handle that is left would keep it alive.
+    /// Drops the closed client. Returns `false` if a remaining handle keeps it alive.
     fn drop_client(self) -> bool {
         let Self { client, queue, queues, .. } = self;
         drop(queue);

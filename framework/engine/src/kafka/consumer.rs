@@ -1,7 +1,8 @@
-//! The consumer thread: it turns rebalances into events, carries out commands, and never handles a record.
+//! The consumer thread. It turns rebalances into events and carries out commands, but never handles a record.
 //!
-//! Invariants: the group's callbacks are answered here and nowhere else; the thread sleeps on one descriptor, which librdkafka and the senders of
-//! commands write to, so that it neither spins nor lets a command wait; no call it makes may block for more than some milliseconds.
+//! Invariants: only this thread answers rebalance callbacks. It sleeps on one file descriptor, which both
+//! librdkafka and the senders of commands write to, so it neither spins nor delays a command. None of its
+//! calls may block for more than a few milliseconds.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -26,14 +27,14 @@ use super::{ErrorCode, Oversized, starts};
 use crate::partition_log::log_partition;
 use crate::record::TopicPartition;
 
-/// How long the thread sleeps at most; the wake-ups do the work, this is against the unknown.
+/// The longest time that the thread sleeps. It is only a safeguard against a lost wake-up.
 const TURN: Duration = Duration::from_millis(100);
-/// For a thread whose handle was dropped without a stop.
+/// The shutdown deadline when nobody has given one, because the handle was dropped or the client has failed.
 const ABANDONED: Duration = Duration::from_secs(30);
-/// How long an end waits for the group to take the last mirrored offsets.
+/// How long a shutdown waits for the last mirrored offsets to be committed.
 const MIRROR_MAX: Duration = Duration::from_secs(3);
 
-/// A client that could not be made.
+/// The error returned when a Kafka client cannot be created.
 #[derive(Debug, thiserror::Error)]
 #[error("the Kafka client cannot be created: {0}")]
 pub struct ClientError(pub(super) String);
@@ -44,7 +45,7 @@ impl ClientError {
     }
 }
 
-/// The way to the consumer thread. Dropping it stops the thread, but does not wait.
+/// A handle to the consumer thread. Dropping it stops the thread, but does not wait for it.
 #[derive(Debug)]
 pub struct ConsumerHandle {
     commands: mpsc::Sender<Command>,
@@ -55,26 +56,28 @@ pub struct ConsumerHandle {
 }
 
 impl ConsumerHandle {
-    /// Hands a command to the thread and wakes it. A thread that has ended takes no more: [`Event::Stopped`] said so.
+    /// Sends a command to the thread and wakes it. The command is ignored if the thread has ended, which
+    /// [`Event::Stopped`] has already reported.
     pub fn send(&self, command: Command) {
         let _ = self.commands.send(command);
         self.wake.notify();
     }
 
-    /// Time since the thread's last turn; more than a second means that it hangs.
+    /// Returns the time since the last iteration of the thread's loop. More than a second means that it
+    /// hangs.
     pub fn last_tick(&self) -> Duration {
         self.clock.since_last()
     }
 
-    /// Why it cannot log in for want of a token.
+    /// Returns why the client has no token to log in with, if that is the case.
     pub(crate) fn lack_of_token(&self) -> Option<String> {
         self.tokens.lack().map(|lack| lack.to_string())
     }
 
-    /// Waits for the thread to end; blocks, and for ever unless it was told to stop.
+    /// Blocks until the thread ends. That never happens unless it was told to stop.
     pub fn join(mut self) {
         if let Some(thread) = self.thread.take() {
-            // A panic was reported as a fatal event.
+            // A panic has already been reported as a fatal event.
             let _ = thread.join();
         }
     }
@@ -86,7 +89,7 @@ impl Drop for ConsumerHandle {
     }
 }
 
-/// When the thread last took a turn.
+/// The time of the last iteration of the consumer thread's loop.
 #[derive(Debug)]
 struct Clock {
     begin: Instant,
@@ -103,11 +106,12 @@ impl Clock {
     }
 }
 
-/// Makes the client, subscribes unless the list of topics is still empty, and starts its thread; gives one drain queue for each writer. Returns before the broker was asked anything: whether
-/// it can be reached is told by events.
+/// Creates the client, subscribes if there are any topics, and starts the consumer thread. Returns its handle
+/// and one queue per writer. It does not contact the brokers, so connection problems arrive later as events.
 ///
 /// # Errors
-/// When librdkafka refuses the settings, or the system gives no thread or descriptor.
+///
+/// Fails if librdkafka rejects the settings, or if a thread or file descriptor cannot be created.
 pub fn start(
     settings: &ConsumerSettings,
     writers: usize,
@@ -116,10 +120,12 @@ pub fn start(
     start_seated(settings, writers, events, None)
 }
 
-/// The same for a store that sends offsets in the consumer's name: its seat is kept up to date.
+/// Like [`start`], but also keeps `seat` up to date. A store that commits offsets on behalf of the consumer
+/// needs this.
 ///
 /// # Errors
-/// As [`start`].
+///
+/// Fails like [`start`].
 pub fn start_seated(
     settings: &ConsumerSettings,
     writers: usize,
@@ -129,7 +135,7 @@ pub fn start_seated(
     start_mirrored(settings, writers, events, seat, None)
 }
 
-/// The same with offsets to tell the group.
+/// Like [`start_seated`], but also commits the offsets in `mirror` to the consumer group.
 pub(crate) fn start_mirrored(
     settings: &ConsumerSettings,
     writers: usize,
@@ -176,7 +182,7 @@ pub(crate) fn start_mirrored(
 
 fn run(turner: Turner) {
     let events = turner.events.clone();
-    // The client is never dropped by unwinding, so a panic leaves it behind, whole and unused.
+    // Unwinding never drops the client, so a panic leaks it intact.
     if catch_unwind(AssertUnwindSafe(|| turner.run())).is_err() {
         let kind = FatalKind::Other("panic".into());
         let _ = events.send(Event::Fatal { kind, reason: "the consumer thread panicked".into() });
@@ -184,13 +190,13 @@ fn run(turner: Turner) {
     }
 }
 
-/// Why the loop ends.
+/// Why the consumer thread's loop ends.
 pub(super) enum End {
     Stop(Duration),
     Fatal,
 }
 
-/// All that the thread has.
+/// The state that the consumer thread owns.
 pub(super) struct Turner {
     pub(super) client: SharedClient,
     pub(super) queue: ConsumerQueue,
@@ -221,7 +227,7 @@ impl Turner {
                 self.finish_mirror();
                 self.close(deadline);
             }
-            // The writers see the fatal event and leave; a stop may shorten the wait for them.
+            // The writers see the fatal event and end. A stop command may shorten the wait for them.
             End::Fatal => self.close(Instant::now() + ABANDONED),
         }
     }
@@ -232,7 +238,8 @@ impl Turner {
         while let Some(command) = self.next_command()? {
             let input = Input::from_command(command).map_err(End::Stop)?;
             self.step(input);
-            // A rebalance that arrived meanwhile is looked at before the next command acts on the state before it.
+            // Handle any rebalance that arrived meanwhile, so that the next command does not act on stale
+            // state.
             self.serve()?;
         }
         self.step(Input::Tick);
@@ -242,7 +249,7 @@ impl Turner {
     }
 
     fn tell_group(&mut self) {
-        // What waits in the queue may be the loss of these very partitions.
+        // An event that is still in the queue may be the loss of these partitions.
         let is_member = || ffi::member(&self.client).is_some() && self.queue.is_empty();
         let Some(teller) = self.teller.as_mut().filter(|_| is_member()) else { return };
         let Some(offsets) = teller.due(&self.membership.places().collect(), Instant::now()) else { return };
@@ -251,7 +258,8 @@ impl Turner {
         }
     }
 
-    /// Before the group is left: only a member may commit in a group that has others.
+    /// Commits the last mirrored offsets. This must precede leaving the group, because only a member may
+    /// commit to a group that has members.
     fn finish_mirror(&mut self) {
         let Some(teller) = &mut self.teller else { return };
         teller.hurry();
@@ -268,12 +276,14 @@ impl Turner {
         }
     }
 
-    /// At every turn, since a generation can change without an event. The group gives a partition of ours away only in a generation that we enter after its
-    /// revoke or its loss was queued, and once that is served it is not among our places any more.
+    /// Publishes the current membership and partitions. This runs on every iteration, because the generation
+    /// can change without an event. The group reassigns one of our partitions only in a generation that we
+    /// enter after its revocation or loss was queued. Once that event is handled, the partition is not listed
+    /// as ours.
     fn tell_seat(&self) {
         let Some(seat) = &self.seat else { return };
         let member = ffi::member(&self.client);
-        // What has come meanwhile may be such a rebalance, and the next turn follows at once.
+        // A queued event may be such a rebalance. In that case the next iteration follows at once.
         if self.queue.is_empty() {
             seat.set(
                 member.map(|member| Tenancy { member, places: self.membership.places().cloned().collect() }),
@@ -297,7 +307,7 @@ impl Turner {
         self.clock.tick();
     }
 
-    /// Serves the consumer's queue until it is empty.
+    /// Handles the events in the consumer's queue until it is empty.
     fn serve(&mut self) -> Result<(), End> {
         loop {
             let polled = self.poll();
@@ -305,26 +315,27 @@ impl Turner {
                 self.handle(note);
             }
             if let Some((code, reason)) = self.client.client().fatal_error() {
-                // Under KIP-848 a refusal of the group ends the client.
+                // Under KIP-848, a rejection by the group is fatal for the client.
                 self.send(Event::Error { code, reason: reason.clone() });
                 self.send(Event::Fatal { kind: fatal_kind(code), reason });
                 return Err(End::Fatal);
             }
-            // A poll that served a callback gives nothing, too.
+            // A poll that ran a callback also returns nothing, so check the queue too.
             if !polled && self.queue.is_empty() {
                 return Ok(());
             }
         }
     }
 
-    /// One poll of the consumer's queue; gives whether it yielded anything.
+    /// Polls the consumer's queue once, and returns whether that yielded anything.
     pub(super) fn poll(&self) -> bool {
         match self.client.poll(Duration::ZERO) {
             None => false,
-            // Errors were noted by the context, with their reasons.
+            // The context has already recorded the error with its reason.
             Some(Err(_)) => true,
             Some(Ok(message)) => {
-                // Every partition is forwarded to a writer, so this must not happen. The writer would take what is missing for an ordinary gap.
+                // This must not happen, because every partition is forwarded to a writer. The writer would
+                // mistake the missing record for an ordinary gap in the offsets.
                 use rdkafka::Message as _;
                 let place = TopicPartition::new(message.topic(), message.partition());
                 let offset = message.offset();
@@ -355,7 +366,8 @@ impl Turner {
                 }
             }
             Note::Panicked => {
-                // The list is unknown, so everything goes; the next assignment begins anew.
+                // The affected partitions are unknown, so all count as lost. The next assignment starts
+                // afresh.
                 let places = starts::assigned(&self.client);
                 self.step(Input::Lost(places));
             }
@@ -387,13 +399,13 @@ impl Turner {
         }
     }
 
-    /// The supervisor may be gone already; then nobody needs to know.
+    /// Sends an event to the supervisor. If the supervisor is gone, nobody needs the event.
     pub(super) fn send(&self, event: Event) {
         let _ = self.events.send(event);
     }
 }
 
-/// Names only, so that the group consumes what we know and nothing else.
+/// Subscribes to topics by name. It never uses a pattern, so the group consumes only topics that we know.
 fn subscribe(client: &SharedClient, topics: &[String]) -> KafkaResult<()> {
     let topics: Vec<&str> = topics.iter().map(String::as_str).collect();
     client.subscribe(&topics)

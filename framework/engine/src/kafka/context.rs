@@ -1,7 +1,8 @@
-//! librdkafka's callbacks on the consumer thread: they only take notes.
+//! librdkafka's callbacks on the consumer thread. They only record what happened.
 //!
-//! Invariant: nothing is answered from within a callback, so that the answers stand in one place, the thread's loop, which runs right after. Whether an
-//! assignment is lost can be asked only here, at the beginning of the callback.
+//! Invariant: a callback never answers a rebalance. All answers come from the thread's loop, which runs
+//! directly afterwards. Whether an assignment was lost can be queried only here, at the start of the
+//! callback.
 
 use std::collections::{HashMap, VecDeque};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -18,7 +19,7 @@ use rdkafka::{Statistics, TopicPartitionList};
 use crate::diagnose::brokers::plain;
 use crate::record::TopicPartition;
 
-/// What a callback saw.
+/// An event that one of librdkafka's callbacks has recorded.
 #[derive(Debug)]
 pub(super) enum Note {
     Assigned(Vec<TopicPartition>),
@@ -28,13 +29,13 @@ pub(super) enum Note {
         code: RDKafkaErrorCode,
         reason: String,
     },
-    /// The answer to a commit of mirrored offsets.
+    /// The result of a commit of mirrored offsets.
     Mirrored(KafkaResult<()>),
-    /// A callback panicked; the group is in an unknown state.
+    /// A callback panicked, so the state of the group is unknown.
     Panicked,
 }
 
-/// Notes in the order of the callbacks.
+/// The consumer's librdkafka context. It queues the events of the callbacks in order.
 #[derive(Debug, Default)]
 pub(super) struct Context {
     notes: Mutex<VecDeque<Note>>,
@@ -50,7 +51,7 @@ impl Context {
         self.notes().push_back(note);
     }
 
-    /// The oldest note.
+    /// Removes and returns the oldest event.
     pub(super) fn take(&self) -> Option<Note> {
         self.notes().pop_front()
     }
@@ -58,7 +59,7 @@ impl Context {
 
 impl ClientContext for Context {
     fn log(&self, level: RDKafkaLogLevel, facility: &str, message: &str) {
-        // What is about the configuration is told by the monitor, which is made of the same one.
+        // The monitor's client has the same configuration, and already logs the warnings about it.
         let is_warning = (level as i32) <= RDKafkaLogLevel::Warning as i32;
         let repeated = facility == "CONFWARN" || (is_warning && !self.warned.is_due(plain(message)));
         if repeated {
@@ -73,7 +74,7 @@ impl ClientContext for Context {
     fn stats_raw(&self, _statistics: &[u8]) {}
 
     fn error(&self, error: KafkaError, reason: &str) {
-        // Called for each end of a partition, too, which is none.
+        // This is also called at the end of each partition, which is not an error.
         let code = error.rdkafka_error_code();
         if let Some(code) = code.filter(|code| *code != RDKafkaErrorCode::PartitionEOF) {
             self.note(Note::Error { code, reason: reason.to_owned() });
@@ -87,7 +88,8 @@ impl ConsumerContext for Context {
         self.note(Note::Mirrored(result.and_then(of_each)));
     }
 
-    /// Replaces the default, which would assign at offsets that nobody chose.
+    /// Records a rebalance. The default implementation would assign the partitions without our stored
+    /// offsets.
     fn rebalance(&self, consumer: &BaseConsumer<Self>, code: RDKafkaRespErr, list: &mut TopicPartitionList) {
         let noted = catch_unwind(AssertUnwindSafe(|| {
             let places = places(list);
@@ -101,25 +103,26 @@ impl ConsumerContext for Context {
     }
 }
 
-/// The partitions that a list names.
+/// Returns the partitions in a librdkafka list.
 pub(super) fn places(list: &TopicPartitionList) -> Vec<TopicPartition> {
     list.elements().iter().map(|e| TopicPartition::new(e.topic(), e.partition())).collect()
 }
 
-/// What librdkafka says about a connection that failed, or is about to, bears these names.
+/// Returns whether librdkafka uses this log facility for connections that have failed or are about to.
 pub(super) fn is_connection(facility: &str) -> bool {
     matches!(facility, "FAIL" | "SSL")
 }
 
-/// How often the same trouble with the same broker is worth a warning.
+/// The minimum time between two warnings about the same problem with the same broker.
 const REPEAT: Duration = Duration::from_secs(300);
 
-/// Who was warned about: librdkafka tries for ever, and says so every 30 s for each broker.
+/// The warnings that were logged recently. librdkafka retries forever, and repeats its warning every 30 s for
+/// each broker.
 #[derive(Debug, Default)]
 struct Warned(Mutex<HashMap<String, Instant>>);
 
 impl Warned {
-    /// Whether this trouble is new, or not told for long.
+    /// Returns whether this warning is new, or has not been logged for [`REPEAT`].
     fn is_due(&self, words: &str) -> bool {
         let mut warned = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let now = Instant::now();
@@ -132,7 +135,8 @@ impl Warned {
     }
 }
 
-/// A line of librdkafka's log as an event of ours. Its levels are kept but for what it calls an error, which it mends by itself.
+/// Forwards a librdkafka log line to `tracing`. Its errors become warnings, because it recovers from them by
+/// itself.
 pub(super) fn log(level: RDKafkaLogLevel, facility: &str, message: &str) {
     match level {
         RDKafkaLogLevel::Emerg | RDKafkaLogLevel::Alert | RDKafkaLogLevel::Critical => {

@@ -1,142 +1,152 @@
-//! What passes between the consumer thread and the supervisor: two closed enums.
+//! The messages between the consumer thread and the supervisor.
 //!
-//! Both ways keep their order, and every command about partitions is answered by an event that names it.
+//! Both directions preserve order. Every command about partitions is answered by an event that names them.
 
 use std::time::Duration;
 
 use super::{ErrorCode, Oversized};
 use crate::record::TopicPartition;
 
-/// The number of a claim, given by the supervisor and handed back unread.
+/// Identifies one claim of a partition. The supervisor chooses it, and the consumer thread only returns it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ClaimNumber(pub u64);
 
-/// One time of holding partitions, from [`Event::Assigned`] to [`Event::Revoked`] or [`Event::Lost`]. A start names the tenure in which it was
-/// claimed: one that crossed a loss and a new assignment on its way is refused, since its offset is of the past.
+/// Identifies one period of owning partitions, from [`Event::Assigned`] to [`Event::Revoked`] or
+/// [`Event::Lost`]. A [`Start`] names the tenure in which its partition was claimed. If the partition was
+/// lost and assigned again in the meantime, the start is rejected, because its offset is stale.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Tenure(pub u64);
 
-/// Everything that leaves the consumer thread.
+/// A message from the consumer thread to the supervisor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// The group gave us partitions. Already answered with an empty incremental assign: the claims are in no hurry. Never empty.
+    /// The group has assigned partitions to us. The thread has already answered with an empty incremental
+    /// assignment, so the claims can take their time.
     Assigned {
-        /// What was given.
+        /// The assigned partitions. The list is never empty.
         places: Vec<TopicPartition>,
-        /// To be named by each [`Start`].
+        /// The tenure that each [`Start`] for these partitions must name.
         tenure: Tenure,
     },
-    /// The group has us as a member and changed nothing about what we hold, which may be nothing.
+    /// We are a member of the group, and our assignment, which may be empty, has not changed.
     Joined,
-    /// The group wants partitions back and waits for [`Command::Unassign`] with `revoke` and at least these places. Never empty. All partitions of
-    /// this consumer stand still until then.
+    /// The group revokes these partitions, of which there is at least one. It waits for a
+    /// [`Command::Unassign`] that has `revoke` set and names all of them. Until then, all partitions of this
+    /// consumer are paused.
     Revoked(Vec<TopicPartition>),
-    /// Partitions that are gone: already unassigned, nothing to answer. Also sent when a revoke was not answered in time and the thread did it.
+    /// These partitions are lost. They are already unassigned, so no answer is needed. This is also sent when
+    /// a revocation was not answered in time and the thread has answered it.
     Lost(Vec<TopicPartition>),
-    /// A start was carried out; fetching has begun.
+    /// A [`Start`] was carried out, and fetching has begun.
     Positioned {
         /// The partition.
         place: TopicPartition,
-        /// As in the start.
+        /// The claim number from the [`Start`].
         claim: ClaimNumber,
     },
-    /// A start was not carried out and the partition is not fetched; it never begins at a default instead.
+    /// A [`Start`] was not carried out. The partition is not fetched, and never falls back to a default
+    /// offset.
     Refused {
         /// The partition.
         place: TopicPartition,
-        /// As in the start.
+        /// The claim number from the [`Start`].
         claim: ClaimNumber,
-        /// Why, for people.
+        /// A readable explanation.
         reason: String,
     },
     /// [`Command::Unassign`] was carried out.
     Unassigned {
-        /// As in the command, whether they were assigned or not.
+        /// The partitions from the command, whether they were assigned or not.
         places: Vec<TopicPartition>,
     },
-    /// A record came on the consumer's own queue and reaches no writer: librdkafka lost a forward. Its partition must be read again from a claimed offset.
+    /// A record arrived on the consumer's own queue instead of a writer's, because librdkafka lost a queue
+    /// forward. Its partition must be read again from a claimed offset.
     Stray {
         /// The partition.
         place: TopicPartition,
         /// The record's offset.
         offset: i64,
     },
-    /// A broker's response was larger than we take, and was refused: at the position of some partition stands a batch that does not come through. Told at most
-    /// every 30 s, for as long as it lasts.
+    /// A broker's response exceeded our size limit, so some partition is stuck at a batch that is too large.
+    /// This is reported at most every 30 s for as long as it lasts.
     Oversized(Oversized),
-    /// A broker out of reach, a topic not yet known, or a refusal that only a person can mend: the client asks again by itself and says no more. What killed a client is
-    /// told here as well, before [`Event::Fatal`].
+    /// A broker is unreachable, a topic is not known yet, or access was denied and an operator must fix it.
+    /// The client retries by itself and sends no further event. A fatal error is also reported here, before
+    /// [`Event::Fatal`].
     Error {
-        /// librdkafka's code.
+        /// librdkafka's error code.
         code: ErrorCode,
-        /// librdkafka's words.
+        /// librdkafka's error message.
         reason: String,
     },
-    /// The client is dead. No revoke follows and everything counts as lost; once the drain queues are dropped the thread ends with
-    /// [`Event::Stopped`].
+    /// The client has failed for good. No revocation follows, and all partitions count as lost. Once the
+    /// writers' queues are dropped, the thread ends with [`Event::Stopped`].
     Fatal {
-        /// What killed it.
+        /// The kind of fatal error.
         kind: FatalKind,
-        /// librdkafka's words.
+        /// librdkafka's error message.
         reason: String,
     },
     /// The thread has closed the client and ends.
     Stopped {
-        /// False when the deadline passed first: the client was left behind, for the process to take along when it ends.
+        /// This is `false` if the deadline passed first. The client is then leaked until the process ends.
         clean: bool,
     },
 }
 
-/// Why a client is dead.
+/// The kind of fatal error that ended a Kafka client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FatalKind {
-    /// Another member has our `group.instance.id` and pushed us out (classic protocol).
+    /// Another member with our `group.instance.id` has replaced us (classic protocol).
     FencedInstanceId,
-    /// Another member has our `group.instance.id` and the group keeps it until its session ends (KIP-848).
+    /// Another member has our `group.instance.id`, and keeps it until its session ends (KIP-848).
     UnreleasedInstanceId,
-    /// Anything else, by librdkafka's name.
+    /// Any other error, with librdkafka's name for it.
     Other(String),
 }
 
-/// What the consumer thread is asked to do. Carried out in order and within milliseconds.
+/// A request to the consumer thread. Commands are carried out in order and within milliseconds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
-    /// Fetch these partitions from these offsets. Each is answered by [`Event::Positioned`] or [`Event::Refused`]. Held back while a revoke waits
-    /// for its answer, and carried out right after it.
+    /// Fetch these partitions from these offsets. Each is answered by [`Event::Positioned`] or
+    /// [`Event::Refused`]. While a revocation is pending, the command is deferred until that has been
+    /// answered.
     Assign(Vec<Start>),
-    /// Stop fetching these partitions, those of them that are assigned; answered by [`Event::Unassigned`].
+    /// Stop fetching those of the partitions that are assigned. It is answered by [`Event::Unassigned`].
     ///
-    /// A plain unassign would pass for the answer to a waiting revoke, so it is held back as well: answer the revoke first.
+    /// librdkafka would take a plain unassign for the answer to a pending revocation, so it is deferred too.
+    /// Answer the revocation first.
     Unassign {
-        /// The partitions. For a revoke, at least all that [`Event::Revoked`] named.
+        /// The partitions. For a revocation, these must include all that [`Event::Revoked`] named.
         places: Vec<TopicPartition>,
         /// Whether this answers [`Event::Revoked`].
         revoke: bool,
     },
-    /// Read these topics: all of them, and at least those of before. Kept back while the group is changing, and until we are its member, so that librdkafka
-    /// modifies the subscription in place and what is assigned flows on.
+    /// Subscribe to these topics, which must include all earlier ones. The command is deferred during a
+    /// rebalance and until we are a member. librdkafka then changes the subscription in place, without
+    /// interrupting the assigned partitions.
     Subscribe(Vec<String>),
     /// Unassign everything, wait until all drain queues are dropped, leave the group and close.
     Stop {
-        /// How long that may take in all.
+        /// The total time that the shutdown may take.
         deadline: Duration,
     },
 }
 
-/// Where a partition begins.
+/// The position from which to fetch a claimed partition, and the writer that receives its records.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Start {
     /// The partition.
     pub place: TopicPartition,
     /// The tenure in which it was claimed.
     pub tenure: Tenure,
-    /// Handed back in the answer.
+    /// The claim number, which is returned in the resulting event.
     pub claim: ClaimNumber,
-    /// Next offset to read; absolute, never negative.
+    /// The next offset to read. It is absolute and never negative.
     pub offset: i64,
-    /// Leader epoch of exactly this offset; with it a truncated log is noticed at the start. None when unknown: an epoch that belongs to another
-    /// offset raises a false alarm.
+    /// The leader epoch of exactly this offset, which lets the consumer detect a truncated log at the start.
+    /// Use `None` if it is unknown, because the epoch of another offset causes a false alarm.
     pub leader_epoch: Option<i32>,
-    /// Index of the drain queue that gets the records.
+    /// The index of the [`DrainQueue`](super::DrainQueue) that receives the records.
     pub writer: usize,
 }

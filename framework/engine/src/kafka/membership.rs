@@ -1,8 +1,13 @@
-//! What we hold, and what is to be done about it: a pure step from an input to actions.
+//! The consumer's state machine for rebalances. It tracks our partitions and turns each input into actions,
+//! without any I/O.
 //!
-//! Invariants: a revoke is answered exactly once; nothing else is assigned or unassigned while it waits, since librdkafka would take that for the
-//! answer; a start is carried out only in the tenure in which it was claimed. A subscription is not changed while a revoke waits, nor between a loss and the
-//! assignment that follows: a member without an id that joins again meets an assertion of librdkafka 2.12.1 there, which ends the process.
+//! Invariants: a revocation is answered exactly once. Nothing else is assigned or unassigned while it is
+//! pending, because librdkafka would take that for the answer. A start is carried out only in the tenure in
+//! which its partition was claimed.
+//!
+//! The subscription does not change while a revocation is pending, or between a loss and the next assignment.
+//! A member without an id that rejoins then would hit an assertion in librdkafka 2.12.1, which aborts the
+//! process.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
@@ -10,7 +15,7 @@ use std::time::{Duration, Instant};
 use super::events::{Command, Event, Start, Tenure};
 use crate::record::TopicPartition;
 
-/// What the thread learns.
+/// An input to the rebalance state machine: a callback, a command or the passing of time.
 #[derive(Debug)]
 pub(super) enum Input {
     Assigned(Vec<TopicPartition>),
@@ -27,7 +32,8 @@ pub(super) enum Input {
 }
 
 impl Input {
-    /// A command about partitions; none for a stop, which is no matter of the group's.
+    /// Converts a command into an input. A stop command does not concern the group, so its deadline is
+    /// returned as the error.
     pub(super) fn from_command(command: Command) -> Result<Self, Duration> {
         match command {
             Command::Assign(starts) => Ok(Self::Assign(starts)),
@@ -38,14 +44,14 @@ impl Input {
     }
 }
 
-/// What the thread does, in this order.
+/// An action for the consumer thread. Actions are carried out in order.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Action {
-    /// An incremental assign of nothing: the answer to an assignment.
+    /// Answer an assignment with an empty incremental assign.
     AnswerAssign,
-    /// An incremental unassign of what is assigned of these, also when that is nothing: the answer to a revoke.
+    /// Answer a revocation by unassigning those of the partitions that are assigned, even if that is none.
     AnswerRevoke(Vec<TopicPartition>),
-    /// The same outside a rebalance; nothing is done for nothing.
+    /// Unassign partitions outside a rebalance. Nothing is called if none of them is assigned.
     Unassign(Vec<TopicPartition>),
     Assign(Vec<Start>),
     Subscribe(Vec<String>),
@@ -64,7 +70,7 @@ enum Held {
     Unassign(Vec<TopicPartition>),
 }
 
-/// Our part of the group.
+/// The partitions that the group has assigned to us, and the rebalance in progress.
 #[derive(Debug)]
 pub(super) struct Membership {
     patience: Duration,
@@ -72,9 +78,10 @@ pub(super) struct Membership {
     tenures: u64,
     waiting: Option<Waiting>,
     held: VecDeque<Held>,
-    /// What to subscribe to when the time has come; a later list holds all of an earlier one.
+    /// The topics to subscribe to once that is safe. A later list includes all topics of an earlier one.
     subscription: Option<Vec<String>>,
-    /// Set by a loss, until the next assignment, or until this time: one of nothing may come without a word.
+    /// After a loss, the time until which subscription changes are deferred. The next assignment clears it.
+    /// The time limit is needed because an empty assignment may come without a callback.
     shaken: Option<Instant>,
 }
 
@@ -82,7 +89,7 @@ pub(super) struct Membership {
 const SHAKEN_MAX: Duration = Duration::from_secs(30);
 
 impl Membership {
-    /// A member that holds nothing yet and lets a revoke wait this long.
+    /// Creates the state of a member without partitions. A revocation may wait for its answer for `patience`.
     pub(super) fn new(patience: Duration) -> Self {
         Self {
             patience,
@@ -95,19 +102,20 @@ impl Membership {
         }
     }
 
-    /// What the group gave us and has not asked back. A revoke counts before its answer: an unassign that crosses a loss passes for the answer to it, and the
-    /// client then joins again while we still wait.
+    /// Iterates over the partitions that are assigned to us and not revoked. A revocation counts even before
+    /// it is answered. librdkafka takes an unassign that coincides with a loss for its answer, and then
+    /// rejoins while we are still waiting.
     pub(super) fn places(&self) -> impl Iterator<Item = &TopicPartition> {
         let revoked = self.waiting.as_ref().map_or(&[][..], |waiting| &waiting.places);
         self.owned.keys().filter(|place| !revoked.contains(place))
     }
 
-    /// When the next [`Input::Tick`] matters.
+    /// Returns when the next [`Input::Tick`] is needed.
     pub(super) fn deadline(&self) -> Option<Instant> {
         self.waiting.as_ref().map(|waiting| waiting.deadline)
     }
 
-    /// What to do about an input.
+    /// Handles one input, and returns the actions to carry out.
     pub(super) fn step(&mut self, input: Input, now: Instant) -> Vec<Action> {
         let mut actions = self.react(input, now);
         if self.waiting.is_none() && self.shaken.is_none_or(|until| until <= now) {
@@ -162,7 +170,8 @@ impl Membership {
         vec![Action::Send(Event::Revoked(places))]
     }
 
-    /// An answer that came late belongs to an earlier revoke and must not answer a later one, of other partitions.
+    /// Returns whether an unassign answers the pending revocation. A late answer to an earlier revocation of
+    /// other partitions must not count.
     fn is_answer(&self, places: &[TopicPartition]) -> bool {
         self.waiting.as_ref().is_some_and(|waiting| waiting.places.iter().all(|place| places.contains(place)))
     }
@@ -174,7 +183,7 @@ impl Membership {
         self.release(actions)
     }
 
-    /// Lost, or revoked and not answered in time.
+    /// Gives up partitions that were lost, or whose revocation was not answered in time.
     fn give_up(&mut self, places: Vec<TopicPartition>) -> Vec<Action> {
         for place in &places {
             self.owned.remove(place);

@@ -1,7 +1,9 @@
-//! Stored offsets are told to the group, for those who watch it and for whoever reads on after us.
+//! Commits the stored offsets to the Kafka consumer group too, for monitoring tools and for a consumer that
+//! takes over from us.
 //!
-//! Invariants: only what the store has confirmed is told, and only of partitions that the group has given to this member: brokers take an offset for any
-//! partition from any member. Must not: block, or end anything over a commit that failed.
+//! Invariants: only offsets that the store has confirmed are committed. They are committed only for
+//! partitions assigned to this member, because brokers accept an offset for any partition from any member.
+//! This module must not block, and a failed commit must not stop anything.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -13,20 +15,21 @@ use rdkafka::{Offset, TopicPartitionList};
 use super::monitor::locked;
 use crate::record::TopicPartition;
 
-/// The metadata of a mirrored offset, which tells it from one that another program committed.
+/// The metadata of a mirrored offset, which distinguishes it from an offset that another program committed.
 pub(crate) const MIRRORED: &str = "oncesink: mirrored";
-/// Between two commits.
+/// The minimum time between two commits.
 const REST: Duration = Duration::from_secs(1);
-/// The same once the sink ends.
+/// The minimum time between two commits during shutdown.
 const LAST_REST: Duration = Duration::from_millis(100);
-/// What has not moved is told again: a former owner's commit may have come late.
+/// Unchanged offsets are committed again after this time, because a former owner's commit may have arrived
+/// late.
 const AGAIN_AFTER: Duration = Duration::from_secs(30);
-/// Commits fail in every rebalance. So many in a row are worth a warning.
+/// The number of consecutive failed commits that causes a warning. Some commits fail in every rebalance.
 const FAILURES_MAX: u32 = 10;
 
 type Offsets = BTreeMap<TopicPartition, i64>;
 
-/// What the supervisor wants told.
+/// The offsets that the supervisor wants mirrored. It shares them with the consumer thread.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Mirror(Arc<Mutex<Offsets>>);
 
@@ -43,7 +46,8 @@ impl Mirror {
         );
     }
 
-    /// None where the offset is not known, or not valid in this log.
+    /// Sets the offset to mirror for a partition. Pass `None` if it is unknown or is not valid in the current
+    /// log.
     pub(crate) fn set(&self, place: &TopicPartition, stored: Option<i64>) {
         match stored {
             Some(offset) => locked(&self.0).insert(place.clone(), offset),
@@ -52,14 +56,14 @@ impl Mirror {
     }
 }
 
-/// The consumer thread's side: what to commit, and when.
+/// Decides, on the consumer thread, which mirrored offsets to commit and when.
 #[derive(Debug)]
 pub(super) struct Teller {
     wanted: Mirror,
     group: String,
-    /// What the group has confirmed.
+    /// The offsets that the group has confirmed.
     told: Offsets,
-    /// The one commit that is under way.
+    /// The offsets of the commit in flight. There is at most one.
     sent: Option<Offsets>,
     last: Option<Instant>,
     rest: Duration,
@@ -71,7 +75,7 @@ impl Teller {
         Self { wanted, group, told: Offsets::new(), sent: None, last: None, rest: REST, failures: 0 }
     }
 
-    /// What is to be committed now by the member that has these partitions.
+    /// Returns the offsets to commit now, if any, given the partitions that this member owns.
     pub(super) fn due(&mut self, ours: &BTreeSet<&TopicPartition>, now: Instant) -> Option<&Offsets> {
         let mut wanted = locked(&self.wanted.0);
         wanted.retain(|place, _| ours.contains(place));

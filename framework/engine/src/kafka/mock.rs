@@ -1,10 +1,12 @@
-//! A Kafka cluster inside this process, for demonstrations, examples and tests: librdkafka's mock, which any process on this machine reaches over loopback.
+//! An in-process Kafka cluster for demonstrations, examples and tests. It is librdkafka's mock cluster, which
+//! any process on this machine can reach over loopback.
 //!
-//! It lives as long as its value and keeps what it was given in memory: 5 MB a partition, the oldest batch goes first.
-//! A process that was killed must be forgotten by its group, which takes its session and up to a second, before another one joins: members are named by addresses in
-//! memory, which recur, and two of one name crash librdkafka's assignor.
+//! It lives until it is dropped and keeps up to 5 MB per partition in memory, discarding the oldest batch
+//! first. After a process is killed, wait for its session timeout plus one second before another one joins
+//! the group. Members are named after memory addresses, which recur, and two members with the same name crash
+//! librdkafka's assignor.
 //!
-//! Must not be relied on for what it does not have: transactions, timestamps, deletion and growth of topics, errors of disks.
+//! It does not support transactions, timestamps, deleting or growing topics, or disk errors.
 
 use std::fmt;
 use std::time::{Duration, Instant};
@@ -19,9 +21,10 @@ use rdkafka::types::{RDKafkaApiKey, RDKafkaRespErr};
 use super::consumer::ClientError;
 use super::ffi;
 
-/// For a queue that is full: it empties within milliseconds, since the cluster is in this process.
+/// How long to wait for a full queue or a flush. It normally takes milliseconds, because the cluster is in
+/// this process.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// The versions of the metadata answer without ids, of brokers before Kafka 2.8.
+/// The versions of the metadata request that have no topic ids, as on brokers before Kafka 2.8.
 const METADATA_WITHOUT_IDS: (i16, i16) = (0, 9);
 const METADATA_WITH_IDS: (i16, i16) = (10, 12);
 
@@ -39,9 +42,9 @@ impl ProducerContext for Quiet {
     fn delivery(&self, _: &rdkafka::message::DeliveryResult<'_>, (): ()) {}
 }
 
-/// The cluster, of two brokers. Dropping it ends it.
+/// An in-process Kafka cluster of two brokers. Dropping it shuts it down.
 pub struct MockCluster {
-    // The producer is the cluster: librdkafka makes the one with the other.
+    // The producer owns the cluster, because librdkafka creates both together.
     producer: BaseProducer<Quiet>,
     brokers: String,
 }
@@ -53,10 +56,11 @@ impl fmt::Debug for MockCluster {
 }
 
 impl MockCluster {
-    /// Starts it on a free port of 127.0.0.1.
+    /// Starts a cluster on a free port of 127.0.0.1.
     ///
     /// # Errors
-    /// When the system gives no port or thread.
+    ///
+    /// Fails if no port or thread is available.
     pub fn start() -> Result<Self, ClientError> {
         let mut config = ClientConfig::new();
         config.set("test.mock.num.brokers", "1").set("linger.ms", "5").set("batch.size", "100000");
@@ -69,39 +73,45 @@ impl MockCluster {
         }
     }
 
-    /// The value for `bootstrap.servers`.
+    /// Returns the value for `bootstrap.servers`.
     pub fn brokers(&self) -> &str {
         &self.brokers
     }
 
-    /// Makes a topic.
+    /// Creates a topic.
     ///
     /// # Errors
-    /// When it exists already.
+    ///
+    /// Fails if the topic already exists.
     pub fn create_topic(&self, name: &str, partitions: i32) -> Result<(), ClientError> {
         self.with(|cluster| cluster.create_topic(name, partitions, 1))
     }
 
-    /// From now on it answers as clusters before Kafka 2.8 do: topics have no ids. Connections of before break at their next question.
+    /// Makes the cluster behave like one before Kafka 2.8, whose topics have no ids. Existing connections
+    /// break at their next metadata request.
     ///
     /// # Errors
-    /// When librdkafka refuses it.
+    ///
+    /// Fails if librdkafka rejects the change.
     pub fn without_topic_ids(&self) -> Result<(), ClientError> {
         self.metadata_versions(METADATA_WITHOUT_IDS)
     }
 
-    /// Topics have ids again, as at the start. Connections of before break at their next question.
+    /// Makes the cluster report topic ids again. Existing connections break at their next metadata request.
     ///
     /// # Errors
-    /// When librdkafka refuses it.
+    ///
+    /// Fails if librdkafka rejects the change.
     pub fn with_topic_ids(&self) -> Result<(), ClientError> {
         self.metadata_versions(METADATA_WITH_IDS)
     }
 
-    /// Its groups forget their members, and take the one who comes back first for another with his `group.instance.id`, as after a coordinator that hung.
+    /// Simulates the recovery of a coordinator that hung. The group forgets a member, and then fences it when
+    /// it rejoins, as if another member had its `group.instance.id`.
     ///
     /// # Errors
-    /// When librdkafka refuses it.
+    ///
+    /// Fails if librdkafka rejects the change.
     pub fn mistakes_a_member(&self) -> Result<(), ClientError> {
         self.with(|cluster| {
             cluster.request_errors(
@@ -116,16 +126,19 @@ impl MockCluster {
         })
     }
 
-    /// A connection keeps the version that it began with, and the cluster ends one that asks by a version that it has no more: so the two ranges share none. Taking
-    /// brokers down and up would do it too, but another process may take their port in between, which librdkafka answers by ending this one.
+    /// Sets the supported versions of the metadata request. A connection keeps its initial version, and the
+    /// cluster closes it if that version is not supported. The two ranges therefore do not overlap.
+    /// Restarting the brokers would also work, but librdkafka aborts this process if another one takes the
+    /// port in between.
     fn metadata_versions(&self, (first, last): (i16, i16)) -> Result<(), ClientError> {
         self.with(|cluster| cluster.apiversion(RDKafkaApiKey::Metadata, Some(first), Some(last)))
     }
 
-    /// Hands over one record; [`MockCluster::flush`] waits for all of them.
+    /// Queues one record. [`MockCluster::flush`] waits until all are delivered.
     ///
     /// # Errors
-    /// When librdkafka refuses it, or its queue stays full.
+    ///
+    /// Fails if librdkafka rejects the record or its queue stays full.
     pub fn produce(
         &self,
         topic: &str,
@@ -152,7 +165,8 @@ impl MockCluster {
     /// Waits until the cluster has everything that was produced.
     ///
     /// # Errors
-    /// When it takes longer than 30 seconds.
+    ///
+    /// Fails if that takes longer than 30 seconds.
     pub fn flush(&self) -> Result<(), ClientError> {
         self.producer.flush(PATIENCE).map_err(|error| ClientError::new(&error))
     }

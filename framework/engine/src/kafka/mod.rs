@@ -1,10 +1,16 @@
-//! Kafka by way of librdkafka: one consumer thread, one queue for each writer, and a monitor without a group.
+//! Kafka clients built on librdkafka: a consumer thread, one queue for each writer, and a monitor that joins
+//! no group.
 //!
-//! But for [`Kafka`] and its [`Tx`], for sinks that write to topics, this is the framework's inner part; it is public for the command and for tests. Data flows in the order of the modules: settings make a client,
-//! its thread turns rebalances into [`Event`]s and carries out [`Command`]s, records reach a writer through its own [`DrainQueue`] and never through
-//! the thread. The [`Monitor`] asks about topics and offsets on a client of its own, since a consumer's connection answers only behind its fetches.
+//! Sinks that write to topics use [`Kafka`] and its [`Tx`]. The rest is internal to the framework, and is
+//! public only for the command and for tests.
 //!
-//! Invariants: every start is an absolute offset, only the store [`Kafka`] keeps its positions in the group, and unsafe code stands in one module.
+//! The consumer thread turns rebalances into [`Event`]s and carries out [`Command`]s. Records reach a writer
+//! through its own [`DrainQueue`], and never pass through that thread. The [`Monitor`] queries topics and
+//! offsets with a separate client, because on a consumer's connection a request has to wait for earlier
+//! fetches.
+//!
+//! Invariants: every partition starts at an absolute offset. Only the [`Kafka`] store keeps its positions in
+//! the consumer group. All unsafe code is in one module.
 
 mod settings;
 pub(crate) use settings::{ANSWER_MAX, CLIENT_ID, METADATA_EVERY, METADATA_INTERVAL, QUEUE_KILOBYTES_MAX};

@@ -1,4 +1,5 @@
-//! What is made of the words of librdkafka and of brokers, without either of them: for trying it with any words. No part of the interface.
+//! Entry points for fuzzing the code that interprets output of librdkafka and brokers, without a connection.
+//! This is not part of the public interface.
 
 use rdkafka::ClientConfig;
 use rdkafka::client::ClientContext;
@@ -9,7 +10,8 @@ use super::{ConsumerSettings, ffi};
 use crate::diagnose::brokers::{Hint, LastWords, place, plain, refusal};
 use crate::diagnose::greeting;
 
-/// Lines about connections, one after the other: the one that is kept, and what it says of a broker that certainly refuses.
+/// Feeds log lines about connections to the diagnosis. Returns the line that is kept, and the explanation if
+/// it shows that a broker certainly rejects us.
 pub fn connection(lines: &[&str]) -> Option<(String, Option<String>)> {
     let (context, last) = (Context::default(), LastWords::default());
     for line in lines {
@@ -18,14 +20,14 @@ pub fn connection(lines: &[&str]) -> Option<(String, Option<String>)> {
     }
     let kept = last.get()?;
     let words = plain(&kept);
-    // The others are looked into by meeting the broker.
+    // The other hints would need a connection to the broker.
     let certain = matches!(Hint::in_words(words), Some(Hint::Password | Hint::Mechanism | Hint::NoSasl));
     let told =
         if certain && place(words).is_some() { refusal(Some(&kept), &ClientConfig::new()) } else { None };
     Some((kept, told))
 }
 
-/// The mechanisms that a broker's answer lists.
+/// Returns the SASL mechanisms that a broker's response lists.
 pub fn mechanisms(answer: &[u8]) -> Option<String> {
     greeting::body(answer).and_then(greeting::listed)
 }
@@ -33,15 +35,16 @@ pub fn mechanisms(answer: &[u8]) -> Option<String> {
 /// A header: its name, and its value if it has one.
 pub type Header = (Vec<u8>, Option<Vec<u8>>);
 
-/// Headers by way of librdkafka's own list of them.
+/// Copies headers into a librdkafka list and reads them back.
 pub fn headers(given: &[Header]) -> Vec<Header> {
     ffi::through_native(given)
 }
 
-/// Whether librdkafka takes what is made of the settings.
+/// Checks whether librdkafka accepts the configuration that these settings produce.
 ///
 /// # Errors
-/// Its words.
+///
+/// Returns librdkafka's error message.
 pub fn client(settings: &ConsumerSettings) -> Result<(), String> {
     super::login::for_librdkafka(&settings.client_config())
         .create_native_config()

@@ -1,13 +1,15 @@
-//! The careful producer: Kafka's transactions, with the holes closed that librdkafka leaves.
+//! A transactional Kafka producer that closes the gaps that librdkafka leaves.
 //!
-//! librdkafka sends a commit again when its connection breaks, and tells nobody. The first copy may still arrive, and then ends whichever transaction the
-//! producer has open by then, half written. Only a new epoch shuts that copy out. Hence the invariants:
-//! - a [`Producer`] has no request behind it that may still be on its way: a transaction gives it back only if every call was answered sooner than a retry
-//!   could have been sent, and whoever drops a transaction drops the producer;
-//! - once it is open, what its predecessors of the same id had under way is decided for good;
-//! - a commit is asked for once, and only when every record that was handed over has a good report.
+//! librdkafka silently resends a commit when its connection breaks. The first copy may still arrive later,
+//! and then commits whichever half-written transaction the producer has open. Only a new producer epoch
+//! fences that copy. This leads to three invariants:
+//! - A [`Producer`] has no earlier request that may still be in flight. A transaction returns its producer
+//!   only if every call was answered before a retry could have been sent. Dropping a transaction drops the
+//!   producer.
+//! - Once a producer is open, the transactions of earlier producers with the same id are decided for good.
+//! - A commit is requested once, and only after every record has a successful delivery report.
 //!
-//! Must not: be kept waiting within a transaction. One that runs out of time is fenced.
+//! Do not wait for anything else during a transaction, because one that times out is fenced.
 
 mod client;
 mod leftovers;
@@ -28,14 +30,14 @@ use super::ffi::transaction as native;
 use super::{ErrorCode, PropertySource, Secrets};
 use crate::record::TopicPartition;
 
-/// After this long the brokers abort a transaction, and a call is given up.
+/// After this time the brokers abort a transaction. It is also the timeout of each call.
 pub const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(10);
-/// librdkafka's back-off before it sends a request again, of which its jitter takes a fifth at most.
+/// librdkafka's back-off before it resends a request. Its jitter shortens this by at most a fifth.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
-/// A call that is answered sooner was sent once.
+/// A call that is answered within this time was sent only once.
 const SENT_ONCE: Duration = Duration::from_millis(350);
 
-/// A producer between transactions.
+/// A transactional producer that has no open transaction.
 pub struct Producer {
     client: Client,
     found: HashSet<String>,
@@ -43,15 +45,17 @@ pub struct Producer {
 }
 
 impl Producer {
-    /// Takes a transactional.id: shuts out whoever had it, and ends his transaction.
+    /// Opens a producer with this `transactional.id`. That fences the previous holder of the id and ends its
+    /// transaction.
     ///
     /// # Errors
-    /// The brokers do not answer or do not allow it, or librdkafka refuses the properties.
+    ///
+    /// Fails if the brokers do not respond or deny access, or if librdkafka rejects the properties.
     pub async fn open(properties: &BTreeMap<String, String>, id: &str) -> Result<Self, Trouble> {
         let secrets = Secrets::of(properties);
         let client = Client::new(properties, id)?;
         let opened = client.call(|native| {
-            // Asked before a broker is connected, librdkafka looks again only after half a second.
+            // Connect first. Without a connected broker, librdkafka would retry only after half a second.
             native.client().fetch_cluster_id(RETRY_AFTER);
             Ok(native.init_transactions(TRANSACTION_TIMEOUT)?)
         });
@@ -59,15 +63,18 @@ impl Producer {
         Ok(Self { client, found: HashSet::new(), secrets })
     }
 
-    /// Whether a look at the secrets was called for, and they have changed since it was opened.
+    /// Returns whether a reload of the secrets was requested and they have changed since this producer was
+    /// opened.
     pub(super) fn is_outdated(&self, source: &PropertySource) -> bool {
         self.secrets.is_look_due() && self.secrets.are_outdated(source)
     }
 
-    /// Whether a topic is there, asked once. Without this its first record waits for up to a second, and one for a missing topic for three.
+    /// Checks that a topic exists, and caches a positive result. Without this call, the first record for a
+    /// topic waits for up to a second, or for three seconds if the topic is missing.
     ///
     /// # Errors
-    /// A [refusal](Trouble::is_refusal) where it is missing or hidden from us.
+    ///
+    /// Returns a [refusal](Trouble::is_refusal) if the topic is missing or we may not see it.
     pub async fn look_up(&mut self, topic: &str) -> Result<(), Trouble> {
         if self.found.contains(topic) {
             return Ok(());
@@ -83,10 +90,11 @@ impl Producer {
         Ok(())
     }
 
-    /// Begins a transaction; the brokers hear of it with its first record.
+    /// Begins a transaction. The brokers learn of it with its first record.
     ///
     /// # Errors
-    /// The producer has met a fatal error.
+    ///
+    /// Fails if the producer has had a fatal error.
     pub fn begin(self) -> Result<Transaction, Trouble> {
         self.client.native.begin_transaction().map_err(|error| self.client.cause(error.into()))?;
         *self.client.reports() = Reports::default();
@@ -94,11 +102,12 @@ impl Producer {
     }
 }
 
-/// An open transaction. A dropped one holds up readers of its topics until a producer of its id is opened, or it runs out of time.
+/// An open Kafka transaction. If it is dropped, it blocks readers of its topics until it times out or a
+/// producer with the same id is opened.
 pub struct Transaction {
     producer: Producer,
     sent: usize,
-    /// A copy of a request may still be on its way.
+    /// Whether a duplicate of one of its requests may still be in flight.
     may_echo: bool,
 }
 
@@ -106,25 +115,28 @@ impl Transaction {
     /// See [`Producer::look_up`].
     ///
     /// # Errors
-    /// As there.
+    ///
+    /// Fails like [`Producer::look_up`].
     pub async fn look_up(&mut self, topic: &str) -> Result<(), Trouble> {
         self.producer.look_up(topic).await
     }
 
-    /// Hands over a copy of a record, without waiting. What became of it, [`flush`](Self::flush) tells.
+    /// Queues a copy of a record without waiting. [`flush`](Self::flush) reports whether it was delivered.
     pub fn send(&mut self, record: &Outgoing<'_>) {
         let client = &self.producer.client;
-        // librdkafka would commit without a record that it did not take.
+        // Remember the failure, because librdkafka would commit without a record that it did not accept.
         if let Err(code) = native::produce(client.native.client(), record, self.sent) {
             client.reports().failed(Trouble::of_record(self.sent, code));
         }
         self.sent += 1;
     }
 
-    /// Adds offsets of a group. Right behind a commit the brokers may ask for a retry, which costs half a second and the producer; behind a flush they do not.
+    /// Adds a consumer group's offsets to the transaction. Call this after a flush. Directly after a commit
+    /// the brokers may ask for a retry, which costs half a second and makes the producer unusable.
     ///
     /// # Errors
-    /// The group does not know this member, for one. The transaction cannot commit any more.
+    ///
+    /// Fails if, for example, the group does not know this member. The transaction can then no longer commit.
     pub async fn offsets(&mut self, offsets: &[GroupOffset], member: &Member) -> Result<(), Trouble> {
         let (offsets, member) = (offsets.to_vec(), member.clone());
         let sent = self.timed(move |native| {
@@ -139,10 +151,11 @@ impl Transaction {
         sent.await.inspect_err(|trouble| self.producer.client.reports().failed(trouble.clone()))
     }
 
-    /// Waits until the brokers have every record.
+    /// Waits until the brokers have acknowledged every record.
     ///
     /// # Errors
-    /// Why one is not there. The transaction cannot commit any more.
+    ///
+    /// Returns why a record was not delivered. The transaction can then no longer commit.
     pub async fn flush(&mut self) -> Result<(), Trouble> {
         let client = &self.producer.client;
         let flushed = client.call(client::flush).await;
@@ -156,7 +169,7 @@ impl Transaction {
         trouble.map_or(Ok(()), |trouble| Err(client.cause(trouble)))
     }
 
-    /// Of each partition, the offset behind the records that were flushed to it.
+    /// Returns, for each partition, the offset after the last record that was flushed to it.
     pub fn ends(&self) -> BTreeMap<TopicPartition, i64> {
         self.producer.client.reports().ends.iter().cloned().collect()
     }
@@ -176,7 +189,7 @@ impl Transaction {
         self.producer.client.reports().partitions.clone()
     }
 
-    /// Flushes and commits. Where no producer comes back, a new one must be opened.
+    /// Flushes and commits. If no producer is returned, the caller must open a new one.
     pub async fn commit(mut self) -> (Verdict, Option<Producer>) {
         if let Err(trouble) = self.flush().await {
             return (Verdict::Aborted(trouble), self.abort().await);
@@ -191,7 +204,7 @@ impl Transaction {
         }
     }
 
-    /// Gives it up. Where no producer comes back, a new one must be opened.
+    /// Aborts the transaction. If no producer is returned, the caller must open a new one.
     pub async fn abort(self) -> Option<Producer> {
         self.try_abort().await.ok().flatten()
     }
@@ -199,7 +212,7 @@ impl Transaction {
     /// Aborts like [`abort`](Self::abort), and fails unless the brokers confirm it.
     pub(crate) async fn try_abort(mut self) -> Result<Option<Producer>, Trouble> {
         self.timed(|native| Ok(native.abort_transaction(TRANSACTION_TIMEOUT)?)).await?;
-        // A topic that has gone may be the cause.
+        // A deleted topic may have caused the abort, so look the topics up again.
         self.producer.found.clear();
         Ok(self.survivor())
     }
@@ -212,7 +225,7 @@ impl Transaction {
         &mut self,
         call: impl FnOnce(&Native) -> Result<(), Trouble> + Send + 'static,
     ) -> Result<(), Trouble> {
-        // Stays so for a caller who does not wait for the answer.
+        // The flag stays set if the caller cancels this call.
         let before = std::mem::replace(&mut self.may_echo, true);
         let began = Instant::now();
         let answer = self.producer.client.call(call).await;

@@ -1,4 +1,4 @@
-//! librdkafka's properties, checked by librdkafka itself.
+//! Validates librdkafka properties by passing them to librdkafka.
 
 use rdkafka::ClientConfig;
 use rdkafka::error::KafkaError;
@@ -6,21 +6,22 @@ use rdkafka::types::RDKafkaConfRes;
 
 use super::ffi;
 
-/// Why librdkafka does not take a property. The value is not repeated: it may be a secret.
+/// Why librdkafka rejects a property. The value is left out, because it may be a secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PropertyError {
-    /// There is none of that name.
+    /// There is no property with that name.
     #[error("{0}")]
     Unknown(String),
-    /// The value does not fit.
+    /// The value is invalid.
     #[error("{0}")]
     Invalid(String),
 }
 
-/// Asks librdkafka whether it takes this property with this value; nothing is contacted or opened.
+/// Checks whether librdkafka accepts this property with this value. It opens no connection or file.
 ///
 /// # Errors
-/// As [`PropertyError`] says, with librdkafka's words.
+///
+/// Returns a [`PropertyError`] with librdkafka's message.
 pub fn check_property(key: &str, value: &str) -> Result<(), PropertyError> {
     let Err(error) = ClientConfig::new().set(key, value).create_native_config() else {
         return Ok(());
@@ -29,14 +30,14 @@ pub fn check_property(key: &str, value: &str) -> Result<(), PropertyError> {
         KafkaError::ClientConfig(RDKafkaConfRes::RD_KAFKA_CONF_UNKNOWN, words, _, _) => {
             Err(PropertyError::Unknown(words))
         }
-        // Some of them end in a newline.
+        // Some messages end in a newline.
         KafkaError::ClientConfig(_, words, _, _) => Err(PropertyError::Invalid(words.trim_end().to_owned())),
         KafkaError::Nul(_) => Err(PropertyError::Invalid("a null character in a name or value".into())),
         other => Err(PropertyError::Invalid(other.to_string())),
     }
 }
 
-/// The names of all properties that librdkafka has here, sorted.
+/// Returns the sorted names of all properties in this build of librdkafka.
 pub fn known_properties() -> Vec<String> {
     let mut names = ffi::property_names();
     names.sort_unstable();

@@ -20,7 +20,7 @@ const LISTED_MAX: usize = 6;
 /// For each partition of a transaction, the offset after the last record that the transaction wrote there.
 pub(crate) type Receipt = BTreeMap<TopicPartition, i64>;
 
-/// What became of the records of a transaction in one partition.
+/// The state of a transaction's records in one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RecordState {
     /// A `read_committed` consumer receives them.

@@ -1,7 +1,8 @@
-//! What brokers refuse to a user or a member of a group: the cause, and what mends it.
+//! Explains why the brokers deny access to a user or group member, and how to fix it.
 //!
-//! librdkafka asks again for ever, and tells these codes beside others that mean nothing. Pure. Must not: put the value of a secret into words, or advise another
-//! group: the stored offsets are those of this one.
+//! librdkafka retries forever, and reports these error codes among harmless ones. This module does no I/O. A
+//! message must never contain a secret, or suggest using another group, because the stored offsets belong to
+//! this one.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +11,7 @@ use crate::command_hints::quoted;
 
 type Properties = BTreeMap<String, String>;
 
-/// Why a group does not take us, with what mends it; none for a code that is no refusal.
+/// Explains why a consumer group rejects us and how to fix it. Returns `None` if the code is not a rejection.
 pub(crate) fn of_group(code: ErrorCode, group: &str, properties: &Properties) -> Option<String> {
     let get = |key: &str, default: &'static str| properties.get(key).map_or(default, String::as_str);
     let told = match code {
@@ -40,25 +41,26 @@ pub(crate) fn of_group(code: ErrorCode, group: &str, properties: &Properties) ->
     Some(format!("group {group}: {told}"))
 }
 
-/// Whether only another configuration of ours mends it.
+/// Returns whether only a change of our own configuration can fix this error.
 pub(crate) fn is_ours(code: ErrorCode) -> bool {
     code == ErrorCode::UnsupportedAssignor
 }
 
-/// Whether the connection broke or fell silent in the middle of a login, of which librdkafka speaks as of a refusal.
+/// Returns whether the connection broke or timed out during a login. librdkafka reports that like a
+/// rejection.
 pub(crate) fn is_login_unanswered(words: &str) -> bool {
     ["failed: Local: Broker transport failure", "failed: Local: Timed out"]
         .iter()
         .any(|end| words.contains(end))
 }
 
-/// Whether an error of a running client says that the brokers do not believe who we are.
+/// Returns whether an error of a running client means that authentication failed.
 pub(crate) fn is_of_login(code: ErrorCode, words: &str) -> bool {
     matches!(code, ErrorCode::Authentication | ErrorCode::SaslAuthenticationFailed | ErrorCode::SSL)
         && !is_login_unanswered(words)
 }
 
-/// Another program is in the group.
+/// Explains that another program with a different assignment strategy is in the group.
 pub(super) fn foreign_assignor(its: Option<&str>) -> String {
     let its = its.map(|its| format!(" ({its})")).unwrap_or_default();
     format!(
@@ -67,32 +69,32 @@ pub(super) fn foreign_assignor(its: Option<&str>) -> String {
     )
 }
 
-/// Why a topic is not ours to read.
+/// Explains that we may not read a topic, and how to grant that.
 pub(super) fn of_topic(topic: &str, properties: &Properties) -> String {
     let (user, grant) = grant(properties, "Read", "topic", topic);
     format!("the broker refuses {user}. Grant READ on the topic: {grant}")
 }
 
-/// What a writer of transactions needs.
+/// A Kafka permission that a transactional producer needs.
 #[derive(Clone, Copy, Debug)]
 pub enum Right<'n> {
-    /// To use this transactional.id.
+    /// The permission to use this `transactional.id`.
     Id(&'n str),
-    /// To use all that begin so.
+    /// The permission to use every `transactional.id` with this prefix.
     IdsFrom(&'n str),
-    /// To be in this group.
+    /// The permission to join this consumer group.
     Group(&'n str),
-    /// To write to this topic.
+    /// The permission to write to this topic.
     Topic(&'n str),
 }
 
 impl Right<'_> {
-    /// The command that gives it to whom these properties name.
+    /// Returns the command that grants this permission to the user in these properties.
     pub fn grant(self, properties: &Properties) -> String {
         self.granted(properties).1
     }
 
-    /// That it is missing, what comes of that, and the command.
+    /// Returns a message that says that the permission is missing, what that prevents, and how to grant it.
     pub fn missing(self, properties: &Properties) -> String {
         let (user, grant) = self.granted(properties);
         let what = match self {
@@ -119,7 +121,7 @@ impl Right<'_> {
     }
 }
 
-/// Whom the brokers take us for, and the command that allows him this.
+/// Returns a description of our principal, and the command that allows it this operation.
 fn grant(properties: &Properties, operation: &str, kind: &str, name: &str) -> (String, String) {
     let get = |key: &str| properties.get(key).map(String::as_str).unwrap_or_default();
     let protocol = get("security.protocol").to_ascii_lowercase();
@@ -144,7 +146,7 @@ fn grant(properties: &Properties, operation: &str, kind: &str, name: &str) -> (S
     (user, grant)
 }
 
-/// Under IAM, Kafka's own lists of rights have no effect.
+/// Describes the IAM policy that allows an operation. Kafka's own ACLs have no effect under IAM.
 fn policy(operation: &str, kind: &str, name: &str) -> String {
     let [describe, act] = match (kind, operation) {
         ("group", _) => ["DescribeGroup", "AlterGroup"],

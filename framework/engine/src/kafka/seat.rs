@@ -1,7 +1,8 @@
-//! What the consumer thread tells those who send offsets in its name.
+//! Shares the consumer's group membership with code that commits offsets on its behalf.
 //!
-//! Brokers check that offsets come from a member of the present generation, and not that the partition is his. So the two are told as one, by the thread that
-//! answers rebalances. Invariant: while a tenancy's generation lasts, no other member is given one of its partitions.
+//! Brokers check that offsets come from a member of the current generation, but not that the member owns the
+//! partition. So the thread that answers rebalances publishes the generation and the partitions together.
+//! Invariant: while the published generation lasts, no other member is assigned one of those partitions.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,19 +13,20 @@ use tokio::sync::watch;
 use super::producer::Member;
 use crate::record::TopicPartition;
 
-/// A member in one generation, and the partitions that are his in it.
+/// A group member in one generation, with the partitions that it owns in that generation.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Tenancy {
     pub(super) member: Member,
     pub(super) places: BTreeSet<TopicPartition>,
 }
 
-/// A process's seat in its group; empty while it is no member.
+/// A shared view of this process's current membership in its consumer group. It is empty while the process is
+/// not a member.
 #[derive(Clone, Debug, Default)]
 pub struct Seat(watch::Sender<Option<Arc<Tenancy>>>);
 
 impl Seat {
-    /// The generation in which the process is a member, as far as it knows.
+    /// Returns the last known generation in which the process is a member.
     pub fn generation(&self) -> Option<i32> {
         self.now().map(|tenancy| tenancy.member.generation)
     }
@@ -37,7 +39,8 @@ impl Seat {
         self.0.borrow().clone()
     }
 
-    /// The tenancy once it has these partitions: an assignment is told a moment before it.
+    /// Waits until the membership includes these partitions. An assignment is reported a moment before the
+    /// membership is updated.
     pub(super) async fn with(&self, places: &[TopicPartition], patience: Duration) -> Option<Arc<Tenancy>> {
         let mut told = self.0.subscribe();
         let has_all = |tenancy: &Arc<Tenancy>| places.iter().all(|place| tenancy.places.contains(place));

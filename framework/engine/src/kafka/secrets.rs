@@ -1,6 +1,7 @@
-//! Whether a client was made of other secrets and certificates than those of now. librdkafka reads them once, so new ones need a new client.
+//! Detects whether secrets or certificates have changed since a client was created. librdkafka reads them
+//! only once, so new ones need a new client.
 //!
-//! Invariant: a client is not given up where nothing has changed, nor for files that are seen to be of no use.
+//! Invariant: a client is not replaced if nothing has changed, or if the new files are found to be unusable.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -11,41 +12,43 @@ use crate::diagnose::brokers::flaw_of_files;
 
 type Properties = BTreeMap<String, String>;
 
-/// How often a look at the files was called for.
+/// The number of times that a check of the secrets has been requested.
 static ROUND: AtomicU64 = AtomicU64::new(0);
 
-/// Has all sinks of this process read the secrets and certificates of `[kafka]` again, and get new tokens. Returns at once. Where something has changed, their
-/// clients are replaced. The command calls this at SIGHUP.
+/// Makes all sinks of this process read the secrets and certificates of `[kafka]` again and fetch new tokens.
+/// If something has changed, their clients are replaced. This function returns immediately. The `oncesink`
+/// command calls it on SIGHUP.
 pub fn reload_secrets() {
     look_again();
     login::renew_all();
 }
 
-/// The same without new tokens.
+/// Requests a check of the secrets, without fetching new tokens.
 pub(super) fn look_again() {
     ROUND.fetch_add(1, Ordering::Relaxed);
 }
 
-/// What a client was made of.
+/// A hash of the properties and certificate files from which a client was created.
 pub(crate) struct Secrets {
     digest: u64,
-    /// The last round that was looked into.
+    /// The value of [`ROUND`] at the last check.
     round: AtomicU64,
 }
 
 impl Secrets {
-    /// To be taken before the client is made: a file that changes in between then counts as changed.
+    /// Hashes the current secrets. Call this before creating the client, so that a file that changes in
+    /// between counts as changed.
     pub(crate) fn of(properties: &Properties) -> Self {
         Self { digest: digest(properties), round: AtomicU64::new(0) }
     }
 
-    /// Whether a look was called for since this was asked last.
+    /// Returns whether a check was requested since the last call.
     pub(crate) fn is_look_due(&self) -> bool {
         let round = ROUND.load(Ordering::Relaxed);
         self.round.swap(round, Ordering::Relaxed) != round
     }
 
-    /// Fails with what is wrong with the new ones.
+    /// Returns whether the secrets have changed. Fails with an explanation if the new ones are unusable.
     pub(crate) fn differ_from(&self, now: &Properties) -> Result<bool, String> {
         if digest(now) == self.digest {
             return Ok(false);
@@ -54,7 +57,7 @@ impl Secrets {
         flaw_of_files(&now.clone().into_iter().collect()).map_or(Ok(true), Err)
     }
 
-    /// For those who leave it to the supervisor to say what is wrong.
+    /// Returns whether there are new, usable secrets. It ignores errors, which the supervisor reports.
     pub(super) fn are_outdated(&self, source: &super::PropertySource) -> bool {
         source().and_then(|now| self.differ_from(&now)) == Ok(true)
     }

@@ -1,6 +1,7 @@
-//! The consumer's settings as librdkafka takes them.
+//! Converts the consumer's settings into librdkafka properties.
 //!
-//! Invariant: whatever exactly-once rests on is forced here and cannot be overridden; the rest are defaults that a user's property replaces.
+//! Invariant: the properties that exactly-once delivery depends on are forced here and cannot be overridden.
+//! The others are defaults that a user's property replaces.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -30,50 +31,55 @@ pub const FORCED_PROPERTIES: &[&str] = &[
     "queued.max.messages.kbytes",
 ];
 
-/// The protocol by which the group shares out partitions. The eager one is not offered: it takes everything away at each change.
+/// The rebalance protocol of the consumer group. The eager protocol is not offered, because it revokes all
+/// partitions at every change.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum GroupProtocol {
     /// The classic protocol with the cooperative-sticky assignor.
     #[default]
     Cooperative,
-    /// KIP-848; needs brokers from 4.0 on.
+    /// The protocol of KIP-848, which needs Kafka 4.0 or later.
     Consumer,
 }
 
-/// Who we are to the brokers, unless the configuration says otherwise.
+/// The default `client.id`.
 pub(crate) const CLIENT_ID: &str = "oncesink";
 
-/// How often librdkafka looks for new partitions, and we for topics that match a pattern.
+/// The property that sets how often librdkafka looks for new partitions, and how often we look for topics
+/// that match a pattern.
 pub(crate) const METADATA_INTERVAL: &str = "topic.metadata.refresh.interval.ms";
 pub(crate) const METADATA_EVERY: Duration = Duration::from_secs(10);
 
-/// What a consumer is made of.
+/// The settings from which a Kafka consumer is created.
 #[derive(Clone)]
 pub struct ConsumerSettings {
-    /// librdkafka's own properties, `bootstrap.servers` among them, checked by [`check_property`](super::check_property) before.
+    /// librdkafka properties, including `bootstrap.servers`. They must have passed
+    /// [`check_property`](super::check_property).
     pub properties: BTreeMap<String, String>,
-    /// The group; it must be ours alone.
+    /// The consumer group, which no other program may use.
     pub group_id: String,
-    /// A name that lets a restarted process have its partitions back without a rebalance.
+    /// The `group.instance.id`, which lets a restarted process get its partitions back without a rebalance.
     pub instance_id: Option<String>,
-    /// How partitions are shared out.
+    /// The rebalance protocol.
     pub protocol: GroupProtocol,
     /// The topics to read.
     pub topics: Vec<String>,
-    /// What may wait in one writer's queue, in thousands of bytes of payload; the memory taken is up to three times that.
+    /// The capacity of one writer's queue, in thousands of payload bytes. It can use up to three times as
+    /// much memory.
     pub queue_kilobytes: u32,
-    /// How many partitions one writer is expected to have: each may fetch its share of the queue at once.
+    /// The expected number of partitions per writer. Each partition may fetch its share of the queue at once.
     pub partitions_per_writer: usize,
-    /// After how long without a heartbeat the group gives our partitions to others (classic protocol only).
+    /// The time without a heartbeat after which the group reassigns our partitions (classic protocol only).
     pub session_timeout: Duration,
-    /// After how long without a turn of the thread librdkafka gives the partitions up.
+    /// The time without a poll after which librdkafka gives up the partitions.
     pub max_poll_interval: Duration,
-    /// How long a revoke may wait for its answer before the thread answers by itself; the whole group waits with it.
+    /// How long a revocation may wait before the consumer thread answers it by itself. The whole group waits
+    /// during this time.
     pub revoke_deadline: Duration,
 }
 
 impl fmt::Debug for ConsumerSettings {
-    /// Of the properties the names only: a password can stand in many of them.
+    /// Prints only the names of the properties, because many of them can hold a password.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("ConsumerSettings")
             .field("properties", &self.properties.keys())
@@ -84,31 +90,36 @@ impl fmt::Debug for ConsumerSettings {
     }
 }
 
-/// The largest first part of a partition in one fetch response, and the smallest. Of a producer's batch that is larger only a piece comes, which is
-/// thrown away, unless it stands first: so at least a quarter of each response is of use.
+/// The upper and lower limit for one partition's share of a fetch response. A larger record batch arrives
+/// truncated and is discarded, unless it is first in the response. With the lower limit, at least a quarter
+/// of each response is useful.
 const FETCH_SHARE_MAX: usize = 1_048_576;
 const FETCH_SHARE_MIN: usize = 262_144;
-/// A response may overshoot the queue's limit by its whole size, so it is small.
+/// The maximum size of a fetch response. It is small, because a response can exceed the queue's limit by its
+/// whole size.
 pub(super) const FETCH_MAX: u64 = 1_048_576;
-/// The most that librdkafka takes for one queue.
+/// The largest queue size that librdkafka accepts.
 pub(crate) const QUEUE_KILOBYTES_MAX: u32 = 2_097_151;
-/// Bytes that librdkafka keeps beside each record, about.
+/// The approximate number of bytes of librdkafka's overhead per record.
 const RECORD_OVERHEAD: u64 = 400;
 const MESSAGE_MAX_DEFAULT: u64 = 1_000_000;
-/// After how long without an answer a connection is given up, in milliseconds: that of the Java clients. librdkafka waits for a minute, in which the partitions of a
-/// broker stand still that has closed the connection without our being told, as behind a firewall that forgot it.
+/// The time without a response after which a connection is closed, in milliseconds, as in the Java clients.
+/// librdkafka's default is a minute. A broker's partitions stall for that long when a connection is dropped
+/// silently, for example by a firewall.
 pub(crate) const ANSWER_MAX: &str = "30000";
-/// How long a broker may keep a fetch that finds nothing new, in milliseconds: the shortest time, and librdkafka's own.
+/// The range for how long a broker may hold a fetch that finds no records, in milliseconds. The upper limit
+/// is librdkafka's default.
 const FETCH_WAIT_MIN: usize = 50;
 const FETCH_WAIT_MAX: usize = 500;
-/// In milliseconds. A member learns only by its next heartbeat that the group has given up another one.
+/// The longest heartbeat interval, in milliseconds. A member learns only from its next heartbeat that the
+/// group has removed another member.
 const HEARTBEAT_MAX: u128 = 1000;
 /// librdkafka also waits this long for the reply to a join, so its default of five minutes would be the cost
 /// of one lost reply. The consumer thread never waits for a writer for longer than the revoke deadline.
 const POLL_INTERVAL_DEFAULT: Duration = Duration::from_secs(30);
 
 impl ConsumerSettings {
-    /// Settings with the defaults, for these brokers, group and topics.
+    /// Creates default settings for these brokers, this group and these topics.
     pub fn new(brokers: &str, group_id: &str, topics: Vec<String>) -> Self {
         Self {
             properties: BTreeMap::from([("bootstrap.servers".into(), brokers.into())]),
@@ -124,7 +135,7 @@ impl ConsumerSettings {
         }
     }
 
-    /// Takes the properties of the group that have fields of their own out of the given ones.
+    /// Moves the group properties that have their own fields out of `properties` and into those fields.
     pub fn take_group_properties(&mut self) {
         let mut take = |key: &str| self.properties.remove(key);
         take("group.protocol");
@@ -157,7 +168,7 @@ impl ConsumerSettings {
             .set("fetch.max.bytes", fetch_max.to_string())
             .set("fetch.wait.max.ms", self.fetch_wait().to_string())
             .set("queued.min.messages", self.queue_records().to_string());
-        // librdkafka's own alias for it; with both set, chance would decide.
+        // This is librdkafka's alias for the same property. If both were set, either might win.
         if !self.properties.contains_key("max.partition.fetch.bytes") {
             config.set("fetch.message.max.bytes", self.fetch_share().to_string());
         }
@@ -171,25 +182,30 @@ impl ConsumerSettings {
         self.properties.get(key).and_then(|value| value.parse().ok()).unwrap_or(default)
     }
 
-    /// The limit in bytes counts values only. Small records, and tombstones most of all, weigh far more than that.
+    /// Returns the limit on the number of queued records. The limit in bytes counts only values, so small
+    /// records and especially tombstones use far more memory than it suggests.
     fn queue_records(&self) -> u64 {
         (u64::from(self.queue_kilobytes) * 1000 / RECORD_OVERHEAD).max(1000)
     }
 
-    /// A queue smaller than the sum of what its partitions may fetch at once starves some of them.
+    /// Returns how much one partition may fetch at once. If these shares add up to more than the queue, some
+    /// partitions starve.
     fn fetch_share(&self) -> usize {
         let queue = usize::try_from(self.queue_kilobytes).unwrap_or(usize::MAX).saturating_mul(1000);
         (queue / self.partitions_per_writer.max(1)).clamp(FETCH_SHARE_MIN, FETCH_SHARE_MAX)
     }
 
-    /// A broker has one fetch of ours at a time. While the queue of one writer is full that fetch asks for the partitions of the others only, and when these have
-    /// nothing new the first writer gets nothing either, however empty its queue is by then: it stood idle for a third of a second at a time. What a writer has
-    /// in closed batches bridges the shortest wait. Each fetch names every partition, so more of them are asked less often.
+    /// Returns how long a broker may hold an empty fetch. We have one fetch per broker at a time. While one
+    /// writer's queue is full, that fetch asks only for the other writers' partitions. If those have no new
+    /// records, the first writer gets nothing until the fetch returns, even if its queue has emptied. Its
+    /// closed batches are enough to bridge the shortest wait. Each fetch lists every partition, so the wait
+    /// grows with their number.
     fn fetch_wait(&self) -> usize {
         self.partitions_per_writer.clamp(FETCH_WAIT_MIN, FETCH_WAIT_MAX)
     }
 
-    /// librdkafka wants it to be at least as long as a session, where that is ours to set.
+    /// Returns `max.poll.interval.ms`. With the classic protocol, librdkafka requires it to be at least the
+    /// session timeout.
     fn poll_interval(&self) -> Duration {
         match self.protocol {
             GroupProtocol::Cooperative => self.max_poll_interval.max(self.session_timeout),
@@ -208,7 +224,8 @@ impl ConsumerSettings {
             .set("allow.auto.create.topics", "false")
             .set("max.poll.interval.ms", self.poll_interval().as_millis().to_string())
             .set("queued.max.messages.kbytes", self.queue_kilobytes.to_string());
-        // By default a client speaks as the broker does. One that is told otherwise is given aborted records too.
+        // By default a client negotiates its protocol version. One that is forced to an old version also
+        // receives aborted records.
         for key in ["api.version.request", "broker.version.fallback", "topic.blacklist"] {
             config.remove(key);
         }
@@ -231,7 +248,7 @@ impl ConsumerSettings {
                     );
             }
             GroupProtocol::Consumer => {
-                // The broker decides on these two, and librdkafka refuses them here.
+                // With this protocol the broker decides these settings, and librdkafka rejects them.
                 for key in ["session.timeout.ms", "heartbeat.interval.ms", "partition.assignment.strategy"] {
                     config.remove(key);
                 }

@@ -1,29 +1,31 @@
-//! What one client has learnt by waiting, the others of its store need not wait for.
+//! Shares timeouts between the Kafka clients of one store, so that each need not wait for its own.
 //!
-//! Connections that die without a word, as behind a firewall that forgets them, mostly die together. A store has a dozen, and librdkafka gives up each only
-//! after a timeout of its own: one after the other that takes a minute.
+//! Connections that die silently, for example at a firewall, usually die together. A store has about a dozen,
+//! and librdkafka closes each only after its own timeout. One after the other, that would take a minute.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use super::monitor::locked;
 
-/// A call that fails later than this got no answer. Below the shortest timeout of a question, and above the wait for an offset that is held.
+/// A call that fails after this time is taken to have had no response. It is shorter than the shortest
+/// request timeout, and longer than the wait for an offset that a transaction holds.
 const SILENT_AFTER: Duration = Duration::from_secs(4);
 
-/// When a call was last given up. Cheap to clone.
+/// The time at which a call last timed out. Clones share the value.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Silence(Arc<Mutex<Option<Instant>>>);
 
 impl Silence {
-    /// Takes in a failed call. Calls that waited side by side count once.
+    /// Records a failed call if it was a timeout. Calls that waited concurrently count once.
     pub(super) fn failed(&self, began: Instant) {
         if began.elapsed() >= SILENT_AFTER && !self.came_after(began) {
             *locked(&self.0) = Some(Instant::now());
         }
     }
 
-    /// Whether a client that was sound at this time is to be replaced.
+    /// Returns whether a timeout has occurred since `sound`. A client that last worked then should be
+    /// replaced.
     pub(super) fn came_after(&self, sound: Instant) -> bool {
         locked(&self.0).is_some_and(|silence| silence > sound)
     }

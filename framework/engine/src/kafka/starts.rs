@@ -1,8 +1,11 @@
 //! The calls that change the client's assignment.
 //!
-//! Invariants: an unassign names exactly what is assigned, since one unknown partition makes librdkafka refuse the whole list and the group is stuck;
-//! a start is an absolute offset, forwarded to its writer before the assign and again after it; a partition whose start failed is not assigned.
-//! A list from `assignment()` holds its partitions, so it is dropped at once: one that outlived the client would make its close hang.
+//! Invariants: an unassign names only assigned partitions, because one unknown partition makes librdkafka
+//! reject the whole list and blocks the group. A start has an absolute offset, and its partition is forwarded
+//! to its writer both before and after the assign. A partition whose start failed is not assigned.
+//!
+//! A list from `assignment()` holds references to its partitions, so it is dropped at once. If it outlived
+//! the client, closing would hang.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,10 +20,10 @@ use super::events::{Event, Start};
 use super::ffi::{SharedClient, SharedQueue, nudge, set_leader_epoch};
 use crate::record::TopicPartition;
 
-/// A seek is an exchange with librdkafka's own thread, done in a millisecond.
+/// The timeout of a seek. A seek only involves librdkafka's own thread, and takes about a millisecond.
 const SEEK: Duration = Duration::from_millis(500);
 
-/// What is assigned.
+/// Returns the partitions that are currently assigned.
 pub(super) fn assigned(client: &SharedClient) -> Vec<TopicPartition> {
     client.assignment().map(|list| places(&list)).unwrap_or_default()
 }
@@ -38,39 +41,39 @@ fn intersection(client: &SharedClient, wanted: &[TopicPartition]) -> Vec<TopicPa
     assigned(client).into_iter().filter(|place| wanted.contains(place)).collect()
 }
 
-/// Answers an assignment with nothing; what was assigned comes later, claimed.
+/// Answers an assignment with an empty list. The partitions are assigned later, once they are claimed.
 pub(super) fn answer_assign(client: &SharedClient) {
     answer_assign_with_nothing(client);
     wake_brokers(client, &assigned(client));
 }
 
-/// Answers a revoke with what is assigned of it, also when that is nothing.
+/// Answers a revocation by unassigning those of its partitions that are assigned, even if that is none.
 pub(super) fn answer_revoke(client: &SharedClient, revoked: &[TopicPartition]) {
     let ours = intersection(client, revoked);
     if let Err(error) = client.incremental_unassign(&list_of(&ours)) {
         tracing::warn!(%error, "a partition revocation failed; retrying with an empty partition list");
-        // Without any answer the whole group would wait for us for ever.
+        // Without any answer, the whole group would wait for us forever.
         answer_revoke_with_nothing(client);
     }
     wake_brokers(client, &assigned(client));
 }
 
-/// Answers a revoke when nothing is assigned any more. While a client closes this is the only answer: with it the group's part of librdkafka may end, and
-/// whoever asks that part for the assignment afterwards waits for ever.
+/// Answers a revocation with an empty list. A closing client must make no other call. This answer may end
+/// librdkafka's group handler, and a later query of the assignment would wait forever.
 pub(super) fn answer_revoke_with_nothing(client: &SharedClient) {
     if let Err(error) = client.incremental_unassign(&TopicPartitionList::new()) {
         tracing::warn!(%error, "a partition revocation could not be acknowledged");
     }
 }
 
-/// Answers an assignment with nothing while a client closes; asks for nothing afterwards either.
+/// Answers an assignment with an empty list and makes no other call, as a closing client requires.
 pub(super) fn answer_assign_with_nothing(client: &SharedClient) {
     if let Err(error) = client.incremental_assign(&TopicPartitionList::new()) {
         tracing::warn!(%error, "a partition assignment could not be acknowledged");
     }
 }
 
-/// Unassigns what is assigned of these, outside a rebalance.
+/// Unassigns those of the partitions that are assigned, outside a rebalance.
 pub(super) fn unassign(client: &SharedClient, wanted: &[TopicPartition]) {
     let ours = intersection(client, wanted);
     if ours.is_empty() {
@@ -81,7 +84,7 @@ pub(super) fn unassign(client: &SharedClient, wanted: &[TopicPartition]) {
     }
 }
 
-/// Carries out starts and gives an answer for each, in their order.
+/// Assigns partitions at their start offsets, and returns one event per start, in order.
 pub(super) fn assign(client: &SharedClient, queues: &[Arc<SharedQueue>], starts: Vec<Start>) -> Vec<Event> {
     let assigned: BTreeSet<TopicPartition> = assigned(client).into_iter().collect();
     let mut outcomes: Vec<Result<(), String>> =
@@ -89,7 +92,8 @@ pub(super) fn assign(client: &SharedClient, queues: &[Arc<SharedQueue>], starts:
 
     let ready: Vec<usize> = (0..starts.len()).filter(|&i| outcomes[i].is_ok()).collect();
     if incremental_assign(client, ready.iter().map(|&i| &starts[i])).is_err() {
-        // The list is refused as a whole, so that one bad element would hold up the others.
+        // librdkafka rejects the whole list, so retry one by one to keep a bad element from blocking the
+        // others.
         for &i in &ready {
             outcomes[i] = incremental_assign(client, [&starts[i]]).map_err(|error| error.to_string());
         }
@@ -105,7 +109,7 @@ pub(super) fn assign(client: &SharedClient, queues: &[Arc<SharedQueue>], starts:
     starts.into_iter().zip(outcomes).map(|(start, outcome)| answer(start, outcome)).collect()
 }
 
-/// Checks what librdkafka would take differently than meant, and forwards.
+/// Rejects a start that librdkafka would misinterpret, and forwards the partition to its writer's queue.
 fn prepare(
     queues: &[Arc<SharedQueue>],
     assigned: &BTreeSet<TopicPartition>,
@@ -140,7 +144,8 @@ fn incremental_assign<'a>(
     list.elements().iter().try_for_each(|element| element.error())
 }
 
-/// Forwards again, since the forward set before may have been lost to an earlier unassign that ends only now, and has the leader epoch checked.
+/// Forwards the partition again and starts the check of its leader epoch. An earlier unassign that has only
+/// just completed may have removed the first forward.
 fn follow_up(client: &SharedClient, queues: &[Arc<SharedQueue>], start: &Start) -> Result<(), String> {
     let done = forward(queues, start).and_then(|()| match start.leader_epoch {
         Some(epoch) => seek(client, start, epoch),
@@ -152,8 +157,8 @@ fn follow_up(client: &SharedClient, queues: &[Arc<SharedQueue>], start: &Start) 
     done
 }
 
-/// Seeks to where the partition begins anyway: only this, with an epoch, makes librdkafka ask the leader whether its log was cut in between. The answer
-/// comes through the queue.
+/// Seeks to the offset at which the partition starts anyway. Only a seek with a leader epoch makes librdkafka
+/// ask the leader whether the log was truncated. The result arrives through the writer's queue.
 fn seek(client: &SharedClient, start: &Start, epoch: i32) -> Result<(), String> {
     let mut list = TopicPartitionList::new();
     let place = &start.place;
@@ -174,7 +179,8 @@ fn answer(start: Start, outcome: Result<(), String>) -> Event {
     }
 }
 
-/// Resuming after a rebalance, and an assign, do not wake the brokers' threads, which sleep up to a second; a request does.
+/// Wakes librdkafka's broker threads by sending a request. They sleep for up to a second, and neither an
+/// assign nor the end of a rebalance wakes them.
 pub(super) fn wake_brokers(client: &SharedClient, wanted: &[TopicPartition]) {
     if !wanted.is_empty() {
         nudge(client, wanted);

@@ -1,10 +1,11 @@
-//! Kafka as a target: records and the offsets of the group commit in one of its transactions.
+//! Kafka as a target. The output records and the consumer group's offsets commit in one Kafka transaction.
 //!
-//! Kafka stores any offset that a member sends and compares nothing. Three steps make a conditional write of that, for claims and batches alike:
-//! 1. the partition is locked within the process, and the membership is taken that has it;
-//! 2. its offset is read once no transaction holds it, and compared;
-//! 3. the new offset is sent under the membership of step 1. The brokers refuse that if another member can have had the partition since, and from then on
-//!    step 2 of everybody else waits.
+//! Kafka stores any offset that a member sends, without comparing it with the current one. Claims and batches
+//! turn that into a conditional write in three steps:
+//! 1. The partition is locked within the process, and the group membership that owns it is noted.
+//! 2. Its offset is read once no transaction holds it, and is compared with the expected one.
+//! 3. The new offset is sent with the membership from step 1. The brokers reject it if another member may
+//!    have owned the partition since. Once it is accepted, everybody else waits in step 2.
 
 mod claims;
 mod failures;
@@ -42,14 +43,14 @@ use crate::position::StartPolicy;
 use crate::store::{Claim, EventRow, Fence, Identity, LetterRoom, Row, Settled, Starts, Step, Store, Wanted};
 use crate::{CommitFailure, DeadLetter, Failure, SinkSettings, Statements, TopicPartition, Topics};
 
-/// Where the offsets of this store are, for people.
+/// The name that messages use for the location of this store's offsets.
 pub(crate) const GROUP_OFFSETS: &str = "__consumer_offsets";
-/// Why no other start is taken.
+/// The message that explains why `start` must be `earliest`.
 pub(crate) const ONLY_EARLIEST: &str = "a sink that writes to Kafka must start at \"earliest\": its offsets can expire, and any other start \
      position would then skip records. To begin elsewhere, remove start and run this once before the first \
      run: oncesink reset SINK TOPIC --to latest --reason \"...\"";
 
-/// The store of sinks that write to the cluster that they read. Cheap to clone.
+/// The store for sinks that write to the Kafka cluster that they read from. It is cheap to clone.
 #[derive(Clone)]
 pub struct Kafka(Arc<Shared>);
 
@@ -57,7 +58,7 @@ struct Shared {
     sink: Arc<str>,
     group: Arc<str>,
     inputs: Topics,
-    /// The topic of the dead letters, where they are kept.
+    /// The dead-letter topic, if the sink keeps dead letters.
     letters: Option<String>,
     properties: PropertySource,
     monitor: Monitor,
@@ -65,31 +66,33 @@ struct Shared {
     offsets: Arc<Offsets>,
     producers: Arc<Producers>,
     locks: Mutex<HashMap<TopicPartition, Arc<Turn<()>>>>,
-    /// Claims and notes take turns, so that one producer serves them all.
+    /// Serializes the transactions that write only offsets, so that one producer serves them all.
     noting: Turn<()>,
-    /// Partition counts that were found recorded: offsets that expire under a running process are missing, and not new.
+    /// The partition counts that were seen in stored offsets. With them, offsets that expire while the
+    /// process runs are recognized as missing instead of new.
     recorded: Mutex<HashMap<Arc<str>, i32>>,
     repairs: Mutex<Repairs>,
     /// Why the outcome of a transaction cannot be looked up at present.
     recovery_failure: Mutex<Option<Failure>>,
 }
 
-/// What a writer keeps between transactions. It has no producer, so that verbs that only look fence nobody.
+/// A writer's state between Kafka transactions. It has no producer, so that read-only commands fence nobody.
 #[derive(Clone, Copy, Debug)]
 pub struct Session {
     letter_room: Option<LetterRoom>,
 }
 
 impl Kafka {
-    /// The store of the sink with these settings.
+    /// Creates the store for the sink with these settings.
     ///
     /// # Errors
-    /// Settings that cannot be used.
+    ///
+    /// Fails if the settings are invalid for a sink that writes to Kafka.
     pub fn new(settings: &SinkSettings) -> Result<Self, Failure> {
         Shared::new(settings).map(|shared| Self(Arc::new(shared)))
     }
 
-    /// In sorted order, so that no two wait for each other.
+    /// Locks partitions within this process. They are locked in sorted order to avoid deadlocks.
     async fn lock(&self, places: &[TopicPartition]) -> Vec<OwnedMutexGuard<()>> {
         let mut held = Vec::new();
         for place in BTreeSet::from_iter(places) {
@@ -180,7 +183,7 @@ impl Store for Kafka {
 
     fn tx_session_id(_: &Tx) {}
 
-    /// A transaction that is dropped has itself ended.
+    /// There is nothing to end, because dropping a transaction starts its recovery.
     async fn end_session(&self, (): ()) -> Result<bool, Failure> {
         Ok(false)
     }
@@ -242,7 +245,7 @@ impl Store for Kafka {
         Some(session)
     }
 
-    /// Never asked: a transaction holds an offset for seconds at most, and an advance waits that out.
+    /// This is never called. A transaction holds an offset for seconds at most, and `advance` waits for it.
     async fn locked(&self, _: &[Step]) -> Result<Vec<TopicPartition>, Failure> {
         Ok(Vec::new())
     }
@@ -280,7 +283,7 @@ impl Store for Kafka {
         self.amend(place, fence, Some(from), |stored| (stored.offset, stored.leader_epoch) = (to, None)).await
     }
 
-    /// There is no table of events: the log has told each of them.
+    /// Does nothing. This store has no events table, and each event has already been logged.
     async fn record(&self, _: &EventRow) -> Result<(), Failure> {
         Ok(())
     }

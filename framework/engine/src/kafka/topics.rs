@@ -1,4 +1,4 @@
-//! Makes topics of our own.
+//! Creates the topics that oncesink itself needs.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,13 +11,16 @@ use super::login::{self, LoggedIn};
 use super::producer::Trouble;
 use super::{CLIENT_ID, ErrorCode, FORCED_PROPERTIES};
 
-/// That of Kafka's own tools for a request. It covers a token and two logins of a new client, at any broker and then at the controller.
+/// The request timeout of Kafka's own tools. It allows for fetching a token and for two logins, first at any
+/// broker and then at the controller.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Makes a topic of one partition with the cluster's replication; answers whether it was not there before.
+/// Creates a topic with one partition and the cluster's default replication factor. Returns `false` if it
+/// already existed.
 ///
 /// # Errors
-/// The brokers do not answer, or do not allow it.
+///
+/// Fails if the brokers do not respond or deny the request.
 pub async fn create(
     properties: &BTreeMap<String, String>,
     name: &str,

@@ -1,6 +1,7 @@
-//! A row of an outbox, and the record that it becomes.
+//! Converts a row of an outbox table into a Kafka record.
 //!
-//! Pure. Must not: put anything of an event into words but the name of its topic.
+//! This module does no I/O. A message may contain the name of an event's topic, but nothing else of the
+//! event.
 
 use std::collections::BTreeMap;
 
@@ -10,26 +11,26 @@ use super::{Columns, LEDGER_PREFIX};
 use crate::kafka::producer::Header;
 use crate::topics::check_name;
 
-/// A row; none stands for NULL.
+/// One row of an outbox table. `None` stands for NULL.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Event {
-    /// Its place in the outbox.
+    /// The row's position, which orders the events of the outbox.
     pub position: i64,
-    /// Its id, as text.
+    /// The event's id, as text.
     pub id: String,
-    /// What kind of thing it is about.
+    /// The type of entity that the event is about, such as `order`.
     pub aggregate_type: Option<String>,
-    /// Which one.
+    /// The id of that entity, which becomes the record's key.
     pub aggregate_id: Option<Vec<u8>>,
-    /// What happened.
+    /// The type of the event, such as `OrderPaid`.
     pub event_type: Option<String>,
-    /// Its body.
+    /// The event's body, which becomes the record's value.
     pub payload: Option<Vec<u8>>,
-    /// A JSON object.
+    /// Additional headers, as a JSON object.
     pub headers: Option<Vec<u8>>,
 }
 
-/// Where an event goes, and its own headers.
+/// The topic of an event, and the headers from its `headers` column.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Address {
     /// The topic.
@@ -43,8 +44,11 @@ impl Event {
         self.id.len() + bytes.into_iter().flatten().map(Vec::len).sum::<usize>()
     }
 
+    /// Returns the topic and the additional headers of this event.
+    ///
     /// # Errors
-    /// Why it cannot be published.
+    ///
+    /// Returns the reason why the event cannot be published.
     pub fn address(&self, rule: &TopicRule) -> Result<Address, String> {
         if self.aggregate_id.is_none() {
             return Err(
@@ -55,7 +59,7 @@ impl Event {
         Ok(Address { topic: rule.of(self)?, headers })
     }
 
-    /// All headers of its record.
+    /// Iterates over all headers of the event's record: `id`, `type` and the additional ones.
     pub fn all_headers<'e>(&'e self, address: &'e Address) -> impl Iterator<Item = Header<'e>> {
         let ours = [("id", Some(&self.id)), ("type", self.event_type.as_ref())];
         let own = address.headers.iter().map(|(name, value)| (name.as_str(), value.as_ref()));
@@ -68,14 +72,14 @@ fn headers(json: &[u8]) -> Result<Vec<(String, Option<String>)>, String> {
     let object: Option<BTreeMap<String, &RawValue>> =
         serde_json::from_slice(json).map_err(|_| "its headers are not a JSON object")?;
     let header = |(name, value): (String, &RawValue)| match name.as_str() {
-        // Readers would take it for ours, and drop events as duplicates.
+        // Consumers would mistake it for the relay's header, and could drop events as duplicates.
         "id" | "type" => Err(format!("it has a header named {name:?}, which is reserved for the relay")),
         _ => Ok((name, serde_json::from_str(value.get()).unwrap_or_else(|_| Some(value.get().to_owned())))),
     };
     object.into_iter().flatten().map(header).collect()
 }
 
-/// The key `topic`.
+/// The parsed `topic` option of a relay, a template that yields each event's topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopicRule(Vec<Piece>);
 
@@ -113,7 +117,7 @@ impl TopicRule {
         Ok(rule)
     }
 
-    /// The topic, where it is the same for all events.
+    /// Returns the topic if it is the same for all events.
     pub fn fixed(&self) -> Option<String> {
         self.of(&Event::default()).ok()
     }

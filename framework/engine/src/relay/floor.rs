@@ -1,17 +1,18 @@
-//! The position up to which the outbox is empty and will stay so.
+//! Tracks the floor: the position up to which the outbox is empty and will stay empty.
 //!
-//! While somebody holds an old snapshot the database keeps deleted rows, and a look from the beginning passes all of them. But positions are not taken in the
-//! order of commits, so the last one published is no floor. A position that was seen becomes *settled* once every transaction has ended that was writing after
-//! it was seen; the floor rises to it by a later look that finds nothing below.
+//! While any session holds an old snapshot, the database keeps deleted rows, and a scan from the beginning
+//! has to skip all of them. The last published position cannot serve as the floor, because positions are not
+//! assigned in commit order. A position that was seen becomes *settled* once every transaction that was
+//! writing after it was seen has ended. The floor rises to it when a later scan finds no row below it.
 //!
-//! Pure.
+//! This module does no I/O.
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Floor {
     pub(super) at: i64,
     settled: i64,
     highest: i64,
-    /// A position, and who may still commit a row below it.
+    /// A position that is not settled yet, and the transactions that may still commit a row below it.
     note: Option<(i64, Vec<String>)>,
 }
 
@@ -22,12 +23,12 @@ impl Default for Floor {
 }
 
 impl Floor {
-    /// Whether knowing the writers could raise it.
+    /// Returns whether a list of the open transactions could raise the floor.
     pub(super) fn lags(&self) -> bool {
         self.settled < self.highest
     }
 
-    /// These transactions write now; the next look begins afterwards.
+    /// Records the transactions that are writing now. The next scan must begin after this list was read.
     pub(super) fn writers(&mut self, now: Vec<String>) {
         if let Some((position, _)) = self.note.take_if(|(_, then)| !then.iter().any(|one| now.contains(one)))
         {
@@ -36,7 +37,7 @@ impl Floor {
         self.note.get_or_insert((self.highest, now));
     }
 
-    /// A look found rows from the first of these positions to the second.
+    /// Records the first and last position that a scan found, if it found any rows.
     pub(super) fn looked(&mut self, found: Option<(i64, i64)>) {
         self.at = self.settled;
         if let Some((first, last)) = found {

@@ -1,8 +1,9 @@
-//! A record of the ledger: the rows that one Kafka transaction took out of the outbox.
+//! The format of a ledger record, which lists the outbox rows that one Kafka transaction published.
 //!
-//! Stored data. Its value is `OSL`, the version 1, the 16 bytes of the source, and then for each row: the position (8 bytes), a byte of flags, the id (16 bytes
-//! for a UUID, else a text), and for a dead event the reason as a text. A text is its length (4 bytes) and UTF-8; numbers are big-endian. It has no key, so
-//! that a compacted topic refuses it.
+//! This is stored data. The value consists of `OSL`, the version 1, the 16 bytes of the source id, and one
+//! entry per row. An entry has the position (8 bytes), one byte of flags, the event id (16 bytes for a UUID,
+//! otherwise a text) and, for a dead event, the reason as a text. A text is its length (4 bytes) followed by
+//! UTF-8. Numbers are big-endian. The record has no key, so that a compacted topic rejects it.
 
 use std::borrow::Cow;
 
@@ -12,9 +13,9 @@ use uuid::Uuid;
 use super::Event;
 use crate::{Failure, Record, SinkError, command_hints};
 
-/// In front of a relay's name, the name of its ledger.
+/// The name of a relay's ledger topic is this prefix followed by the relay's name.
 pub const LEDGER_PREFIX: &str = "oncesink.relay.";
-/// What the topic is made with.
+/// The settings with which a ledger topic is created.
 pub const LEDGER_SETTINGS: [(&str, &str); 3] =
     [("cleanup.policy", "delete"), ("retention.ms", "604800000"), ("retention.bytes", "-1")];
 
@@ -23,23 +24,24 @@ const VERSION: u8 = 1;
 const IS_UUID: u8 = 1;
 const IS_DEAD: u8 = 2;
 
-/// One record.
+/// One record of a relay's ledger topic. It lists the outbox rows that one Kafka transaction published.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ledger<'l> {
-    /// The database that the rows are of.
+    /// The id of the database that the rows belong to.
     pub source: Uuid,
-    /// The rows.
+    /// The outbox rows.
     pub entries: Vec<Entry<'l>>,
 }
 
-/// One row. Its position alone may be another's after a failover.
+/// One outbox row in a ledger record. It includes the event id, because after a failover another row may have
+/// the same position.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry<'l> {
-    /// Its position.
+    /// The row's position in the outbox.
     pub position: i64,
-    /// Its event's id.
+    /// The id of the row's event.
     pub id: Cow<'l, str>,
-    /// Why it was not published, and goes among the dead events.
+    /// Why the event was not published, if it is to be moved to the table of dead events.
     pub dead: Option<&'l str>,
 }
 
@@ -48,12 +50,12 @@ impl<'l> Entry<'l> {
         Self { position: event.position, id: event.id.as_str().into(), dead }
     }
 
-    /// Bytes, at most.
+    /// Returns an upper bound for the encoded size, in bytes.
     pub(super) fn size(&self) -> usize {
         17 + self.id.len() + self.dead.map_or(0, str::len)
     }
 
-    /// Only where the bytes give the very text back.
+    /// Returns the id as a UUID, but only if formatting that UUID reproduces the id exactly.
     fn uuid(&self) -> Option<Uuid> {
         let is_usual = self.id.len() == 36 && !self.id.bytes().any(|byte| byte.is_ascii_uppercase());
         Uuid::try_parse(&self.id).ok().filter(|_| is_usual)
@@ -61,10 +63,12 @@ impl<'l> Entry<'l> {
 }
 
 impl<'l> Ledger<'l> {
-    /// Reads a record for the database of this source.
+    /// Decodes a ledger record, and checks that it belongs to the database `source`.
     ///
     /// # Errors
-    /// A bad record where no relay wrote it; `Fatal` where a newer release did, or the relay of another database.
+    ///
+    /// Returns a bad record if no relay wrote it. Returns `Fatal` if it was written by a newer release or by
+    /// the relay of another database.
     pub fn of(record: &Record<'l>, source: Option<Uuid>) -> Result<Self, SinkError> {
         let topic = record.topic();
         let ledger = match record.value().and_then(|value| value.strip_prefix(MARK)) {

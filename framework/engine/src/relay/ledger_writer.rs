@@ -23,7 +23,8 @@ const FIRST_WINDOW: i64 = 4;
 pub(super) struct LedgerWriter<'r, S, K> {
     running: &'r Running<S, K>,
     id: String,
-    /// Kept between transactions, because some brokers leave a gap before every record.
+    /// The reader of the ledger. It is kept between transactions, because some brokers leave a gap before
+    /// every record.
     reader: Option<LogReader>,
 }
 
@@ -150,7 +151,7 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
         Ok(last)
     }
 
-    /// Closing a client blocks.
+    /// Closes the reader on a blocking thread, because closing a client blocks.
     fn close_reader(&mut self) {
         let reader = self.reader.take();
         tokio::task::spawn_blocking(move || drop(reader));

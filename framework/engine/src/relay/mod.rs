@@ -1,11 +1,13 @@
-//! Events of an outbox table reach Kafka exactly once.
+//! The outbox relay, which publishes the events of an outbox table to Kafka exactly once.
 //!
-//! Events go out in one Kafka transaction with a record of the *ledger*, a topic of the relay's own, which names their rows. An ordinary sink reads the ledger
-//! and deletes the rows. So Kafka's log decides what was published, and the database follows it as it follows any topic.
+//! Each Kafka transaction holds some events and one record that lists their rows. That record goes to the
+//! *ledger*, a topic that belongs to the relay. An ordinary sink reads the ledger and deletes the listed
+//! rows. Kafka's log therefore decides what was published, and the database follows it like any other topic.
 //!
 //! Invariants:
-//! - a row is deleted only by a ledger record that is committed;
-//! - a ledger record is committed only right behind those that the database had applied when its rows were read.
+//! - A row is deleted only because of a committed ledger record.
+//! - A ledger record is committed only directly after the records that the database had applied when its rows
+//!   were read.
 
 mod deletions;
 mod event;
@@ -39,7 +41,7 @@ use crate::supervisor::{preflight, starts};
 use crate::writer::open_on;
 use crate::{Class, CommitFailure, Failure, Part, SinkError, SinkSettings, TopicPartition};
 
-/// A relay of the file, on the database `S` with its outbox `K`.
+/// A configured relay. `S` is its database and `K` is the outbox implementation for that database.
 pub struct Relay<S, K> {
     settings: SinkSettings,
     section: RelaySection,
@@ -49,29 +51,31 @@ pub struct Relay<S, K> {
     outbox: std::marker::PhantomData<fn() -> K>,
 }
 
-/// An outbox as people who look at it see it.
+/// A read-only snapshot of an outbox, for display to an operator.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Inspection {
-    /// Its table.
+    /// The name of the outbox table.
     pub table: String,
-    /// What waits.
+    /// A summary of the events that wait to be published.
     pub backlog: Backlog,
-    /// The first of that.
+    /// The first of those events.
     pub events: Vec<Event>,
     /// See [`Outbox::remarks`].
     pub remarks: Vec<String>,
 }
 
-/// A connection with the outbox opened on it. Taken out while in use, so that a call that fails or is dropped closes it.
+/// A database session with the outbox opened on it. It is taken out of the `Option` while in use, so that a
+/// failed or cancelled call closes it.
 type Link<S, K> = Option<(<S as Store>::Session, K)>;
 
-/// Of the relay of this group. Derived, so that a successor shuts out its predecessor.
+/// Returns the `transactional.id` of the relay with this group. It depends only on the group, so that a new
+/// process fences its predecessor.
 pub fn transactional_id(group: &str) -> String {
     format!("{group}-0")
 }
 
-/// The promise as `run` and `check` print it.
+/// Describes the relay's delivery guarantee, as `oncesink run` and `oncesink check` print it.
 pub fn promise(relay: &RelaySection, table: &str) -> String {
     let name = &relay.outbox.relay;
     let bad = match relay.on_bad_event {
@@ -86,10 +90,11 @@ pub fn promise(relay: &RelaySection, table: &str) -> String {
 }
 
 impl<S: Store, K: Outbox<S>> Relay<S, K> {
-    /// Nothing is contacted yet.
+    /// Creates a relay. It does not connect to anything yet.
     ///
     /// # Errors
-    /// The section is no relay's, or librdkafka refuses `[kafka]`.
+    ///
+    /// Fails if the section does not describe a relay, or if librdkafka rejects `[kafka]`.
     pub fn new(kafka: &KafkaSection, sink: &SinkSection, store: S) -> Result<Self, Failure> {
         let section =
             sink.relay().ok_or_else(|| Failure::fatal(format!("{} is not a relay", sink.name)))?.clone();
@@ -105,15 +110,16 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         })
     }
 
-    /// Its database.
+    /// Returns the relay's database.
     pub fn store(&self) -> &S {
         &self.store
     }
 
-    /// Looks at the outbox and at so many of its events, and changes nothing.
+    /// Reads a summary of the outbox and at most `events` of its events. It changes nothing.
     ///
     /// # Errors
-    /// What is wrong with the table, or the database's.
+    ///
+    /// Fails if the table is unsuitable or the database fails.
     pub async fn inspect(&self, events: usize) -> Result<Inspection, Failure> {
         let (mut tx, outbox) = self.begin(&mut None).await?;
         let backlog = outbox.backlog(&mut tx).await?;
@@ -122,10 +128,11 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         Ok(Inspection { table: outbox.target(""), backlog, events: page.events, remarks: outbox.remarks() })
     }
 
-    /// The first record of the ledger, for [`Relay::owns`].
+    /// Reads the first record of the ledger, for [`Relay::owns`].
     ///
     /// # Errors
-    /// The ledger is not as it must be, or Kafka does not answer.
+    ///
+    /// Fails if the ledger topic is missing or unsuitable, or if Kafka does not respond.
     pub async fn ledger_head(&self) -> Result<Vec<Part>, Failure> {
         let topic = &self.ledger.topic;
         preflight::cluster_id(&self.monitor, &self.settings).await?;
@@ -147,10 +154,12 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         self.monitor.first_records(&self.settings.group, &log, 1).await.map_err(starts::from_kafka)
     }
 
-    /// Whether the ledger is this database's. Of two relays of one name only one would ever publish.
+    /// Checks that the ledger belongs to this database. If two relays shared a name, only one would ever
+    /// publish.
     ///
     /// # Errors
-    /// `Fatal` where it is not; else as [`Relay::inspect`].
+    ///
+    /// Returns `Fatal` if the ledger belongs to another database. Otherwise it fails like [`Relay::inspect`].
     pub async fn owns(&self, head: &[Part]) -> Result<(), Failure> {
         let source = self.open().await?.1.source();
         match head.iter().flat_map(Part::records).find_map(|record| Ledger::of(&record, source).err()) {
@@ -159,10 +168,12 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         }
     }
 
-    /// Has the event before which the relay stands moved among the dead ones. The relay does it, by its ledger: it may be publishing that event this moment.
+    /// Requests that the event at which the relay has stopped be moved to the dead events. The running relay
+    /// does that through its ledger, because it may be publishing the event at this moment.
     ///
     /// # Errors
-    /// Refused where it stands elsewhere.
+    ///
+    /// The request is refused if the relay has not stopped at this position.
     pub async fn skip(&self, position: i64, reason: &str) -> Result<(), VerbError> {
         let (mut tx, outbox) = self.begin(&mut None).await?;
         match outbox.skip(&mut tx, position, reason).await? {
@@ -206,7 +217,8 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         Ok((self.store.begin(session, K::STATEMENTS).await?, outbox))
     }
 
-    /// All that is written in these transactions can be written twice.
+    /// Commits, and keeps the session in `link`. These transactions are idempotent, so a commit in doubt can
+    /// be retried.
     async fn end(&self, link: &mut Link<S, K>, tx: S::Tx, outbox: K) -> Result<(), Failure> {
         let session = self.store.commit(tx).await;
         let session = session

@@ -1,4 +1,4 @@
-//! What a relay asks of a database.
+//! The interface through which a relay uses its database.
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
@@ -8,18 +8,18 @@ use super::{OwnDeletes, Page};
 use crate::store::Store;
 use crate::{Failure, Sink, TopicPartition};
 
-/// The outbox that `migrate` makes.
+/// The name of the outbox table that `oncesink migrate` creates.
 pub const OUTBOX: &str = "oncesink_outbox";
 
-/// An outbox as the file names it.
+/// The configuration of an outbox table.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct OutboxKeys {
-    /// Whose it is.
+    /// The name of the relay that reads the table.
     pub relay: String,
-    /// `table` or `schema.table`.
+    /// The table's name, as `table` or `schema.table`.
     pub table: String,
-    /// Its columns.
+    /// The names of the table's columns.
     pub columns: Columns,
     /// Counts the rows that the relay deletes.
     #[doc(hidden)]
@@ -27,57 +27,62 @@ pub struct OutboxKeys {
     pub own_deletes: OwnDeletes,
 }
 
-/// The name of each column; empty where there is none.
+/// The column names of an outbox table. A name is empty if the table has no such column.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Columns {
-    /// Counted up by the database.
+    /// The auto-incremented column that orders the events.
     pub position: String,
-    /// The header `id`; tells a row from another that gets its position after a failover.
+    /// The column for the header `id`. It also distinguishes a row from one that reuses its position after a
+    /// failover.
     pub event_id: String,
-    /// The record's key.
+    /// The column for the record's key.
     pub aggregate_id: String,
-    /// The record's value.
+    /// The column for the record's value.
     pub payload: String,
-    /// For the name of the topic.
+    /// The column for `${aggregate_type}` in the topic name.
     pub aggregate_type: String,
-    /// The header `type`.
+    /// The column for the header `type`.
     pub event_type: String,
-    /// Further headers.
+    /// The column with additional headers.
     pub headers: String,
-    /// For the age of an event.
+    /// The column with the creation time, from which an event's age is computed.
     pub created_at: String,
 }
 
-/// What waits in an outbox.
+/// A summary of the events that wait in an outbox.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Backlog {
-    /// Its rows.
+    /// The number of waiting events.
     pub events: i64,
-    /// The first position and the last.
+    /// The first and last position, if there are any events.
     pub positions: Option<(i64, i64)>,
-    /// Of the first row, where a column tells it.
+    /// The age of the first event, if the table has a column for it.
     pub age_ms: Option<i64>,
-    /// Events that were set aside.
+    /// The number of dead events, which were set aside instead of being published.
     pub dead: i64,
 }
 
-/// The sink of a relay's ledger: its `write` deletes the rows that a [`Ledger`](super::Ledger) record names, and fails where one of them stays.
+/// An outbox table, and the sink of the relay's ledger. Its `write` deletes the rows that a
+/// [`Ledger`](super::Ledger) record lists, and fails if one of them remains.
 ///
 /// # Errors
-/// The database's, by class.
+///
+/// The methods return classified database errors.
 #[async_trait]
 pub trait Outbox<S: Store>: Sink<S, Config = OutboxKeys> {
-    /// By which the ledger knows this database; none when it was opened before the relay's first start.
+    /// Returns the id that identifies this database in the ledger. It is `None` if the outbox was opened
+    /// before the relay's first start.
     fn source(&self) -> Option<Uuid>;
 
-    /// What a person should know of the table, and is no reason against a start.
+    /// Returns warnings about the table that do not prevent a start.
     fn remarks(&self) -> Vec<String>;
 
-    /// Writes down that the outbox is this relay's, unless it or the name is taken.
+    /// Registers the outbox as belonging to this relay, unless the outbox or the relay's name is already
+    /// taken.
     async fn enlist(&self, tx: &mut S::Tx) -> Result<(), Failure>;
 
-    /// The stored offset of the ledger on the server of this transaction.
+    /// Returns the stored offset of the ledger, as seen by this transaction's server.
     async fn applied(
         &self,
         tx: &mut S::Tx,
@@ -85,13 +90,15 @@ pub trait Outbox<S: Store>: Sink<S, Config = OutboxKeys> {
         ledger: &TopicPartition,
     ) -> Result<Option<i64>, Failure>;
 
-    /// The first rows above the floor, by position, from one snapshot and without a lock.
+    /// Reads the first rows above `floor` into `page`, in order of position, from one snapshot and without
+    /// locks.
     async fn look(&self, tx: &mut S::Tx, floor: i64, page: &mut Page) -> Result<(), Failure>;
 
-    /// Names the open transactions that may have taken a position; none where that cannot be told now.
+    /// Returns the open transactions that may have taken a position, or `None` if that cannot be determined
+    /// now.
     async fn writers(&self, tx: &mut S::Tx) -> Result<Option<Vec<String>>, Failure>;
 
-    /// Counts all rows.
+    /// Counts all rows of the outbox.
     async fn backlog(&self, tx: &mut S::Tx) -> Result<Backlog, Failure>;
 
     /// Returns how many rows any session has deleted from the outbox, if the database counts them.
@@ -100,9 +107,11 @@ pub trait Outbox<S: Store>: Sink<S, Config = OutboxKeys> {
         Ok(None)
     }
 
-    /// Writes down before which event the relay stands; answers why a person wants it left out, if one does.
+    /// Records the event at which the relay has stopped. Returns the operator's reason if one has asked to
+    /// skip it.
     async fn stop_at(&self, tx: &mut S::Tx, position: i64) -> Result<Option<String>, Failure>;
 
-    /// Asks for that, where the relay stands before this event; answers before which it stands.
+    /// Requests that this event be skipped, if the relay has stopped at it. Returns the position at which it
+    /// has stopped.
     async fn skip(&self, tx: &mut S::Tx, position: i64, reason: &str) -> Result<Option<i64>, Failure>;
 }

@@ -1,20 +1,22 @@
-//! The events of one look, and how many the next one asks for.
+//! The events that one scan of the outbox returns, and the size of the next scan.
 //!
-//! Pure. Invariant: a page is a beginning of what the database answered, never empty where that had a row.
+//! Invariant: a page is a prefix of the query's result, and is never empty if the result had a row. This
+//! module does no I/O.
 
 use super::Event;
 use super::ledger::Entry;
 
-/// What the names of a page may take in the ledger: below Kafka's default limit for a record.
+/// The maximum size of a page's entries in the ledger. It is below Kafka's default limit for a record.
 pub(super) const NAMES_MAX: usize = 900_000;
 
-/// Events in the order of their positions.
+/// The events from one scan of an outbox, in order of position and limited in rows and bytes.
 #[derive(Debug)]
 pub struct Page {
     pub(super) events: Vec<Event>,
     rows: usize,
     bytes: usize,
-    /// Rows, their bytes and those of their names, with the rows that had no room.
+    /// The number of rows offered, their bytes, and the bytes of their ledger entries. Rows that did not fit
+    /// count too.
     seen: (usize, usize, usize),
 }
 
@@ -28,12 +30,12 @@ impl Page {
         }
     }
 
-    /// How many rows to ask for.
+    /// Returns how many rows the query should request.
     pub fn limit(&self) -> usize {
         self.rows
     }
 
-    /// Takes the next row, if there is room.
+    /// Adds the next row if it fits.
     pub fn push(&mut self, event: Event) {
         let (rows, bytes, names) = &mut self.seen;
         *rows += 1;
@@ -44,17 +46,18 @@ impl Page {
         }
     }
 
-    /// The rows are far larger than those before. The rest of the answer is not worth reading, and its connection will be closed.
+    /// Returns whether the rows are far larger than expected. The caller should stop reading the result, and
+    /// its connection will be closed.
     pub fn overflows(&self) -> bool {
         self.seen.1 / 2 > self.bytes && self.seen.0 < self.rows
     }
 
-    /// Whether more may be waiting.
+    /// Returns whether more rows may be waiting.
     pub(super) fn is_full(&self) -> bool {
         self.seen.0 == self.rows || self.seen.0 > self.events.len()
     }
 
-    /// The limit behind this page: twice its own, as far as rows of this size have room.
+    /// Returns the row limit for the next page. It doubles, as far as rows of this size fit.
     pub(super) fn next_limit(&self, most: usize) -> usize {
         let (rows, bytes, names) = self.seen;
         let room = |room: usize, taken| room.saturating_mul(rows).checked_div(taken).unwrap_or(most);

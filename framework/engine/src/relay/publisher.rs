@@ -1,4 +1,4 @@
-//! Looks at the outbox and publishes what is there, for as long as the ledger's partition runs here.
+//! Scans the outbox and publishes its events, for as long as this process owns the ledger's partition.
 //!
 //! After any failure it recovers in the same way. It opens a new producer, which decides the old transaction,
 //! checks the end of the ledger, and waits until the database has applied the ledger that far. It must not
@@ -30,14 +30,14 @@ use crate::supervisor::AGAIN_AFTER;
 use crate::supervisor::standstill::{Cause, Scope};
 use crate::supervisor::starts::from_kafka;
 
-/// Between two looks at an empty outbox, at first and at most.
+/// The first and the longest pause between two scans of an empty outbox.
 const IDLE: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(200)];
 /// How often the floor is raised.
 const FLOOR_EVERY: Duration = Duration::from_millis(500);
-/// A longer wait for the sink is told of.
+/// If the ledger's sink takes longer than this to delete published rows, the wait is reported.
 const APPLY_MAX: Duration = Duration::from_secs(3);
 
-/// One publisher for each claim of the ledger.
+/// Runs a new publisher for each claim of the ledger.
 pub(super) async fn run<S: Store, K: Outbox<S>>(running: &Running<S, K>) -> Infallible {
     let mut held = running.held.clone();
     loop {
@@ -52,21 +52,21 @@ pub(super) async fn run<S: Store, K: Outbox<S>>(running: &Running<S, K>) -> Infa
             never = publishing => match never {},
             _ = held.wait_for(|held| held.map(|held| held.fence) != fence) => {}
         }
-        // What stands in the way now, the sink tells.
+        // The claim has ended, so any remaining problem is for the ledger's sink to report.
         running.live.standstills().moves(&(&running.relay.ledger).into(), Cause::Outbox, Instant::now());
     }
 }
 
-/// A producer that has shut out all before it, and what it knows of the ledger.
+/// The producer that has fenced all earlier ones, and its position in the ledger.
 struct Lead {
     producer: Producer,
-    /// A look may begin once the stored offset has come this far.
+    /// The next scan may begin once the ledger's stored offset has reached this value.
     applied: i64,
-    /// Where its next record must land.
+    /// The offset at which the next ledger record is expected.
     end: i64,
 }
 
-/// An event with where it goes, or why it is dead.
+/// An event with its destination, or with the reason why it cannot be published.
 type Judged<'p> = (&'p Event, Result<Address, String>);
 
 enum Turn {
@@ -74,11 +74,11 @@ enum Turn {
     Published {
         more: bool,
     },
-    /// The transaction was aborted, and the next turn follows at once.
+    /// The transaction was aborted, and the next round starts at once.
     Aborted,
 }
 
-/// How a transaction ended that did not fail.
+/// The outcome of a Kafka transaction that did not fail with an error.
 enum Sent {
     Committed,
     /// The brokers refused one of its events.
@@ -95,10 +95,10 @@ struct Publisher<'r, S: Store, K> {
     ledger: LedgerWriter<'r, S, K>,
     leftovers: Leftovers,
     link: Link<S, K>,
-    /// Rows of the next look.
+    /// The row limit of the next scan.
     limit: usize,
-    /// The position of an event that the brokers have just refused by itself, why, and whether its topic is
-    /// at fault.
+    /// An event that the brokers have just rejected when it was sent alone: its position, the reason, and
+    /// whether its topic is at fault.
     refused: Option<(i64, String, bool)>,
     floor_due: Instant,
 }
@@ -123,7 +123,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
     async fn run(mut self) -> Infallible {
         let Running { relay, live, .. } = self.running;
         let (scope, linger) = (Scope::from(&relay.ledger), relay.section.batch.linger);
-        // A ledger whose deletes fail is claimed again and again.
+        // Do not repeat this line while failing deletes cause the ledger to be claimed again and again.
         if !live.standstills().holds(&scope, Cause::Table) {
             tracing::info!("{}: this process publishes", relay.settings.name);
         }
@@ -154,7 +154,8 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         }
     }
 
-    /// Each call of a turn has a limit, but together they can take a minute.
+    /// Runs one round, and reports a stall if it is slow. Each call in a round has a timeout, but together
+    /// they can take a minute.
     async fn watched_turn(&mut self) -> Result<Turn, Failure> {
         let Running { relay, live, .. } = self.running;
         let mut turn = std::pin::pin!(self.turn());
@@ -187,7 +188,8 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
                 return nothing.map(|_| Turn::Empty);
             }
         };
-        // Stays so where the transaction fails: it may have been too long for this machine.
+        // This smaller limit remains if the transaction fails, because it may have been too large for this
+        // machine.
         self.limit = judged.len().div_ceil(2);
         let mut events = Receipt::new();
         let sent = self.publish(lead, &judged, &mut events).await;
@@ -212,7 +214,8 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
 
     async fn take_lead(&mut self) -> Result<Lead, Failure> {
         let relay = &self.running.relay;
-        // Two that open producers whoever holds the claim would fence each other for ever.
+        // Check the claim first. Two processes that opened producers regardless of it would fence each other
+        // forever.
         let rows = relay.timed(relay.store.rows(std::slice::from_ref(&relay.ledger))).await?;
         if !rows.iter().any(|row| row.fence == self.fence) {
             return Err(passing("the ledger was claimed anew; waiting for the group"));
@@ -227,11 +230,12 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         let _ = timeout(APPLY_MAX, running.applied(lead.applied)).await;
         let began = Instant::now();
         if self.link.is_none() {
-            // It may be another server now, which hands out positions again.
+            // A new connection may reach another server, which assigns the same positions again.
             running.notes().floor = Floor::default();
         }
         let (mut tx, outbox) = relay.begin(&mut self.link).await?;
-        // Asked of the very server that is read: after a failover deleted rows are back before the sink knows.
+        // Ask the same server that is scanned. After a failover, deleted rows reappear before the sink
+        // notices.
         let stored = outbox.applied(&mut tx, &relay.settings.group, &relay.ledger).await?;
         let Some(stored) = stored.filter(|stored| *stored >= lead.applied) else {
             return Err(passing(trouble::not_applied(lead.applied)));
@@ -251,7 +255,8 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         if page.overflows() { Ok(()) } else { relay.end(&mut self.link, tx, outbox).await }
     }
 
-    /// The events of the next transaction: all up to one at which the relay stops.
+    /// Selects and routes the events of the next transaction. They end before an event at which the relay
+    /// must stop.
     async fn judge<'p>(
         &mut self,
         producer: &mut Producer,
@@ -288,7 +293,8 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         Ok(judged)
     }
 
-    /// Why nothing can go to this topic. Asked twice: right after one was made, some brokers do not know it.
+    /// Returns why this topic cannot be written to, if so. It asks twice, because some brokers do not know a
+    /// topic right after its creation.
     async fn missing(&self, producer: &mut Producer, topic: &str) -> Result<Option<String>, Failure> {
         if producer.look_up(topic).await.is_err() {
             sleep(AGAIN_AFTER).await;
@@ -300,7 +306,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         }
     }
 
-    /// Fails until a person has the event left out, and then answers the reason that is kept with it.
+    /// Fails until an operator skips the event, and then returns the reason to store with the dead event.
     async fn stop_at(&mut self, position: i64, why: &str) -> Result<String, Failure> {
         let relay = &self.running.relay;
         let (mut tx, outbox) = relay.begin(&mut self.link).await?;
@@ -383,7 +389,8 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         (ledger.encode(), LedgerReceipt::new(tx.ends(), earlier, rows))
     }
 
-    /// Brokers refuse records in bundles, so only an event that was refused by itself is bad.
+    /// Narrows down which event the brokers rejected. They reject whole batches, so an event is bad only if
+    /// it was rejected alone.
     fn narrow(&mut self, refusal: &Trouble, judged: &[Judged<'_>]) {
         if let [(event, Ok(address))] = judged {
             let why = trouble::refused(refusal, &address.topic, event.size());

@@ -32,7 +32,7 @@ pub(super) struct LedgerReceipt {
 }
 
 impl LedgerReceipt {
-    /// `rows` has the topic and partition of each row, or `None` for a dead event.
+    /// Creates a receipt. `rows` has the topic and partition of each row, or `None` for a dead event.
     pub(super) fn new<'t>(
         events: Receipt,
         earlier: Receipt,

@@ -1,4 +1,5 @@
-//! A relay's life: the checks at its start, then sink, publisher and survey side by side, and an end that leaves no published row behind.
+//! Runs a relay. After the startup checks, the ledger's sink, the publisher and the backlog monitor run
+//! concurrently. A shutdown waits until the published rows are deleted.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -18,7 +19,7 @@ use crate::supervisor::preflight::of_our_tables;
 use crate::supervisor::{Held, told};
 use crate::{Class, Ended, Failure, LiveSink, SinkTask, TopicPartition};
 
-/// What publisher and survey share.
+/// The state that a running relay's publisher and backlog monitor share.
 pub(super) struct Running<S, K> {
     pub(super) relay: Relay<S, K>,
     pub(super) live: Arc<LiveSink>,
@@ -26,7 +27,7 @@ pub(super) struct Running<S, K> {
     pub(super) meter: RelayMeter,
     pub(super) source: Uuid,
     pub(super) verifier: Arc<EventVerifier>,
-    /// The ledger's end behind our last transaction; locked during one.
+    /// The end of the ledger after our last transaction. It is locked while a transaction runs.
     pub(super) ledger_end: tokio::sync::Mutex<i64>,
     notes: Mutex<Notes>,
 }
@@ -34,7 +35,7 @@ pub(super) struct Running<S, K> {
 #[derive(Default)]
 pub(super) struct Notes {
     pub(super) floor: Floor,
-    /// The event before which the publisher stands.
+    /// The position of the event at which the publisher has stopped.
     pub(super) stopped: Option<i64>,
     /// The end and the time of the last committed events in each partition, until they are seen to be
     /// readable.
@@ -42,7 +43,8 @@ pub(super) struct Notes {
 }
 
 impl<S: Store, K: Outbox<S>> Relay<S, K> {
-    /// The relay, to [run](crate::run) beside sinks. With `until_end` it ends when the events of now are published.
+    /// Returns a task to [run](crate::run) together with sinks. With `until_end`, it ends once the events
+    /// that exist now are published.
     pub fn task(self, until_end: bool) -> SinkTask {
         let keys = self.section.outbox.clone();
         let verifier = Arc::new(EventVerifier::new(self.monitor.clone(), Arc::clone(&self.settings.group)));
@@ -84,12 +86,13 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         })
     }
 
-    /// Answers the source.
+    /// Runs the startup checks and returns the id of the source database.
     async fn start(&self, patience: Patience<'_>) -> Result<Uuid, Failure> {
         patience.wait(Peer::Database, || async { self.store.verify().await.map_err(of_our_tables) }).await?;
         let began = Instant::now();
         let head = patience.wait(Peer::Kafka, || async {
-            // A run to the end waits for nobody to mend it; but brokers take a moment to know a new topic.
+            // A run to the end does not wait for an operator, but brokers need a moment to learn of a new
+            // topic.
             let gives_up = patience.until_end && began.elapsed() > Duration::from_secs(1);
             self.ledger_head().await.map_err(|failure| match failure.class {
                 Class::SickObject if gives_up => Failure { class: Class::Fatal, ..failure },
@@ -105,7 +108,7 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         let (mut tx, outbox) = self.begin(&mut None).await?;
         outbox.enlist(&mut tx).await?;
         self.end(&mut None, tx, outbox).await?;
-        // Another relay may have been faster.
+        // Read the registration back, because another relay may have been faster.
         let (_, outbox) = self.open().await?;
         let source =
             outbox.source().ok_or_else(|| trouble::passing("the relay's row in oncesink_relays is gone"))?;
@@ -121,12 +124,12 @@ impl<S: Store, K: Outbox<S>> Running<S, K> {
         self.notes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits until the sink has applied the ledger this far, or has lost it.
+    /// Waits until the sink has applied the ledger up to this offset, or has lost its claim.
     pub(super) async fn applied(&self, offset: i64) {
         let _ = self.held.clone().wait_for(|held| held.is_none_or(|held| held.stored >= offset)).await;
     }
 
-    /// Waits for a reason to end, and then for the transaction in flight and its deletes.
+    /// Waits for a shutdown or the end of the outbox, and then for the running transaction and its deletes.
     async fn end(&self, mut shutdown: watch::Receiver<bool>, until_end: bool) -> Ended {
         let ended = tokio::select! {
             () = told(&mut shutdown) => Ended::Stopped,

@@ -1,6 +1,7 @@
-//! The look at the whole outbox, on a connection of its own and without a floor, in every process: what waits, since when, and whether anybody takes it.
+//! Monitors the whole outbox: how many events wait, for how long, and whether any process publishes them. It
+//! runs in every process, on its own connection, and ignores the floor.
 //!
-//! Must not: take more than a tenth of the time, or hold up the publisher.
+//! Its queries must not take more than a tenth of the time, or delay the publisher.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -19,10 +20,11 @@ const EVERY: Duration = Duration::from_secs(1);
 /// unchecked.
 const READABLE_AFTER: Duration = Duration::from_secs(5);
 const EVERY_UNTIL_END: Duration = Duration::from_millis(100);
-/// Longer than a takeover, and than a transaction of most other producers.
+/// The time after which a waiting event is reported. It is longer than a takeover, and than most other
+/// producers' transactions.
 const OVERDUE: Duration = Duration::from_secs(60);
 
-/// Ends only with `until_end`.
+/// Monitors the outbox. It returns only if `until_end` is set.
 pub(super) async fn run<S: Store, K: Outbox<S>>(running: &Running<S, K>, until_end: bool) -> Ended {
     let mut survey = Survey {
         running,
@@ -49,7 +51,7 @@ pub(super) async fn run<S: Store, K: Outbox<S>>(running: &Running<S, K>, until_e
                 (took * 10).min(OVERDUE)
             }
             Err(failure) => {
-                // Unknown, which is not what it was last.
+                // The values are unknown now, so do not keep showing the last ones.
                 [&running.meter.waiting, &running.meter.oldest].iter().for_each(|gauge| gauge.set(f64::NAN));
                 let why = format!("the outbox cannot be counted: {failure}");
                 running.live.standstills().hints(scope.clone(), Cause::Database, &why, Instant::now());
@@ -64,11 +66,12 @@ pub(super) async fn run<S: Store, K: Outbox<S>>(running: &Running<S, K>, until_e
 struct Survey<'r, S: Store, K> {
     running: &'r Running<S, K>,
     link: Link<S, K>,
-    /// Last positions that still wait, each with when it was first seen.
+    /// The last positions of earlier counts that are still waiting, each with the time at which it was first
+    /// seen.
     sightings: VecDeque<(i64, Instant)>,
-    /// The first position, and since when it is.
+    /// The first position in the outbox, and since when it has been the first.
     first: Option<(i64, Instant)>,
-    /// The last position at the start.
+    /// The last position when the relay started.
     end: Option<i64>,
     /// The remarks about the table that are already in the log.
     remarks: Option<Vec<String>>,
@@ -86,7 +89,8 @@ impl<S: Store, K: Outbox<S>> Survey<'_, S, K> {
         self.warn_of_deletes(claim.zip(deleted).map(|(claim, all)| Sample { claim, all, own }), &outbox);
         self.warn_of_new_remarks(outbox.remarks());
         relay.end(&mut self.link, tx, outbox).await?;
-        // A position given by hand, a counter that was set back, or an insert that had not shown among the writers yet.
+        // A row below the floor comes from a position that was set by hand, a counter that was reset, or an
+        // insert that was not yet visible as an open transaction.
         if backlog.positions.is_some_and(|(first, _)| first <= floor) {
             self.running.notes().floor = Floor::default();
         }
@@ -160,7 +164,9 @@ impl<S: Store, K: Outbox<S>> Survey<'_, S, K> {
         self.first.is_some_and(|(_, since)| since.elapsed() >= OVERDUE)
     }
 
-    /// A process that stands by for the relay of another database would do so for ever. A copy of a database has the source of the original.
+    /// Reports a stall if the process that owns the ledger seems to serve another database, because this one
+    /// would stand by forever. The check at startup misses a copy of a database, which has the same source
+    /// id.
     async fn mind_owner(&self) {
         let Running { relay, live, .. } = self.running;
         let scope = Scope::Topic(relay.ledger.topic.clone());
@@ -174,7 +180,8 @@ impl<S: Store, K: Outbox<S>> Survey<'_, S, K> {
         }
     }
 
-    /// A coordinator can call a transaction committed and leave a partition without its marker (KAFKA-20734).
+    /// Reports committed events that stay unreadable. A coordinator can confirm a commit but leave a
+    /// partition without its marker (KAFKA-20734).
     async fn mind_readers(&self) {
         let Running { relay, live, .. } = self.running;
         let mut due = self.running.notes().written.clone();

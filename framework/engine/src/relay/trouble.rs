@@ -1,11 +1,11 @@
-//! Why a relay does not publish, in words that end with what helps.
+//! The messages that explain why a relay does not publish, and how to fix it.
 
 use crate::command_hints::command;
 use crate::kafka::ErrorCode;
 use crate::kafka::producer::{TRANSACTION_TIMEOUT, Trouble};
 use crate::{Class, Failure};
 
-/// Something that is told and tried again.
+/// Returns a transient failure, which is logged and retried.
 pub(super) fn passing(message: impl Into<String>) -> Failure {
     Failure::new(Class::Transient, message)
 }
@@ -43,7 +43,7 @@ pub(super) fn is_of_topic(trouble: &Trouble) -> bool {
     )
 }
 
-/// Why a topic does not take a record of this size.
+/// Explains why a topic rejects a record of this size.
 pub(super) fn refused(trouble: &Trouble, topic: &str, bytes: usize) -> String {
     match trouble.code {
         ErrorCode::MessageSizeTooLarge | ErrorCode::MessageBatchTooLarge => {

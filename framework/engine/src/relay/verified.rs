@@ -25,7 +25,7 @@ use crate::{Batch, Failure, Part, Record, Sink, SinkError, Statements, Written};
 
 /// How long a database transaction waits for a read-back. It is retried after that, and the read-back goes on.
 const TRANSACTION_WAIT: Duration = Duration::from_secs(2);
-/// When a read-back that nobody waits for is given up.
+/// The timeout of a read-back that continues in the background.
 const BACKGROUND_MAX: Duration = Duration::from_secs(60);
 
 /// Reads events back, and remembers the latest result so that the publisher and the ledger's sink agree on it.
@@ -54,7 +54,7 @@ impl EventVerifier {
         CommitInProgress(self.latest.lock().await)
     }
 
-    /// Returns what became of these events.
+    /// Returns whether these events are committed, aborted or still open in each partition.
     pub(super) async fn verify(&self, events: &Receipt) -> Result<ReadBack, Failure> {
         let mut latest = self.latest.lock().await;
         if latest.0 != *events {
@@ -130,7 +130,7 @@ impl<K> VerifiedOutbox<K> {
         record: &Record<'_>,
         source: Option<uuid::Uuid>,
     ) -> Result<Option<Vec<u8>>, SinkError> {
-        // The outbox reports a record that is no ledger record.
+        // If this is not a ledger record, the outbox reports that.
         let (Ok(ledger), Some(header)) = (Ledger::of(record, source), record.headers().last(HEADER)) else {
             return Ok(None);
         };

@@ -24,13 +24,14 @@ pub(super) struct Fetched {
     pub(super) rule: Option<Rule>,
 }
 
-/// Sends a few requests in a row.
+/// A short-lived client for a series of requests to the schema registry.
 pub(super) struct Client<'c> {
     http: Http,
     settings: &'c RegistrySettings,
     /// The index of the URL that is asked first.
     pub(super) preferred: usize,
-    /// Schemas that the registry returned earlier.
+    /// Schemas that the registry returned earlier. They are requested again to show that it has not lost its
+    /// data.
     witnesses: Vec<Lookup>,
     /// The URLs that have shown that they are not empty.
     believed: BTreeSet<&'c str>,
@@ -46,7 +47,8 @@ impl<'c> Client<'c> {
         Self { http, settings, preferred, witnesses, believed: BTreeSet::new() }
     }
 
-    /// Asks for an unused id, which needs only the permission that a sink needs anyway.
+    /// Checks that a URL is a usable registry. It asks for an unused id, which needs no more permissions than
+    /// a sink does.
     pub(super) fn probe(settings: &RegistrySettings, url: &str) -> Result<(), String> {
         let client = Client::new(Http::new(settings, TIMEOUT)?, settings, 0, Vec::new());
         match client.stored(url, &UNUSED)? {

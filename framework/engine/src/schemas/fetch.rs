@@ -1,5 +1,5 @@
-//! Fetches the schemas that slices want. Callers poll. The requests run in a detached thread, so that a
-//! registry that does not answer delays neither a revocation nor the end of the process.
+//! Fetches the schemas that slices need, while the callers poll. The requests run on a detached thread, so
+//! that an unresponsive registry delays neither a revocation nor the end of the process.
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -14,12 +14,13 @@ use super::{Lookup, Lookups, RegistrySettings, Schemas, locked};
 use crate::config::show_duration;
 
 pub(crate) const POLL_EVERY: Duration = Duration::from_millis(10);
-/// After this time the thread ends, and the ids of other slices get their turn.
+/// After this time the thread ends, so that the ids of other slices are fetched too.
 const TURN: Duration = Duration::from_secs(1);
-/// Known schemas by which a registry can show that it has lost nothing; several, since one may have been deleted.
+/// How many known schemas are requested to show that a registry has not lost its data. One is not enough,
+/// because it may have been deleted.
 const WITNESSES: usize = 3;
 
-/// The state of the schemas that some slices want. The texts are messages for the operator.
+/// The progress of fetching the schemas that some slices need. The strings are messages for the operator.
 pub(crate) enum Progress {
     /// Each schema is fetched or unknown.
     Done,
@@ -44,7 +45,7 @@ impl Schemas {
         let (mut due, mut timeout) = (Vec::new(), TIMEOUT);
         for (id, state) in open {
             match state {
-                // The others would fail alike.
+                // Retry only this schema, because the others would fail in the same way.
                 State::Trouble(again, why) => {
                     progress = Progress::Trouble(format!("schema {id} cannot be fetched: {why}"));
                     (due, timeout) = (vec![(Some(again), id)], TIMEOUT_AGAIN);

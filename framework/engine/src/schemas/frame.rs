@@ -1,4 +1,4 @@
-//! How a key or a value names its schema: in a header, or in its first five bytes.
+//! Reads the schema id of a key or value, from a header or from its first five bytes.
 
 use std::fmt;
 
@@ -9,12 +9,12 @@ use crate::Record;
 const VALUE_HEADER: &str = "__value_schema_id";
 const KEY_HEADER: &str = "__key_schema_id";
 
-/// What a registry knows a schema by.
+/// The id of a schema in a registry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Id {
-    /// Above 0.
+    /// A numeric id, which is always positive.
     Number(u32),
-    /// Only in headers.
+    /// A GUID. It occurs only in headers.
     Guid(Uuid),
 }
 
@@ -27,34 +27,38 @@ impl fmt::Display for Id {
     }
 }
 
-/// A schema's id, and the bytes that are written in that schema.
+/// A schema id, and the payload that is encoded with that schema.
 pub type Framed<'a> = (Id, &'a [u8]);
 
 impl<'a> Record<'a> {
-    /// The schema that the value names, and the value without that name; none for JSON, text and tombstones.
+    /// Returns the value's schema id and its payload without the id. Returns `None` for plain JSON, text and
+    /// tombstones.
     ///
     /// # Errors
-    /// A header that should name a schema and does not: words for [`invalid`](super::invalid).
+    ///
+    /// Fails if the schema id header is malformed. Pass the message to [`invalid`](super::invalid).
     #[inline]
     pub fn framed_value(&self) -> Result<Option<Framed<'a>>, String> {
         self.framed(self.value, VALUE_HEADER)
     }
 
-    /// The same for the key.
+    /// Like [`Record::framed_value`], but for the key.
     ///
     /// # Errors
-    /// As [`Record::framed_value`].
+    ///
+    /// Fails like [`Record::framed_value`].
     #[inline]
     pub fn framed_key(&self) -> Result<Option<Framed<'a>>, String> {
         self.framed(self.key, KEY_HEADER)
     }
 
-    /// Where a header names the value's schema: what follows the id there. Protobuf's message indexes then stand here, and not in front of the message.
+    /// If the value's schema id is in a header, returns the bytes that follow the id there. Protobuf's
+    /// message indexes are then in the header instead of before the message.
     pub fn value_indexes(&self) -> Option<&'a [u8]> {
         Some(number_or_guid(self.headers.last(VALUE_HEADER)?)?.1)
     }
 
-    /// The same for the key.
+    /// Like [`Record::value_indexes`], but for the key.
     pub fn key_indexes(&self) -> Option<&'a [u8]> {
         Some(number_or_guid(self.headers.last(KEY_HEADER)?)?.1)
     }
@@ -75,7 +79,7 @@ impl<'a> Record<'a> {
 #[inline]
 fn number(bytes: &[u8]) -> Option<Framed<'_>> {
     let (number, rest) = bytes.strip_prefix(&[0])?.split_first_chunk()?;
-    // Registries count in Java's signed integers, and answer a larger number as they do a wrong path.
+    // Registries use Java's signed integers, and respond to a larger number as to an unknown path.
     let number = i32::from_be_bytes(*number);
     (number > 0).then_some((Id::Number(number.unsigned_abs()), rest))
 }

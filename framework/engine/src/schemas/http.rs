@@ -1,6 +1,6 @@
 //! Sends GET requests to a registry, with the credentials and certificates that their files hold at that time.
 //!
-//! Must not: follow a redirect, which would send the credentials elsewhere, or quote a body, which may echo
+//! It must not follow a redirect, which would send the credentials elsewhere, or quote a body, which may echo
 //! them.
 
 use std::time::Duration;
@@ -19,11 +19,11 @@ use super::RegistrySettings;
 use crate::config::Secret;
 use crate::kafka::proxy_for;
 
-/// Until the next URL is asked.
+/// The timeout of a request, after which the next URL is tried.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
-/// When none has answered: a registry that is only slow gets through.
+/// The longer timeout after all URLs have failed, so that a registry that is merely slow can respond.
 pub(super) const TIMEOUT_AGAIN: Duration = Duration::from_secs(30);
-/// Of an answer, and of a schema with its references.
+/// The maximum size of a response, and of a schema together with its references.
 pub(super) const BYTES_MAX: usize = 16 << 20;
 const CHECK_URL: &str = "Check schema_registry.url (Apicurio's ends with /apis/ccompat/v7)";
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
@@ -62,7 +62,8 @@ impl Http {
         Ok(Self { agents: settings.urls.iter().map(agent).collect(), headers: headers(settings)? })
     }
 
-    /// Errors complete the sentence "the schema registry ...".
+    /// Sends a GET request and parses the response. An error completes the sentence "the schema registry
+    /// ...".
     pub(super) fn get<T: DeserializeOwned>(&self, url: &str, path: &str) -> Result<Reply<T>, String> {
         let (status, body) = self.answer(url, path)?;
         let code = || serde_json::from_slice(&body).map(|Refusal { error_code }| error_code);
@@ -216,7 +217,8 @@ fn certificates(key: &str, file: &str) -> Result<Vec<Certificate<'static>>, Stri
     }
 }
 
-/// The client takes PKCS #8 alone. Without a passphrase OpenSSL would ask the terminal for one.
+/// Loads a private key as PKCS #8, the only format that the HTTP client accepts. The empty passphrase keeps
+/// OpenSSL from prompting on the terminal.
 fn private_key(file: &str) -> Result<PrivateKey<'static>, String> {
     let key = PKey::private_key_from_pem_passphrase(&read("key", file)?, b"");
     let pem = key.and_then(|key| key.private_key_to_pem_pkcs8()).ok();

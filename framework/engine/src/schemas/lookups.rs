@@ -15,7 +15,7 @@ use crate::{BadRecord, Part, Reason, Record};
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(super) struct Lookup {
     pub(super) id: Id,
-    /// `TOPIC-key` or `TOPIC-value`. Fixed schemas have no subject.
+    /// The subject, `TOPIC-key` or `TOPIC-value`. Fixed schemas have none.
     pub(super) subject: Option<String>,
 }
 
@@ -25,7 +25,8 @@ impl fmt::Display for Lookup {
     }
 }
 
-/// Why a record has no usable schema. It holds for this record in this call: a sink must not remember it.
+/// Why a record has no usable schema. It applies only to this record in this call, so a sink must not cache
+/// it.
 #[derive(Clone, Debug)]
 pub struct Lack {
     id: Id,
@@ -111,7 +112,7 @@ pub(crate) fn are_unfetched(parts: &[Part]) -> bool {
 }
 
 impl Record<'_> {
-    /// Whether there is a registry for this record, or fixed schemas in its place.
+    /// Returns whether this record has a schema registry, or fixed schemas that replace one.
     pub fn has_registry(&self) -> bool {
         let served = self.lookups.served.get();
         served.is_some_and(|(schemas, _)| schemas.has_registry() || !schemas.all_known().is_empty())
@@ -123,7 +124,8 @@ impl Record<'_> {
     /// another topic, the same id can mean another schema.
     ///
     /// # Errors
-    /// The cause to report as a bad record.
+    ///
+    /// Returns the cause, which the sink should report as a bad record.
     pub fn schema(&self, id: Id) -> Result<Arc<Registered>, Lack> {
         let names = |framed| matches!(framed, Ok(Some((named, _))) if named == id);
         if names(self.framed_key()) && !names(self.framed_value()) {
@@ -135,7 +137,8 @@ impl Record<'_> {
     /// Returns the schema that this record's key names.
     ///
     /// # Errors
-    /// As [`Record::schema`].
+    ///
+    /// Fails like [`Record::schema`].
     pub fn key_schema(&self, id: Id) -> Result<Arc<Registered>, Lack> {
         self.lookups.schema(id, format!("{}-key", self.topic())).map_err(|cause| Lack { id, cause })
     }

@@ -1,4 +1,4 @@
-//! The schemas that records name by a number or a GUID.
+//! The schema registry client, and the schemas that records refer to by number or GUID.
 //!
 //! A sink calls [`Record::schema`], which never waits, and reports a [`Lack`] as a bad record. If the schema
 //! has only not been fetched yet, the framework discards the sink's result, fetches it, and calls the sink
@@ -37,11 +37,11 @@ use self::lookups::Lookup;
 use self::questions::Questions;
 use crate::{BadRecord, Class, Failure, Part, Reason, Record};
 
-/// The longest time that [`Schemas::answer`] waits for a missing schema. Its callers pass over no record, and
-/// an operator is often waiting for them.
+/// The longest time that [`Schemas::answer`] waits for a missing schema. It is short because its callers
+/// commit no offsets, and an operator is often waiting for them.
 const BRIEF_WAIT: Duration = Duration::from_secs(5);
 
-/// Where records get their schemas from. Clones share what is known; the default has none.
+/// The source and cache of the schemas for records. Clones share the cache. The default has no schemas.
 #[derive(Clone, Default)]
 pub struct Schemas(Arc<Shared>);
 
@@ -54,16 +54,17 @@ struct Shared {
 }
 
 impl Schemas {
-    /// The schemas of a registry, which is not contacted before a record needs it.
+    /// Uses a schema registry. It is not contacted until a record needs a schema.
     ///
     /// # Errors
-    /// A message about settings that are invalid or conflict with each other.
+    ///
+    /// Returns a message about settings that are invalid or conflict with each other.
     pub fn registry(settings: RegistrySettings) -> Result<Self, String> {
         settings.check()?;
         Ok(Self(Arc::new(Shared { registry: Some(settings), ..Shared::default() })))
     }
 
-    /// These and no others, without a registry.
+    /// Uses only the given schemas, without a registry.
     pub fn fixed(schemas: impl IntoIterator<Item = (Id, impl Into<Arc<Registered>>)>) -> Self {
         let known = schemas.into_iter().map(|(id, schema)| {
             (Lookup { id, subject: None }, Fetched { schema: schema.into(), rule: None })
@@ -72,7 +73,8 @@ impl Schemas {
         Self(Arc::new(Shared { known, ..Shared::default() }))
     }
 
-    /// Lets the records of these parts find their schemas here, unless they are served already. Nothing is fetched: see [`Schemas::answer`].
+    /// Makes this the source of schemas for the records of these parts, unless they already have one. It
+    /// fetches nothing. See [`Schemas::answer`] for that.
     pub fn serve(&self, parts: &[Part]) {
         parts.iter().for_each(|part| part.lookups().serve(self));
     }
@@ -82,7 +84,8 @@ impl Schemas {
     /// seconds.
     ///
     /// # Errors
-    /// `Transient`: the registry cannot be asked.
+    ///
+    /// Returns `Transient` if the registry is unavailable.
     pub async fn answer<T>(&self, records: &[Record<'_>], mut ask: impl FnMut() -> T) -> Result<T, Failure> {
         let mut slices: Vec<&Lookups> = records.iter().map(|record| record.lookups).collect();
         slices.dedup_by(|one, other| std::ptr::eq(*one, *other));
@@ -130,7 +133,7 @@ impl Schemas {
         verdicts
     }
 
-    /// Whether there is a registry to ask.
+    /// Returns whether a schema registry is configured.
     pub fn has_registry(&self) -> bool {
         self.0.registry.is_some()
     }
@@ -141,7 +144,7 @@ impl Schemas {
 }
 
 impl PartialEq for Schemas {
-    /// Those of one registry are the same, however many were fetched.
+    /// Two values for the same registry are equal, whichever schemas each has fetched.
     fn eq(&self, other: &Self) -> bool {
         self.0.registry == other.0.registry
             && (self.has_registry() || self.all_known().keys().eq(other.all_known().keys()))

@@ -1,5 +1,5 @@
 //! Decides when a schema that the registry did not return is requested again, and when it counts as unknown.
-//! Pure.
+//! This module does no I/O.
 //!
 //! Invariant: a schema is unknown to a record only after an answer that is newer than the record, and only
 //! after a lagging registry has had time to catch up.
@@ -11,7 +11,7 @@ use super::Lookup;
 
 const AGAIN_MIN: Duration = Duration::from_millis(250);
 const AGAIN_MAX: Duration = Duration::from_secs(5);
-/// An answer that nobody has asked for again says nothing after this time.
+/// A response is forgotten after this time, unless the schema is requested again.
 const KEPT: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
@@ -19,16 +19,16 @@ pub(super) struct Questions {
     answers: HashMap<Lookup, Answer>,
     /// The longest time for which any schema has recently been missing, and when that was last confirmed.
     confirmed: Option<(Duration, Instant)>,
-    /// A thread is asking. There is one at a time, so that nothing is fetched twice.
+    /// Whether a thread is sending requests. There is only one at a time, so that nothing is fetched twice.
     pub(super) is_asking: bool,
-    /// The URL that gave the last schema.
+    /// The index of the URL that returned the last schema.
     pub(super) preferred: usize,
 }
 
 struct Answer {
-    /// None: the registry does not have it.
+    /// Why the request failed, or `None` if the registry does not have the schema.
     trouble: Option<String>,
-    /// Since when the answers are of this kind.
+    /// Since when the responses have been of this kind.
     since: Instant,
     at: Instant,
 }
@@ -36,14 +36,15 @@ struct Answer {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum State<'q> {
     Unasked,
-    /// With the time at which to ask again.
+    /// The registry does not have the schema yet. Holds the time at which to ask again.
     Missing(Instant),
     Trouble(Instant, &'q str),
     Unknown,
 }
 
 impl Questions {
-    /// The state of a schema for records that had been `read` by then, if a lagging registry gets `wait`.
+    /// Returns the state of a schema for records that were read by the time `read`. A lagging registry gets
+    /// `wait` to catch up.
     pub(super) fn state(&self, id: &Lookup, read: Instant, wait: Duration) -> State<'_> {
         let Some(Answer { trouble, since, at }) = self.answers.get(id).filter(|answer| answer.at >= read)
         else {
@@ -80,7 +81,7 @@ impl Questions {
         self.confirmed = self.confirmed.filter(|(_, at)| now < *at + KEPT);
     }
 
-    /// Returns how long the answers have been of this kind.
+    /// Records a response, and returns how long the responses have been of this kind.
     fn note(&mut self, id: &Lookup, trouble: Option<String>, at: Instant) -> Duration {
         let alike = self.answers.get(id).filter(|last| last.trouble.is_some() == trouble.is_some());
         let since = alike.map_or(at, |last| last.since);
@@ -105,7 +106,8 @@ mod tests {
         *BEGIN + Duration::from_secs(second)
     }
 
-    /// Whether a 404 at this second settles it for a record that was read at that one.
+    /// Returns whether a 404 at second `asked` makes the schema unknown for a record that was read at second
+    /// `read`.
     fn settles(questions: &mut Questions, id: &Lookup, asked: u64, read: u64) -> bool {
         questions.forget_old(at(asked));
         questions.missing(id, at(asked), WAIT);

@@ -1,4 +1,5 @@
-//! A schema as the registry sends it, and those that it refers to: each fetched once, in bounded depth, number and size.
+//! Parses a schema as the registry returns it, and resolves its references. Each is fetched once, and their
+//! depth, number and size are limited.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -9,7 +10,7 @@ use super::http::{BYTES_MAX, FORBIDDEN, Http, Reply, escaped};
 use super::rules::RuleSet;
 use super::{Language, Registered, contexts};
 
-/// A cycle ends here too.
+/// The maximum depth of references. It also ends a cycle.
 const DEPTH_MAX: usize = 32;
 const SCHEMAS_MAX: usize = 1_000;
 
@@ -19,7 +20,7 @@ pub(super) struct Stored {
     schema: String,
     schema_type: Option<String>,
     references: Option<Vec<Reference>>,
-    /// Older registries leave it out of the answer for an id.
+    /// The schema's subject. Older registries omit it when a schema is requested by id.
     pub(super) subject: Option<String>,
     pub(super) rule_set: Option<RuleSet>,
 }
@@ -45,7 +46,7 @@ impl<'r> Resolver<'r> {
         Self { http, url, fetched: HashMap::new(), depth: 0, bytes: 0 }
     }
 
-    /// `context` is the prefix of the context that the schema is in.
+    /// Fetches all references of a schema. `context` is the prefix of the context that the schema is in.
     pub(super) fn resolve(&mut self, stored: Stored, context: &str) -> Result<Arc<Registered>, String> {
         let language = stored.language()?;
         let named = stored.references.unwrap_or_default();
@@ -77,7 +78,7 @@ impl<'r> Resolver<'r> {
         let Reference { subject, version, .. } = reference;
         let context = if contexts::prefix(subject).is_empty() { context } else { "" };
         let subject = format!("{context}{subject}");
-        // Records outlive the subjects of their schemas.
+        // Include deleted versions, because records outlive the subjects of their schemas.
         let path = format!("/subjects/{}/versions/{version}?deleted=true", escaped(&subject));
         if let Some(schema) = self.fetched.get(&path) {
             return Ok(Arc::clone(schema));
@@ -106,8 +107,8 @@ impl Stored {
         self.references.as_ref().is_some_and(|references| !references.is_empty())
     }
 
-    /// A text that is clearly not a schema is not cached, or it would cause bad records until the process
-    /// ends.
+    /// Returns the schema's language. A text that is clearly not a schema is an error, because caching it
+    /// would cause bad records until the process ends.
     fn language(&self) -> Result<Language, String> {
         let is_json = || serde_json::from_str::<serde::de::IgnoredAny>(&self.schema).is_ok();
         match self.schema_type.as_deref().unwrap_or("AVRO") {

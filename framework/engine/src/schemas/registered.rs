@@ -1,13 +1,13 @@
-//! A schema as a registry has it, and what readers have made of it.
+//! A schema from a registry, with a cache of its compiled forms.
 
 use std::any::Any;
 use std::fmt;
 use std::sync::{Arc, Mutex, OnceLock};
 
-/// What a schema is written in.
+/// The language in which a schema is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Language {
-    /// Avro's JSON.
+    /// An Avro schema in JSON.
     Avro,
     /// The text of a `.proto` file.
     Protobuf,
@@ -25,25 +25,27 @@ impl fmt::Display for Language {
     }
 }
 
-/// A schema with all that it refers to.
+/// A schema together with all schemas that it references.
 pub struct Registered {
-    /// What the text is written in.
+    /// The language of the text.
     pub language: Language,
-    /// As it was registered.
+    /// The schema's text, as it was registered.
     pub text: String,
-    /// Each with the name that the text has for it. There is no cycle, but several ways may lead to one schema.
+    /// The referenced schemas, each with the name that the text uses for it. There are no cycles, but one
+    /// schema may be reachable in several ways.
     pub references: Vec<(String, Arc<Registered>)>,
-    /// A `OnceLock<Arc<T>>` for each `T`.
+    /// The compiled forms, as one `OnceLock<Arc<T>>` for each type `T`.
     compiled: Mutex<Vec<Arc<dyn Any + Send + Sync>>>,
 }
 
 impl Registered {
-    /// The text is not looked at.
+    /// Creates a schema. The text is not parsed or validated.
     pub fn new(language: Language, text: impl Into<String>, references: Vec<(String, Arc<Self>)>) -> Self {
         Self { language, text: text.into(), references, compiled: Mutex::default() }
     }
 
-    /// What `compile` makes of this schema. It is called once for each type, however many ask.
+    /// Returns the schema's compiled form of type `T`. `compile` runs only once per type, and the result is
+    /// cached.
     pub fn compiled<T: Any + Send + Sync>(&self, compile: impl FnOnce(&Self) -> T) -> Arc<T> {
         Arc::clone(self.slot::<T>().get_or_init(|| Arc::new(compile(self))))
     }

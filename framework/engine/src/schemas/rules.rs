@@ -8,10 +8,10 @@ use serde::Deserialize;
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct RuleSet {
-    /// These apply to the whole payload.
+    /// The rules that apply to the whole payload.
     encoding_rules: Option<Vec<Rule>>,
-    /// These apply to the decoded record. Migration rules are left out: they only run for a reader that asks
-    /// for another version than the record's own.
+    /// The rules that apply to the decoded record. Migration rules are left out, because they only run for a
+    /// reader that asks for another version than the record's own.
     domain_rules: Option<Vec<Rule>>,
     enable_at: Option<String>,
 }
@@ -39,14 +39,15 @@ impl RuleSet {
 }
 
 impl Rule {
-    /// The registry's defaults are the kind `TRANSFORM` and the mode `WRITEREAD`.
+    /// Returns whether the rule changes a record when it is read. The registry's defaults are the kind
+    /// `TRANSFORM` and the mode `WRITEREAD`.
     fn transforms_on_read(&self) -> bool {
         self.disabled != Some(true)
             && self.kind.as_deref() != Some("CONDITION")
             && self.mode.as_deref() != Some("WRITE")
     }
 
-    /// Completes the sentence "schema 7 ...".
+    /// Explains why records with this rule are rejected. The text completes the sentence "schema 7 ...".
     pub(super) fn refusal(&self) -> String {
         let (name, executor) = (&self.name, self.executor.as_deref().unwrap_or("no type"));
         format!(

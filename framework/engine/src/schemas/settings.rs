@@ -8,21 +8,21 @@ use ureq::http::Uri;
 use super::http;
 use crate::config::Secret;
 
-/// The keys of `[schema_registry]`. Secrets and files are read again whenever the registry is asked.
+/// The options of `[schema_registry]`. Secrets and files are read again whenever the registry is contacted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RegistrySettings {
     pub(super) urls: Vec<String>,
-    /// With `password`.
+    /// The user name for basic authentication. It requires `password`.
     pub username: Option<Secret>,
-    /// With `username`.
+    /// The password for basic authentication. It requires `username`.
     pub password: Option<Secret>,
-    /// A bearer token, in place of both.
+    /// A bearer token, as an alternative to `username` and `password`.
     pub token: Option<Secret>,
-    /// A PEM file of authorities, in place of the system's.
+    /// The path of a PEM file with CA certificates, which replace those of the system.
     pub ca: Option<String>,
-    /// A PEM file with our own certificate.
+    /// The path of a PEM file with the client certificate.
     pub certificate: Option<String>,
-    /// A PEM file with its key.
+    /// The path of a PEM file with the client certificate's private key.
     pub key: Option<String>,
     /// Extra HTTP headers for every request, by name.
     pub headers: BTreeMap<String, Secret>,
@@ -37,10 +37,11 @@ pub struct RegistrySettings {
 impl RegistrySettings {
     pub(crate) const WAIT_MAX: Duration = Duration::from_secs(24 * 3600);
 
-    /// A registry without a login, at one URL or at several with commas between them.
+    /// Creates settings without credentials, for one URL or for several that are separated by commas.
     ///
     /// # Errors
-    /// What is wrong with a URL, without quoting it.
+    ///
+    /// Returns what is wrong with a URL, without quoting it.
     pub fn new(urls: &str) -> Result<Self, String> {
         if urls.contains('@') {
             return Err("the URL must not contain credentials. Set username and password instead".to_owned());

@@ -1,4 +1,4 @@
-//! Against registries whose every answer is made here. The real one is in the command's suite.
+//! Tests against mock registries. The command's suite tests against a real one.
 
 mod dialects;
 
@@ -26,7 +26,7 @@ fn always(status: u16, body: &'static str) -> String {
     serve(None, move |_| Some((status, body.into())))
 }
 
-/// Has these subjects, and schema 1 alone.
+/// Starts a registry that lists these subjects and has only schema 1.
 fn without_it(subjects: &'static str) -> String {
     serve(None, move |request| match &*request.route {
         "GET /subjects" => Some((200, subjects.into())),
@@ -141,7 +141,7 @@ async fn a_schema_is_fetched_once_however_many_wait() {
     static ASKED: AtomicUsize = AtomicUsize::new(0);
     let url = serve(None, |_| {
         ASKED.fetch_add(1, Ordering::Relaxed);
-        // A registry that takes its time.
+        // Simulate a slow registry.
         std::thread::sleep(POLL_EVERY * 3);
         referring(&[])
     });

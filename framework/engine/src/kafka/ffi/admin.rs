@@ -1,7 +1,7 @@
-//! Questions about topics and offsets that the safe binding does not ask: ids of topics, offsets with a chosen isolation level, several partitions in one
-//! request.
+//! Admin requests that the safe binding lacks: topic ids, and the offsets of several partitions at a chosen
+//! isolation level.
 //!
-//! Each call blocks for at most its timeout. Answers are copied before their event is destroyed.
+//! Each call blocks for at most its timeout. Results are copied before their event is destroyed.
 
 use std::ffi::{CString, c_char};
 use std::time::{Duration, Instant};
@@ -16,7 +16,7 @@ use super::record::{NativeEvent, text};
 use crate::kafka::{ErrorCode, Output};
 use crate::record::TopicPartition;
 
-/// A question that got no answer as a whole.
+/// The error of an admin request, or of one topic or partition in it.
 #[derive(Clone, Debug)]
 pub(in crate::kafka) struct AdminError {
     pub(in crate::kafka) code: ErrorCode,
@@ -45,28 +45,29 @@ impl AdminError {
     }
 }
 
-/// What is known of one topic: its id, none where the brokers are older than topic ids, and its partition count. One that we may see and not read is refused, as the
-/// brokers themselves do when it is read.
+/// The description of one topic. `found` holds its id and its partition count. The id is `None` if the
+/// brokers predate topic ids. A topic that we may describe but not read is an error, as it would be on a
+/// fetch.
 #[derive(Clone, Debug)]
 pub(in crate::kafka) struct TopicAnswer {
     pub(in crate::kafka) name: String,
     pub(in crate::kafka) found: Result<(Option<String>, i32), AdminError>,
-    /// The same topic as one to write to.
+    /// Whether and how the topic can be written to.
     pub(in crate::kafka) output: Result<Output, AdminError>,
 }
 
-/// Which offsets are asked for.
+/// The kind of offset that a `ListOffsets` request asks for.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::kafka) enum OffsetQuery {
     LogStart,
     HighWatermark,
     LastStable,
-    /// Of the first record at or after this time, seen without regard to transactions.
+    /// The offset of the first record at or after this time, whether it is committed or not.
     AtTime(i64),
 }
 
-/// The answer for one partition. The offset is never negative, except for -1 when a search by time finds no
-/// record.
+/// The offset and leader epoch of one partition. The offset is never negative, except for -1 when a search by
+/// time finds no record.
 #[derive(Clone, Debug)]
 pub(in crate::kafka) struct OffsetAnswer {
     pub(in crate::kafka) place: TopicPartition,
@@ -77,7 +78,7 @@ pub(super) struct Queue(pub(super) *mut native::rd_kafka_queue_t);
 
 impl Drop for Queue {
     fn drop(&mut self) {
-        // SAFETY: made in this file, not null, destroyed once and before its client.
+        // SAFETY: the queue was created in this file, is not null, and is destroyed once, before its client.
         unsafe { native::rd_kafka_queue_destroy(self.0) }
     }
 }
@@ -86,7 +87,8 @@ pub(super) struct Options(pub(super) *mut native::rd_kafka_AdminOptions_t);
 
 impl Drop for Options {
     fn drop(&mut self) {
-        // SAFETY: made in this file, not null, destroyed once and before its client.
+        // SAFETY: the options were created in this file, are not null, and are destroyed once, before their
+        // client.
         unsafe { native::rd_kafka_AdminOptions_destroy(self.0) }
     }
 }
@@ -95,18 +97,19 @@ struct Topics(*mut native::rd_kafka_TopicCollection_t);
 
 impl Drop for Topics {
     fn drop(&mut self) {
-        // SAFETY: made in this file, not null, destroyed once.
+        // SAFETY: the collection was created in this file, is not null, and is destroyed once.
         unsafe { native::rd_kafka_TopicCollection_destroy(self.0) }
     }
 }
 
-/// How long a question is worth waiting for, within its timeout.
+/// A client context that can end the wait for an admin request before its timeout.
 pub(in crate::kafka) trait Patience: ConsumerContext {
-    /// Whether an answer to what was asked at this time will not come. Asked again and again while it is waited for.
+    /// Returns whether a request that was sent at this time will get no response. This is polled during the
+    /// wait.
     fn hopeless(&self, asked: Instant) -> bool;
 }
 
-/// A request on its way, with a queue of its own for the answer.
+/// An admin request that has been sent, with its own queue for the response.
 pub(super) struct Asked<'a, C: ConsumerContext> {
     pub(super) queue: Queue,
     pub(super) timeout: Duration,
@@ -114,15 +117,16 @@ pub(super) struct Asked<'a, C: ConsumerContext> {
     pub(super) at: Instant,
 }
 
-/// How often it is looked whether waiting is of use.
+/// How often a waiting request checks whether a response can still come.
 const SLICE: Duration = Duration::from_millis(50);
-/// More than any client has to say in that time.
+/// The number of events that are served per check. No client produces more in that time.
 const EVENTS_MAX: usize = 32;
 
-/// How long the leaders of partitions may be looked for in order to nudge them.
+/// The timeout of a request whose only purpose is to wake the threads of partition leaders.
 const NUDGE_MAX: Duration = Duration::from_secs(5);
 
-/// Serves log lines and errors, which would pile up otherwise. A poll that served one gives nothing, as one that found none does.
+/// Serves the client's log lines and errors, which would otherwise pile up. It polls a fixed number of times,
+/// because a poll returns nothing whether or not it has served an event.
 pub(in crate::kafka) fn serve<C: Patience>(client: &BaseConsumer<C>) {
     for _ in 0..EVENTS_MAX {
         client.poll(Duration::ZERO);
@@ -135,7 +139,7 @@ pub(super) fn options<C: ConsumerContext>(
     timeout: Duration,
 ) -> Options {
     let mut words = [0 as c_char; 256];
-    // SAFETY: the client is valid; the options are ours; the buffer's length is given.
+    // SAFETY: the client is valid, we own the options, and the buffer's length is passed with it.
     unsafe {
         let options = Options(native::rd_kafka_AdminOptions_new(client.client().native_ptr(), operation));
         let milliseconds = i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX);
@@ -150,17 +154,18 @@ pub(super) fn options<C: ConsumerContext>(
 }
 
 pub(super) fn queue<C: ConsumerContext>(client: &BaseConsumer<C>) -> Queue {
-    // SAFETY: the client is valid; the queue is ours.
+    // SAFETY: the client is valid, and we own the new queue.
     Queue(unsafe { native::rd_kafka_queue_new(client.client().native_ptr()) })
 }
 
 impl<C: Patience> Asked<'_, C> {
-    /// Waits for the answer; a little longer than librdkafka does, so that its words are had.
+    /// Waits for the response. It waits slightly longer than librdkafka does, in order to get librdkafka's
+    /// error message.
     pub(super) fn answer(self) -> Result<NativeEvent, AdminError> {
         let patience = self.timeout + Duration::from_millis(500);
         let milliseconds = i32::try_from(SLICE.as_millis()).unwrap_or(i32::MAX);
         let event = loop {
-            // SAFETY: the queue is valid; the event that comes back is ours.
+            // SAFETY: the queue is valid, and we own the returned event.
             let event = unsafe { native::rd_kafka_queue_poll(self.queue.0, milliseconds) };
             if let Some(event) = NativeEvent::adopt(event) {
                 break event;
@@ -170,7 +175,7 @@ impl<C: Patience> Asked<'_, C> {
                 return Err(AdminError::new(ErrorCode::OperationTimedOut, "no response in time"));
             }
         };
-        // SAFETY: the event is valid, and its words are copied.
+        // SAFETY: the event is valid, and its message is copied.
         let (code, reason) = unsafe {
             let code = native::rd_kafka_event_error(event.as_ptr());
             (code, text(native::rd_kafka_event_error_string(event.as_ptr())))
@@ -192,7 +197,7 @@ pub(in crate::kafka) enum Permissions {
     Skip,
 }
 
-/// Ids and partition counts of topics, in one request; each topic has its own outcome.
+/// Returns the ids and partition counts of topics, using one request. Each topic has its own result.
 pub(in crate::kafka) fn describe_topics<C: Patience>(
     client: &BaseConsumer<C>,
     names: &[&str],
@@ -205,7 +210,8 @@ pub(in crate::kafka) fn describe_topics<C: Patience>(
     let mut pointers: Vec<*const c_char> = names.iter().map(|name| name.as_ptr()).collect();
     let options = options(client, native::rd_kafka_admin_op_t::RD_KAFKA_ADMIN_OP_DESCRIBETOPICS, timeout);
     let asked = Asked { queue: queue(client), timeout, client, at: Instant::now() };
-    // SAFETY: the names live beyond the call, which copies them; client, collection, options and queue are valid; the error object is ours to destroy, null is allowed.
+    // SAFETY: the names outlive the call, which copies them. The client, collection, options and queue are
+    // valid. We own the error object, and destroying a null one is allowed.
     unsafe {
         let include = i32::from(permissions == Permissions::Check);
         let error = native::rd_kafka_AdminOptions_set_include_authorized_operations(options.0, include);
@@ -215,7 +221,8 @@ pub(in crate::kafka) fn describe_topics<C: Patience>(
         native::rd_kafka_DescribeTopics(client.client().native_ptr(), topics.0, options.0, asked.queue.0);
     }
     let event = asked.answer()?;
-    // SAFETY: the event is valid until the end of this function and owns all that is read out of it; strings are copied.
+    // SAFETY: the event is valid until the end of this function and owns everything that is read from it.
+    // Strings are copied.
     unsafe {
         let result = native::rd_kafka_event_DescribeTopics_result(event.as_ptr());
         if result.is_null() {
@@ -228,7 +235,8 @@ pub(in crate::kafka) fn describe_topics<C: Patience>(
 }
 
 /// # Safety
-/// `topic` is valid.
+///
+/// `topic` must be a valid pointer.
 unsafe fn topic_answer(topic: *const native::rd_kafka_TopicDescription_t) -> TopicAnswer {
     // SAFETY: all pointers come from the description and are valid with it; strings are copied.
     unsafe {
@@ -258,7 +266,8 @@ unsafe fn topic_answer(topic: *const native::rd_kafka_TopicDescription_t) -> Top
 }
 
 /// # Safety
-/// `topic` is valid.
+///
+/// `topic` must be a valid pointer.
 unsafe fn output(topic: *const native::rd_kafka_TopicDescription_t) -> Output {
     // SAFETY: all pointers come from the description and are valid with it.
     unsafe {
@@ -279,10 +288,11 @@ unsafe fn output(topic: *const native::rd_kafka_TopicDescription_t) -> Output {
     }
 }
 
-/// An answer without ids reads as an id of zeros, which no topic has.
+/// Returns a topic id as text. A response without ids yields an id of zeros, which becomes `None`.
 ///
 /// # Safety
-/// `id` is valid.
+///
+/// `id` must be a valid pointer.
 unsafe fn topic_id(id: *const native::rd_kafka_Uuid_t) -> Option<String> {
     // SAFETY: the id is valid, and its text is copied.
     unsafe {
@@ -292,7 +302,8 @@ unsafe fn topic_id(id: *const native::rd_kafka_Uuid_t) -> Option<String> {
     }
 }
 
-/// Offsets of partitions, one request for each query and leader, all on their way at once; the answers come in the order of the queries.
+/// Returns offsets of partitions, in the order of the queries. One request is sent per query and leader, and
+/// all run concurrently.
 pub(in crate::kafka) fn list_offsets<C: Patience>(
     client: &BaseConsumer<C>,
     places: &[TopicPartition],
@@ -321,7 +332,8 @@ fn ask_offsets<'a, C: ConsumerContext>(
     };
     let mut list = TopicPartitionList::new();
     for place in places {
-        // -2, -1 and times go as they are; only a negative time is refused, and that is asked as the beginning.
+        // The values -2 and -1 and timestamps are passed on unchanged. Only a negative timestamp is rejected,
+        // and it is replaced by the beginning of the log.
         let added = list.add_partition_offset(&place.topic, place.partition, spec);
         if added.is_err() {
             let _ = list.add_partition_offset(&place.topic, place.partition, Offset::Beginning);
@@ -329,8 +341,11 @@ fn ask_offsets<'a, C: ConsumerContext>(
     }
     let options = options(client, native::rd_kafka_admin_op_t::RD_KAFKA_ADMIN_OP_LISTOFFSETS, timeout);
     let asked = Asked { queue: queue(client), timeout, client, at: Instant::now() };
-    // SAFETY: client, list, options and queue are valid; the call copies the list. The level is always set: unset, whatever the client is set to,
-    // means read uncommitted, and a reader of this file should not have to know. The error object is ours to destroy; null is allowed.
+    // SAFETY: the client, list, options and queue are valid, and the call copies the list. We own the error
+    // object, and destroying a null one is allowed.
+    //
+    // The isolation level is always set, because the default is read uncommitted, whatever the client's own
+    // setting is.
     unsafe {
         let error = native::rd_kafka_AdminOptions_set_isolation_level(options.0, isolation);
         native::rd_kafka_error_destroy(error);
@@ -339,8 +354,8 @@ fn ask_offsets<'a, C: ConsumerContext>(
     asked
 }
 
-/// Sends the leaders of partitions a request whose answer nobody waits for. It may take as long as any other: one that is given up while it is on its way
-/// makes librdkafka break the connection, and every fetch on it.
+/// Sends a request to the leaders of these partitions and ignores the response. It has a normal timeout,
+/// because librdkafka closes a connection, with all its fetches, when a request on it times out.
 pub(in crate::kafka) fn nudge<C: ConsumerContext>(client: &BaseConsumer<C>, places: &[TopicPartition]) {
     ask_offsets(client, places, OffsetQuery::HighWatermark, NUDGE_MAX);
 }
@@ -360,7 +375,8 @@ fn checked_offset(offset: i64, query: OffsetQuery) -> Result<i64, AdminError> {
 }
 
 fn offset_answers(event: &NativeEvent, query: OffsetQuery) -> Result<Vec<OffsetAnswer>, AdminError> {
-    // SAFETY: the event is valid and owns all that is read out of it; strings are copied; the words for a code are static.
+    // SAFETY: the event is valid and owns everything that is read from it. Strings are copied, and the
+    // message of an error code is static.
     unsafe {
         let result = native::rd_kafka_event_ListOffsets_result(event.as_ptr());
         if result.is_null() {
@@ -385,7 +401,7 @@ fn offset_answers(event: &NativeEvent, query: OffsetQuery) -> Result<Vec<OffsetA
     }
 }
 
-/// The cluster's id, and the ids of its brokers.
+/// Returns the id of the cluster and the ids of its brokers.
 pub(in crate::kafka) fn describe_cluster<C: Patience>(
     client: &BaseConsumer<C>,
     timeout: Duration,

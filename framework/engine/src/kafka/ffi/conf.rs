@@ -4,13 +4,15 @@ use std::ptr;
 
 use rdkafka::bindings as native;
 
-/// All property names of this build, of clients and of topics, aliases among them, unsorted; empty when memory is short.
+/// Returns the names of all client and topic properties of this build, including aliases and unsorted. The
+/// list is empty if memory runs out.
 ///
-/// They are read out of the table that librdkafka prints for people: its dump of a configuration leaves out what has no value, passwords for one.
+/// The names are parsed from librdkafka's help table, because its configuration dump omits properties without
+/// a value, such as passwords.
 pub(in crate::kafka) fn property_names() -> Vec<String> {
     let (mut start, mut length) = (ptr::null_mut(), 0);
-    // SAFETY: the stream writes into memory of its own, which is whole once the stream is closed; it is copied, and freed once, as is told of streams
-    // of this kind.
+    // SAFETY: the stream writes into its own buffer, which is complete once the stream is closed. The buffer
+    // is copied and then freed once, as `open_memstream` requires.
     let table = unsafe {
         let stream = libc::open_memstream(&raw mut start, &raw mut length);
         if stream.is_null() {
@@ -29,7 +31,7 @@ pub(in crate::kafka) fn property_names() -> Vec<String> {
     table.lines().filter_map(name_in_row).map(str::to_owned).collect()
 }
 
-/// The first cell of a row, which is a name in all rows but the head's and the line under it.
+/// Returns the property name in the first cell of a row, or `None` for the header and the line below it.
 fn name_in_row(row: &str) -> Option<&str> {
     let (name, _) = row.split_once('|')?;
     let name = name.trim();

@@ -1,4 +1,4 @@
-//! A descriptor that becomes readable when something wants attention: librdkafka writes to it, and so may others.
+//! A file descriptor that wakes a waiting thread. librdkafka and other threads write to it.
 
 use std::fs::File;
 use std::io::{self, Read, Write};
@@ -9,12 +9,12 @@ use std::time::Duration;
 #[derive(Debug)]
 pub(in crate::kafka) struct EventFd(File);
 
-/// What is written for one wake-up; the value adds up and means nothing.
+/// The bytes written for one wake-up. The counter that they add up to is not used.
 pub(super) const ONE: [u8; 8] = 1_u64.to_ne_bytes();
 
 impl EventFd {
     pub(in crate::kafka) fn new() -> io::Result<Self> {
-        // SAFETY: takes numbers and gives a new descriptor or -1.
+        // SAFETY: the call takes only integers, and returns a new descriptor or -1.
         let fd = unsafe { libc::eventfd(0, libc::EFD_NONBLOCK | libc::EFD_CLOEXEC) };
         if fd < 0 {
             return Err(io::Error::last_os_error());
@@ -23,23 +23,24 @@ impl EventFd {
         Ok(Self(File::from(unsafe { OwnedFd::from_raw_fd(fd) })))
     }
 
-    /// Makes it readable. A full counter is readable already, so a failed write is none.
+    /// Makes the descriptor readable. A failed write is harmless, because a full counter is already readable.
     pub(in crate::kafka) fn notify(&self) {
         let _ = (&self.0).write(&ONE);
     }
 
-    /// Makes it unreadable until the next write. Must come before looking at whatever it tells of.
+    /// Makes the descriptor unreadable until the next write. Call this before checking for the work that it
+    /// signals.
     pub(in crate::kafka) fn clear(&self) {
         let mut count = [0; 8];
         let _ = (&self.0).read(&mut count);
     }
 
-    /// Waits until it is readable or the time is over.
+    /// Waits until the descriptor is readable or the timeout expires.
     pub(in crate::kafka) fn wait(&self, timeout: Duration) {
         let mut poll = libc::pollfd { fd: self.0.as_raw_fd(), events: libc::POLLIN, revents: 0 };
         // Rounded up: a wait for less than a millisecond must not spin.
         let milliseconds = i32::try_from(timeout.as_micros().div_ceil(1000)).unwrap_or(i32::MAX);
-        // SAFETY: one valid pollfd for the time of the call. An interruption is a wake-up like any other.
+        // SAFETY: the `pollfd` is valid during the call. An interruption counts as an ordinary wake-up.
         unsafe { libc::poll(&raw mut poll, 1, milliseconds) };
     }
 }

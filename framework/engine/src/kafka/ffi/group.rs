@@ -1,6 +1,7 @@
-//! Questions about a group that the safe binding does not ask, and that need no joining: whether somebody is in it, what we may do in it, and which session timeouts its brokers take.
+//! Admin requests about a consumer group that the safe binding lacks, and that work without joining it. They
+//! return its members, our permissions, and settings of brokers and topics.
 //!
-//! Each call blocks for at most its timeout. Answers are copied before their event is destroyed.
+//! Each call blocks for at most its timeout. Results are copied before their event is destroyed.
 
 use std::ffi::{CStr, CString, c_char};
 use std::time::{Duration, Instant};
@@ -19,11 +20,11 @@ use crate::record::TopicPartition;
 /// A group as its coordinator describes it.
 #[derive(Clone, Debug, Default)]
 pub(in crate::kafka) struct GroupAnswer {
-    /// How its members share out partitions, as they agreed; empty where nobody is.
+    /// The assignment strategy that the members agreed on. It is empty if the group has no members.
     pub(in crate::kafka) assignor: String,
     /// Whether its members speak the classic protocol.
     pub(in crate::kafka) is_classic: bool,
-    /// Whether we may read in it; as far as the brokers tell.
+    /// Whether we have the READ permission on the group, as far as the brokers report it.
     pub(in crate::kafka) readable: bool,
     pub(in crate::kafka) is_rebalancing: bool,
     pub(in crate::kafka) members: Vec<GroupMember>,
@@ -92,7 +93,8 @@ fn describe_group_once<C: Patience>(
     let asked = Asked { queue: queue(client), timeout, client, at: Instant::now() };
     let mut groups = [group.as_ptr()];
     let include = (permissions == Permissions::Check).into();
-    // SAFETY: the name lives beyond the call, which copies it; client, options and queue are valid; the error object is ours to destroy, null is allowed.
+    // SAFETY: the name outlives the call, which copies it. The client, options and queue are valid. We own
+    // the error object, and destroying a null one is allowed.
     unsafe {
         let error = native::rd_kafka_AdminOptions_set_include_authorized_operations(options.0, include);
         native::rd_kafka_error_destroy(error);
@@ -105,7 +107,8 @@ fn describe_group_once<C: Patience>(
         );
     }
     let event = asked.answer()?;
-    // SAFETY: the event is valid until the end of this function and owns all that is read out of it; strings are copied.
+    // SAFETY: the event is valid until the end of this function and owns everything that is read from it.
+    // Strings are copied.
     unsafe {
         let result = native::rd_kafka_event_DescribeConsumerGroups_result(event.as_ptr());
         let mut count = 0;
@@ -121,7 +124,8 @@ fn describe_group_once<C: Patience>(
 }
 
 /// # Safety
-/// `group` is valid.
+///
+/// `group` must be a valid pointer.
 unsafe fn group_answer(
     group: *const native::rd_kafka_ConsumerGroupDescription_t,
 ) -> Result<GroupAnswer, AdminError> {
@@ -159,7 +163,8 @@ unsafe fn group_answer(
 }
 
 /// # Safety
-/// `member` is valid.
+///
+/// `member` must be a valid pointer.
 unsafe fn group_member(member: *const native::rd_kafka_MemberDescription_t) -> GroupMember {
     // SAFETY: all pointers come from the description and are valid with it. The list has `cnt` elements, and
     // strings are copied.
@@ -181,19 +186,22 @@ unsafe fn group_member(member: *const native::rd_kafka_MemberDescription_t) -> G
     }
 }
 
-/// Whether reading is among these operations; brokers that tell none are taken to allow it.
+/// Returns whether these authorized operations include READ. If the brokers report no list, reading is
+/// assumed to be allowed.
 ///
 /// # Safety
-/// `operations` is null, or there are `count` of them.
+///
+/// `operations` must be null or point to `count` elements.
 pub(super) unsafe fn may_read(operations: *const native::rd_kafka_AclOperation_t, count: usize) -> bool {
-    // SAFETY: as this function demands.
+    // SAFETY: the caller guarantees this.
     unsafe { may(native::rd_kafka_AclOperation_t::RD_KAFKA_ACL_OPERATION_READ, operations, count) }
 }
 
-/// The same of any operation.
+/// Like [`may_read`], but for any operation.
 ///
 /// # Safety
-/// As [`may_read`].
+///
+/// `operations` must be null or point to `count` elements.
 pub(super) unsafe fn may(
     wanted: native::rd_kafka_AclOperation_t,
     operations: *const native::rd_kafka_AclOperation_t,
@@ -202,13 +210,13 @@ pub(super) unsafe fn may(
     if operations.is_null() {
         return true;
     }
-    // SAFETY: as this function demands.
+    // SAFETY: the caller guarantees that there are `count` elements.
     let operations = unsafe { std::slice::from_raw_parts(operations, count) };
     operations.contains(&wanted)
         || operations.contains(&native::rd_kafka_AclOperation_t::RD_KAFKA_ACL_OPERATION_ALL)
 }
 
-/// The value of a key in the configuration of a broker, which a user may be forbidden to see.
+/// Returns the values of these settings of a broker. A value is `None` if it is missing or we may not see it.
 pub(in crate::kafka) fn broker_setting<C: Patience>(
     client: &BaseConsumer<C>,
     broker: i32,
@@ -224,7 +232,7 @@ pub(in crate::kafka) fn broker_setting<C: Patience>(
     )
 }
 
-/// The same of a topic.
+/// Like [`broker_setting`], but for a topic.
 pub(in crate::kafka) fn topic_setting<C: Patience>(
     client: &BaseConsumer<C>,
     topic: &str,
@@ -241,13 +249,14 @@ fn setting<C: Patience>(
     keys: &[&CStr],
     timeout: Duration,
 ) -> Result<Vec<Option<String>>, AdminError> {
-    // Of an empty name librdkafka makes no resource.
+    // librdkafka creates no resource for an empty name.
     let name = CString::new(name).ok().filter(|name| !name.is_empty());
     let name = name.ok_or_else(|| AdminError::new(ErrorCode::InvalidArgument, "no name"))?;
     let operation = native::rd_kafka_admin_op_t::RD_KAFKA_ADMIN_OP_DESCRIBECONFIGS;
     let options = options(client, operation, timeout);
     let asked = Asked { queue: queue(client), timeout, client, at: Instant::now() };
-    // SAFETY: client, options and queue are valid; the resource is ours, is copied by the call, and is destroyed once.
+    // SAFETY: the client, options and queue are valid. We own the resource, the call copies it, and it is
+    // destroyed once.
     unsafe {
         let resource = native::rd_kafka_ConfigResource_new(kind, name.as_ptr());
         let mut resources = [resource];
@@ -261,7 +270,8 @@ fn setting<C: Patience>(
         native::rd_kafka_ConfigResource_destroy(resource);
     }
     let event = asked.answer()?;
-    // SAFETY: the event is valid until the end of this function and owns all that is read out of it; strings are copied.
+    // SAFETY: the event is valid until the end of this function and owns everything that is read from it.
+    // Strings are copied.
     unsafe {
         let result = native::rd_kafka_event_DescribeConfigs_result(event.as_ptr());
         let mut count = 0;
@@ -291,9 +301,10 @@ fn setting<C: Patience>(
     }
 }
 
-/// Who the client is to its group at this moment; none while it is no member. The classic protocol would take offsets in the name of nobody from anybody.
+/// Returns the client's current identity in its group, or `None` while it is not a member. An empty identity
+/// must not be used, because the classic protocol accepts offsets with it from any client.
 pub(in crate::kafka) fn member<C: ConsumerContext>(client: &BaseConsumer<C>) -> Option<Member> {
-    // SAFETY: the client is valid; the metadata are ours, their strings are copied, and they are destroyed once.
+    // SAFETY: the client is valid. We own the metadata, copy its strings, and destroy it once.
     let member = unsafe {
         let metadata = native::rd_kafka_consumer_group_metadata(client.client().native_ptr());
         if metadata.is_null() {

@@ -1,10 +1,10 @@
-//! Leader epochs on a list of partitions, which the safe binding does not know.
+//! Sets leader epochs in a partition list, which the safe binding cannot do.
 
 use rdkafka::TopicPartitionList;
 use rdkafka::bindings as native;
 
-/// Sets the leader epoch of the element at `index`; gives false when there is none. Only `seek_partitions` looks at it: in an assigned list it is
-/// ignored.
+/// Sets the leader epoch of the element at `index`, or returns `false` if there is no such element. Only
+/// `seek_partitions` uses the epoch. An assignment ignores it.
 pub(in crate::kafka) fn set_leader_epoch(list: &mut TopicPartitionList, index: usize, epoch: i32) -> bool {
     if index >= list.count() {
         return false;

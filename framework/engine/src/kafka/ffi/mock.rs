@@ -1,14 +1,15 @@
-//! What the mock cluster can do and the safe binding does not offer.
+//! Features of librdkafka's mock cluster that the safe binding does not expose.
 
 use rdkafka::bindings as native;
 use rdkafka::client::{Client, ClientContext};
 use rdkafka::types::RDKafkaRespErr;
 
-/// The id under which every mock cluster names its controller, and which none of its brokers has at first.
+/// The broker id that a mock cluster reports for its controller. No broker has this id at first.
 const CONTROLLER: i32 = 0;
 
-/// Gives the cluster a controller, without which it answers no question about ids, and lets the first member of a group join at once instead of after three
-/// seconds. Gives false when the client has no mock cluster, or it refuses.
+/// Adds a controller to the mock cluster, which it needs to answer requests for ids. Also lets the first
+/// member of a group join at once instead of after three seconds. Returns `false` if the client has no mock
+/// cluster or the call fails.
 pub(in crate::kafka) fn make_usable<C: ClientContext>(client: &Client<C>) -> bool {
     // SAFETY: the client is valid; the cluster belongs to it and lives as long.
     unsafe {

@@ -1,9 +1,11 @@
-//! The one place for unsafe code: what librdkafka offers and the safe binding does not.
+//! The engine's only unsafe code. It wraps the features of librdkafka that the safe binding lacks.
 //!
-//! Invariants: every native object made here is destroyed here, on every path; a queue keeps its client alive, so none is ever used after its client;
-//! the version is pinned, since the order of calls rests on behaviour that was read and tested in it.
-//! Must not: drain a queue by the callback or batch functions. The first let stale control records move librdkafka's own position, the second loses
-//! records behind an end of partition.
+//! Invariants: every native object that is created here is also destroyed here, on every path. A queue keeps
+//! its client alive, so it is never used after the client is gone. The version of librdkafka is pinned,
+//! because the order of calls relies on behaviour that was studied and tested in that version.
+//!
+//! A queue must never be drained with librdkafka's callback or batch functions. The former let stale control
+//! records move librdkafka's position, and the latter lose records after the end of a partition.
 
 #![allow(unsafe_code)]
 

@@ -1,7 +1,7 @@
-//! What comes out of a writer's queue: records, ends of partitions, and whatever else ends the intake of a partition.
+//! The items in a writer's queue: records, ends of partitions, and errors that stop a partition.
 //!
-//! Invariant: everything borrows from the event it came in. Must not: give the offset of anything but a record or an end of partition; after a bad
-//! checksum librdkafka reports offsets out of thin air.
+//! Invariant: all data borrows from the event that delivered it. Only a record or an end of partition may
+//! expose its offset, because librdkafka reports meaningless offsets after a checksum error.
 
 use std::ffi::{CStr, c_char};
 use std::fmt;
@@ -14,12 +14,13 @@ use rdkafka::types::RDKafkaRespErr;
 
 use crate::kafka::ErrorCode;
 
-/// One thing from a queue.
+/// One item from a writer's queue.
 #[derive(Debug)]
 pub enum Item<'q> {
     /// A record.
     Record(RawRecord<'q>),
-    /// Everything up to here is read; control records and compacted ones before it took their offsets without being delivered.
+    /// The partition has been read to its current end. Control records and compacted records before the end
+    /// use offsets but were not delivered.
     End {
         /// Topic name.
         topic: String,
@@ -28,36 +29,37 @@ pub enum Item<'q> {
         /// The next offset to read.
         offset: i64,
     },
-    /// Anything else about a partition: its intake ends here, and nothing that comes after it may be accepted before it is assigned again.
+    /// An error for a partition. No later record of it may be accepted until it is assigned again.
     Broken {
         /// Topic name.
         topic: String,
         /// Partition number.
         partition: i32,
-        /// librdkafka's code.
+        /// librdkafka's error code.
         code: ErrorCode,
-        /// The log ends earlier than it once did, inside one topic id.
+        /// Whether the log was truncated, so that it ends earlier than it did under the same topic id.
         truncated: bool,
-        /// Up to where the log is still the one that was read, when it is truncated and its leader can tell.
+        /// The offset up to which a truncated log is unchanged, if its leader can tell.
         intact: Option<i64>,
-        /// The offset to read is before the log's start or behind its end; may belong to the assignment before the present one.
+        /// Whether the offset to read is before the start or after the end of the log. This error may belong
+        /// to the previous assignment.
         out_of_range: bool,
-        /// librdkafka's words.
+        /// librdkafka's error message.
         reason: String,
     },
-    /// Nothing of interest.
+    /// An event that the writer can ignore.
     Other,
 }
 
-/// An event that is destroyed with this value.
+/// An owned librdkafka event, which is destroyed on drop.
 pub(super) struct NativeEvent(NonNull<native::rd_kafka_event_t>);
 
-// SAFETY: an event is bound to no thread; it is used by one at a time.
+// SAFETY: an event is not bound to a thread, and only one thread uses it at a time.
 unsafe impl Send for NativeEvent {}
 
 impl Drop for NativeEvent {
     fn drop(&mut self) {
-        // SAFETY: valid, ours, destroyed once.
+        // SAFETY: the event is valid, we own it, and it is destroyed once.
         unsafe { native::rd_kafka_event_destroy(self.0.as_ptr()) }
     }
 }
@@ -69,7 +71,7 @@ impl fmt::Debug for NativeEvent {
 }
 
 impl NativeEvent {
-    /// Takes over an event that librdkafka gave.
+    /// Takes ownership of an event that librdkafka returned.
     pub(super) fn adopt(event: *mut native::rd_kafka_event_t) -> Option<Self> {
         NonNull::new(event).map(Self)
     }
@@ -78,7 +80,7 @@ impl NativeEvent {
         self.0.as_ptr()
     }
 
-    /// What it is. Taking the message out of it marks it as delivered, so this is for one call.
+    /// Converts the event to an item. Call this only once, because taking the message marks it as delivered.
     pub(super) fn item(&mut self) -> Item<'_> {
         // SAFETY: the event is valid.
         match unsafe { native::rd_kafka_event_type(self.as_ptr()) } {
@@ -102,7 +104,8 @@ impl NativeEvent {
     }
 
     fn error(&mut self) -> Item<'_> {
-        // SAFETY: the event is valid; the partition that comes back is a copy of ours, destroyed once, after its name was copied.
+        // SAFETY: the event is valid. We own the returned copy of the partition, and destroy it once, after
+        // copying its name.
         let (topic, partition, offset, code) = unsafe {
             let place = native::rd_kafka_event_topic_partition(self.as_ptr());
             if place.is_null() {
@@ -116,7 +119,7 @@ impl NativeEvent {
             ErrorCode::NoError => Item::Other,
             ErrorCode::PartitionEOF => Item::End { topic, partition, offset },
             code => {
-                // SAFETY: the event is valid, and so are its words as long as it is; they are copied.
+                // SAFETY: the event is valid, and its message is copied while the event lives.
                 let reason = unsafe { text(native::rd_kafka_event_error_string(self.as_ptr())) };
                 let reset = code == ErrorCode::AutoOffsetReset;
                 let truncated = reset && reason.to_ascii_lowercase().contains("log truncation detected");
@@ -128,16 +131,18 @@ impl NativeEvent {
     }
 }
 
-/// The offset at which the leader's log parts from the one that was read: it stands in the words of the alarm and nowhere else.
+/// Extracts the offset at which the leader's log diverges from what we read. librdkafka reports it only in
+/// the text of the error.
 fn broker_end(reason: &str) -> Option<i64> {
     let (_, rest) = reason.split_once("broker end offset is ")?;
     rest.split(' ').next()?.parse().ok().filter(|end| *end >= 0)
 }
 
-/// A copy of a C string; empty for none.
+/// Copies a C string. A null pointer yields an empty string.
 ///
 /// # Safety
-/// `words` is null or a valid C string.
+///
+/// `words` must be null or a valid C string.
 pub(super) unsafe fn text(words: *const c_char) -> String {
     if words.is_null() {
         return String::new();
@@ -153,20 +158,20 @@ pub struct RawRecord<'q> {
 }
 
 impl fmt::Debug for RawRecord<'_> {
-    /// Coordinates only: the content of a record never reaches a log.
+    /// Prints only the partition and offset, because a record's content must never reach a log.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "RawRecord({}/{}@{})", self.topic(), self.partition(), self.offset())
     }
 }
 
 impl<'q> RawRecord<'q> {
-    /// The record behind a message of the safe binding.
+    /// Borrows the record from a message of the safe binding.
     pub(in crate::kafka) fn of(message: &'q rdkafka::message::BorrowedMessage<'_>) -> Self {
         // SAFETY: the binding's message owns a valid native one, without an error, for as long as it lives.
         Self { message: unsafe { &*message.ptr() } }
     }
 
-    /// Topic name.
+    /// Returns the topic name.
     pub fn topic(&self) -> &'q str {
         // SAFETY: a delivered message has a topic, which lives as long as the message; its name is a C string.
         let name = unsafe { CStr::from_ptr(native::rd_kafka_topic_name(self.message.rkt)) };
@@ -174,45 +179,45 @@ impl<'q> RawRecord<'q> {
         name.to_str().unwrap_or_default()
     }
 
-    /// Partition number.
+    /// Returns the partition number.
     pub fn partition(&self) -> i32 {
         self.message.partition
     }
 
-    /// Offset in the partition.
+    /// Returns the record's offset in its partition.
     pub fn offset(&self) -> i64 {
         self.message.offset
     }
 
-    /// Milliseconds since the epoch, if the record has a time.
+    /// Returns the timestamp in milliseconds since the Unix epoch, if the record has one.
     pub fn timestamp(&self) -> Option<i64> {
         let mut kind = native::rd_kafka_timestamp_type_t::RD_KAFKA_TIMESTAMP_NOT_AVAILABLE;
-        // SAFETY: the message is valid, and so is the place for the answer.
+        // SAFETY: the message and the output pointer are valid.
         let time = unsafe { native::rd_kafka_message_timestamp(self.message, &raw mut kind) };
         (time >= 0 && kind != native::rd_kafka_timestamp_type_t::RD_KAFKA_TIMESTAMP_NOT_AVAILABLE)
             .then_some(time)
     }
 
-    /// Leader epoch of the record's batch; none in logs of old formats.
+    /// Returns the leader epoch of the record's batch. Old log formats have none.
     pub fn leader_epoch(&self) -> Option<i32> {
         // SAFETY: the message is valid.
         let epoch = unsafe { native::rd_kafka_message_leader_epoch(self.message) };
         (epoch >= 0).then_some(epoch)
     }
 
-    /// Key bytes.
+    /// Returns the bytes of the key.
     pub fn key(&self) -> Option<&'q [u8]> {
-        // SAFETY: librdkafka gives key and length of one buffer that lives as long as the message.
+        // SAFETY: the pointer and length describe one buffer that lives as long as the message.
         unsafe { bytes(self.message.key, self.message.key_len) }
     }
 
-    /// Value bytes; none for a tombstone.
+    /// Returns the bytes of the value, or `None` for a tombstone.
     pub fn value(&self) -> Option<&'q [u8]> {
-        // SAFETY: as for the key.
+        // SAFETY: the pointer and length describe one buffer that lives as long as the message.
         unsafe { bytes(self.message.payload, self.message.len) }
     }
 
-    /// Headers in the producer's order, parsed as they are read.
+    /// Iterates over the headers in the order in which the producer wrote them.
     pub fn headers(&self) -> RawHeaders<'q> {
         let mut headers = ptr::null_mut();
         let none = self.counts_no_headers() || {
@@ -223,28 +228,32 @@ impl<'q> RawRecord<'q> {
         RawHeaders { headers: if none { ptr::null_mut() } else { headers }, next: 0, record: PhantomData }
     }
 
-    /// Whether the number of headers, which follows the value on the wire, is seen to be zero. librdkafka allocates a whole buffer to read it.
+    /// Returns whether the header count, which follows the value on the wire, is known to be zero. This fast
+    /// path avoids the buffer that librdkafka allocates to parse headers.
     fn counts_no_headers(&self) -> bool {
         const PAGE: usize = 4096;
-        // Only the format that has headers has epochs, and only a value with bytes lies within its record.
+        // Only the record format with headers has leader epochs, and only a non-empty value points into its
+        // record.
         if self.leader_epoch().is_none() || self.value().is_none_or(<[u8]>::is_empty) {
             return false;
         }
         let count = self.message.payload.cast::<u8>().wrapping_add(self.message.len);
-        // SAFETY: the value points into the record as it was fetched or unpacked, in one buffer that lives as long as the message. Brokers refuse a
-        // record that ends behind its value; should one come, the byte is still on the value's page, and no header is missed.
+        // SAFETY: the value points into the fetched or decompressed record, which is in one buffer that lives
+        // as long as the message. Brokers reject a record that ends directly after its value. If one arrived
+        // anyway, the byte would still be on the value's memory page, and no header would be missed.
         !count.addr().is_multiple_of(PAGE) && unsafe { count.read_volatile() } == 0
     }
 }
 
 /// # Safety
-/// `start` is null or the start of `length` bytes that live for `'q`.
+///
+/// `start` must be null or point to `length` bytes that live for `'q`.
 unsafe fn bytes<'q>(start: *const std::ffi::c_void, length: usize) -> Option<&'q [u8]> {
     // SAFETY: by this function's contract.
     (!start.is_null()).then(|| unsafe { slice::from_raw_parts(start.cast::<u8>(), length) })
 }
 
-/// The headers of a record: name bytes and value.
+/// An iterator over the names and values of a record's headers.
 pub struct RawHeaders<'q> {
     headers: *mut native::rd_kafka_headers_t,
     next: usize,
@@ -265,7 +274,8 @@ impl<'q> Iterator for RawHeaders<'q> {
             return None;
         }
         let (mut name, mut value, mut length) = (ptr::null(), ptr::null(), 0);
-        // SAFETY: the headers are valid as long as the record; an index behind the last one gives an error. Name and value live as long as the headers.
+        // SAFETY: the headers are valid as long as the record is, and an index past the last one returns an
+        // error. The name and value live as long as the headers.
         unsafe {
             let code = native::rd_kafka_header_get_all(
                 self.headers,
@@ -283,12 +293,13 @@ impl<'q> Iterator for RawHeaders<'q> {
     }
 }
 
-/// Headers copied into a list of librdkafka's, and read out of it as those of a record are.
+/// Copies headers into a librdkafka list and reads them back with [`RawHeaders`], for tests.
 #[cfg(feature = "testing")]
 pub(in crate::kafka) fn through_native(
     given: &[(Vec<u8>, Option<Vec<u8>>)],
 ) -> Vec<(Vec<u8>, Option<Vec<u8>>)> {
-    // SAFETY: the list is made, used and destroyed here. What is added is copied, by the length given; what is read is copied before the end.
+    // SAFETY: the list is created, used and destroyed here. Added bytes are copied using the given length,
+    // and the results are copied before the list is destroyed.
     unsafe {
         let headers = native::rd_kafka_headers_new(given.len());
         for (name, value) in given {

@@ -1,7 +1,8 @@
-//! Hands a token to a client from another thread.
+//! Passes an OAuth token to a client from another thread.
 //!
-//! The binding asks for tokens from within a poll. But the consumer's poll must not wait for an issuer, other clients are not polled while they wait for a
-//! broker, and it passes no extensions on.
+//! The safe binding requests tokens from within a poll, which does not work for us. The consumer's poll must
+//! not wait for an issuer, and other clients are not polled while they wait for a broker. The binding also
+//! drops SASL extensions.
 
 use std::ffi::{CStr, CString, c_char};
 use std::ops::Deref;
@@ -16,13 +17,13 @@ use rdkafka::types::{RDKafka, RDKafkaRespErr};
 
 use crate::kafka::monitor::locked;
 
-/// A native client. Only this file makes one.
+/// A pointer to a native client. Only this file can create one.
 pub(in crate::kafka) struct Pointer(*mut RDKafka);
 
-// SAFETY: librdkafka takes a token from any thread.
+// SAFETY: librdkafka accepts a token from any thread.
 unsafe impl Send for Pointer {}
 
-/// Keeps one native client alive for as long as it lives.
+/// A Rust client that keeps one native client alive for as long as it lives.
 pub(in crate::kafka) trait Owner {
     fn pointer(&self) -> Pointer;
 }
@@ -51,7 +52,7 @@ impl<C: ClientContext> Owner for AdminClient<C> {
     }
 }
 
-/// A client whose inlet is closed before it is dropped.
+/// A client with a token handle. The handle is invalidated before the client is dropped.
 pub(in crate::kafka) struct WithInlet<T> {
     client: T,
     inlet: Inlet,
@@ -78,7 +79,7 @@ impl<T> Drop for WithInlet<T> {
     }
 }
 
-/// Where a client takes tokens. It does not keep the client alive.
+/// A handle for passing tokens to a client. It does not keep the client alive.
 #[derive(Clone)]
 pub(in crate::kafka) struct Inlet(Arc<Mutex<Option<Pointer>>>);
 
@@ -87,20 +88,21 @@ impl Inlet {
         locked(&self.0).is_some()
     }
 
-    /// For all logins from now on. `extensions` are names and values in turn.
+    /// Sets the token for all future logins. `extensions` alternates between names and values.
     pub(in crate::kafka) fn give(&self, token: &CStr, expires_ms: i64, extensions: &[CString]) -> bool {
         let client = locked(&self.0);
         let Some(client) = &*client else { return true };
         let mut extensions: Vec<*const c_char> = extensions.iter().map(|text| text.as_ptr()).collect();
-        // They may quote the token, and are not passed on.
+        // The error message may quote the token, so it is discarded.
         let mut words = [0 as c_char; 256];
-        // SAFETY: the client is not dropped while the lock is held; the texts end with a zero and are copied; both lengths are given.
+        // SAFETY: the client is not dropped while the lock is held. The strings are null-terminated and are
+        // copied, and both lengths are passed.
         let code = unsafe {
             native::rd_kafka_oauthbearer_set_token(
                 client.0,
                 token.as_ptr(),
                 expires_ms,
-                // For librdkafka's log alone: the broker takes the principal from the token.
+                // Only librdkafka's log uses this principal. The broker takes the real one from the token.
                 c"oncesink".as_ptr(),
                 extensions.as_mut_ptr(),
                 extensions.len(),

@@ -1,5 +1,5 @@
-//! A producer's calls as librdkafka has them. The safe binding adds 100 ms to each flush and commit, takes names of headers as UTF-8 only, and sends offsets
-//! with no other membership than that of the moment.
+//! Direct calls to librdkafka's producer. The safe binding adds 100 ms to each flush and commit, accepts only
+//! UTF-8 header names, and can send offsets only with the consumer's current membership.
 //!
 //! Delivery reports must be served by another thread while these calls block.
 
@@ -16,7 +16,7 @@ use super::record::text;
 use crate::kafka::ErrorCode;
 use crate::kafka::producer::{Member, Outgoing, Trouble};
 
-/// Queues a copy of a record; `number` comes back with its delivery report.
+/// Queues a copy of a record. `number` is returned in its delivery report.
 pub(in crate::kafka) fn produce<C: ClientContext>(
     client: &Client<C>,
     record: &Outgoing<'_>,
@@ -25,8 +25,9 @@ pub(in crate::kafka) fn produce<C: ClientContext>(
     use native::rd_kafka_vtype_t::*;
     let topic = CString::new(record.topic).map_err(|_| ErrorCode::InvalidTopic)?;
     let ((key, key_size), (value, value_size)) = (raw(record.key), raw(record.value));
-    // SAFETY: the client is valid; all bytes are copied by the calls; each tag is followed by the types that rdkafka.h gives for it. The headers belong to the
-    // record once it is taken, and are destroyed here otherwise.
+    // SAFETY: the client is valid, and the calls copy all bytes. Each tag is followed by the types that
+    // rdkafka.h specifies for it. The record owns the headers once it is accepted. Otherwise they are
+    // destroyed here.
     unsafe {
         let headers = native::rd_kafka_headers_new(record.headers.len());
         for (name, value) in record.headers {
@@ -60,7 +61,7 @@ pub(in crate::kafka) fn produce<C: ClientContext>(
     }
 }
 
-/// Waits until every record has had its report.
+/// Waits until every record has a delivery report.
 pub(in crate::kafka) fn flush<C: ClientContext>(
     client: &Client<C>,
     timeout: Duration,
@@ -73,7 +74,7 @@ pub(in crate::kafka) fn commit<C: ClientContext>(
     client: &Client<C>,
     timeout: Duration,
 ) -> Result<(), Trouble> {
-    // SAFETY: the client is valid, and the error is ours.
+    // SAFETY: the client is valid, and we own the returned error.
     unsafe { of_error(native::rd_kafka_commit_transaction(client.native_ptr(), milliseconds(timeout))) }
 }
 
@@ -86,7 +87,8 @@ pub(in crate::kafka) fn send_offsets<C: ClientContext>(
     let name = |text: &str| CString::new(text).map_err(|_| Trouble::from(ErrorCode::InvalidArgument));
     let (group, id) = (name(&member.group)?, name(&member.id)?);
     let instance = member.instance.as_deref().map(name).transpose()?;
-    // SAFETY: client and list are valid; the names outlive the call that copies them; the metadata and the error are ours, and destroyed once.
+    // SAFETY: the client and list are valid, and the names outlive the call that copies them. We own the
+    // metadata and the error, and destroy each once.
     unsafe {
         let metadata = native::rd_kafka_consumer_group_metadata_new_with_genid(
             group.as_ptr(),
@@ -114,12 +116,13 @@ fn of_code(code: RDKafkaRespErr) -> Result<(), ErrorCode> {
 }
 
 /// # Safety
-/// `error` is null, or valid and the caller's to destroy.
+///
+/// `error` must be null, or a valid error that the caller owns. This function destroys it.
 unsafe fn of_error(error: *mut native::rd_kafka_error_t) -> Result<(), Trouble> {
     if error.is_null() {
         return Ok(());
     }
-    // SAFETY: as this function demands; the words are copied first.
+    // SAFETY: the caller guarantees that the error is valid. Its message is copied before it is destroyed.
     unsafe {
         let code = native::rd_kafka_error_code(error).into();
         let reason = text(native::rd_kafka_error_string(error));

@@ -1,6 +1,6 @@
-//! One request to whoever hands out tokens or credentials.
+//! Sends one HTTP request to a service that issues tokens or credentials.
 //!
-//! Must not: follow a redirect, which would take a secret elsewhere, or put a query into words.
+//! It must not follow a redirect, which would send a secret elsewhere, or quote a query string in a message.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use super::token::{self, NoToken};
 pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
 const BODY_MAX: u64 = 1 << 20;
 
-/// All but what RFC 3986 calls unreserved; Amazon's signatures need exactly this.
+/// Every character except those that RFC 3986 calls unreserved. AWS signatures need exactly this set.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 #[derive(Default)]
@@ -25,12 +25,13 @@ pub(super) struct Call<'c> {
     pub(super) url: &'c str,
     pub(super) header: Option<(&'c str, &'c str)>,
     pub(super) form: &'c [(&'c str, &'c str)],
-    /// A file of authorities in place of the system's.
+    /// A file of CA certificates that replaces those of the system.
     pub(super) ca: Option<&'c str>,
 }
 
 impl Call<'_> {
-    /// The body of a good answer. Of a bad one, `quote` picks what may be shown.
+    /// Sends the request, and returns the body of a successful response. For an error response, `quote`
+    /// selects the part of the body that may be shown.
     pub(super) fn send(&self, quote: impl FnOnce(&str) -> Option<String>) -> Result<String, NoToken> {
         let place = place(self.url);
         let uri = parse(self.url)
@@ -72,24 +73,25 @@ impl Call<'_> {
     }
 }
 
-/// A URL of HTTP without a user.
+/// Parses an HTTP or HTTPS URL, and rejects one that contains a user name.
 pub(super) fn parse(url: &str) -> Option<Uri> {
     let uri: Uri = url.parse().ok()?;
     (matches!(uri.scheme_str()?, "http" | "https") && !uri.authority()?.as_str().contains('@')).then_some(uri)
 }
 
-/// What may be shown of a URL.
+/// Returns a URL without its query string, so that it is safe to show.
 pub(super) fn place(url: &str) -> &str {
     url.split_once('?').map_or(url, |(place, _)| place)
 }
 
-/// As a form or a query.
+/// Encodes pairs as a form body or a query string.
 pub(super) fn encoded(pairs: &[(&str, &str)]) -> String {
     let pairs = pairs.iter().map(|(name, value)| format!("{name}={}", utf8_percent_encode(value, ESCAPED)));
     Vec::from_iter(pairs).join("&")
 }
 
-/// A proxy could read plain HTTP, and would ask the metadata of its own machine.
+/// Returns the proxy from the environment, but only for HTTPS to a remote host. A proxy could read plain
+/// HTTP, and would query the metadata service of its own machine.
 pub(crate) fn proxy_for(uri: &Uri) -> Option<Proxy> {
     Proxy::try_from_env().filter(|_| uri.scheme_str() == Some("https") && !is_local(uri))
 }
@@ -100,7 +102,7 @@ fn is_local(uri: &Uri) -> bool {
 }
 
 fn authorities(file: Option<&str>) -> Result<RootCerts, NoToken> {
-    // "probe" is librdkafka's word for those of the system.
+    // "probe" is librdkafka's value for the system's CA certificates.
     let Some(file) = file.filter(|file| *file != "probe") else { return Ok(RootCerts::PlatformVerifier) };
     let pem = token::read(CA, file).map_err(|lack| NoToken::refused(lack.why))?;
     let found =

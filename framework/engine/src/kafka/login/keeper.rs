@@ -1,6 +1,7 @@
-//! One thread for each login: it gets a token, gives it to all clients of that login, and gets the next one in time.
+//! Runs one thread per login configuration. It fetches a token, passes it to all clients with that login, and
+//! renews it before it expires.
 //!
-//! Invariants: a token stays in use until there is another; the thread ends with the last client.
+//! Invariants: a token stays in use until it is replaced. The thread ends when its last client is dropped.
 
 use std::sync::mpsc::{self, Receiver, SyncSender};
 use std::sync::{Arc, Condvar, Mutex, Weak};
@@ -14,9 +15,9 @@ use crate::kafka::ffi::Inlet;
 use crate::kafka::monitor::locked;
 use crate::kafka::secrets;
 
-/// An issuer is never asked more often, whoever calls for it.
+/// The minimum time between two requests to an issuer, even if a renewal is requested.
 const PAUSE_MIN: Duration = Duration::from_millis(500);
-/// Issuers lock out a client that keeps coming with a wrong secret.
+/// The pause after a rejection. Issuers lock out a client that keeps sending a wrong secret.
 const AFTER_REFUSAL: Duration = Duration::from_secs(20);
 
 static KEEPERS: Mutex<Vec<Weak<Keeper>>> = Mutex::new(Vec::new());
@@ -32,13 +33,13 @@ pub(super) struct Keeper {
 struct State {
     inlets: Vec<Inlet>,
     token: Option<Token>,
-    /// Of the last attempt.
+    /// The error of the last attempt, if it failed.
     failure: Option<NoToken>,
-    /// In a row.
+    /// The number of consecutive failures.
     failures: u32,
 }
 
-/// New tokens now, whatever is left of the old ones.
+/// Renews all tokens now, even those that are still valid.
 pub(in crate::kafka) fn renew_all() {
     for keeper in locked(&KEEPERS).iter().filter_map(Weak::upgrade) {
         let _ = keeper.wake.try_send(());
@@ -87,7 +88,7 @@ impl Keeper {
         }
     }
 
-    /// One attempt; gives the time until the next.
+    /// Tries once to renew the token, and returns the time until the next attempt.
     fn renew(&self) -> Duration {
         let pause = match self.login.token() {
             Ok(token) => self.got(token),
@@ -103,7 +104,7 @@ impl Keeper {
         if state.failure.take().is_some() && state.token.is_some() {
             tracing::info!("tokens for Kafka are available again");
         }
-        // The other half is how long the issuer may be away without harm.
+        // Renew at half of the lifetime, so that the issuer can be unavailable for the other half.
         let pause = (token.left() / 2).min(self.login.pause_max());
         (state.token, state.failures) = (Some(token), 0);
         pause
@@ -111,7 +112,7 @@ impl Keeper {
 
     fn failed(&self, failure: NoToken) -> Duration {
         let mut state = locked(&self.state);
-        // That there is none at all is told by whoever needs one.
+        // If there has never been a token, the code that needs one reports the failure.
         if let (Some(token), None) = (&state.token, &state.failure) {
             let (why, left) = (&failure.why, token.left().as_secs());
             tracing::warn!(

@@ -1,6 +1,8 @@
-//! Which login the keys of `[kafka]` ask for. They have librdkafka's names where it has any.
+//! Determines the token login from the options in `[kafka]`. The options use librdkafka's names where those
+//! exist.
 //!
-//! Invariant: a key that is given has an effect, or is refused. Must not: read a file or contact anybody.
+//! Invariant: an option that is set either has an effect or is rejected. This module must not read files or
+//! use the network.
 
 use std::ffi::CString;
 use std::time::Duration;
@@ -23,7 +25,7 @@ const REGION: &str = "sasl.oauthbearer.aws.region";
 const EXTENSIONS: &str = "sasl.oauthbearer.extensions";
 const PROTOCOL: &str = "security.protocol";
 
-/// The keys that never reach librdkafka.
+/// The options that are handled here and are never passed to librdkafka.
 pub(crate) const KEYS: [&str; 11] =
     [METHOD, URL, CLIENT, SECRET, ASSERTION, SCOPE, TOKEN_FILE, ROLE, CA, REGION, EXTENSIONS];
 
@@ -33,13 +35,13 @@ const METHODS: &str = "oidc, file or aws-msk-iam";
 const KERBEROS: &str = "Kerberos (GSSAPI) needs Cyrus SASL (libsasl2), which this build lacks; set sasl.mechanism to PLAIN, \
      SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER";
 
-/// Gives the value of a key.
+/// A function that returns the value of an option.
 type Keys<'k> = dyn Fn(&str) -> Option<&'k str> + 'k;
 
 #[derive(Debug, thiserror::Error)]
 #[error("{key:?}: {what}")]
 pub(crate) struct Mistake {
-    /// One that was given.
+    /// The option to blame, which is always one that the user has set.
     pub(crate) key: &'static str,
     what: String,
 }
@@ -51,7 +53,7 @@ fn mistake(key: &'static str, what: impl Into<String>) -> Mistake {
 #[derive(PartialEq)]
 pub(crate) struct Login {
     source: Source,
-    /// Names and values in turn.
+    /// The SASL extensions, alternating between names and values.
     pub(super) extensions: Vec<CString>,
 }
 
@@ -63,7 +65,7 @@ enum Source {
 }
 
 impl Login {
-    /// None for one that needs no token of ours.
+    /// Reads the login from the options. Returns `None` if we do not have to supply tokens.
     pub(crate) fn read(get: &Keys<'_>) -> Result<Option<Self>, Mistake> {
         let Some(method) = method(get)? else {
             return only(get, &[], "without sasl.mechanism = \"OAUTHBEARER\"").map(|()| None);
@@ -85,7 +87,7 @@ impl Login {
         Ok(Some(Self { source, extensions }))
     }
 
-    /// Blocks.
+    /// Fetches a token. This call blocks.
     pub(super) fn token(&self) -> Result<Token, NoToken> {
         match &self.source {
             Source::Issuer(issuer) => issuer.token(),
@@ -94,7 +96,8 @@ impl Login {
         }
     }
 
-    /// A file is cheap to read, and nobody tells when it has changed.
+    /// Returns the longest time between renewals. It is short for a file, which is cheap to read and can
+    /// change without notice.
     pub(super) fn pause_max(&self) -> Duration {
         Duration::from_secs(if matches!(self.source, Source::File(_)) { 10 } else { 12 * 3600 })
     }
@@ -112,7 +115,7 @@ fn method<'k>(get: &Keys<'k>) -> Result<Option<&'k str>, Mistake> {
         Some("AWS_MSK_IAM") => Err(mistake(key, format!("write OAUTHBEARER, and {METHOD} = {MSK:?}"))),
         Some("OAUTHBEARER") => match get(METHOD) {
             _ if get(key) != Some("OAUTHBEARER") => Err(mistake(key, "write exactly OAUTHBEARER")),
-            // For development librdkafka makes unsigned ones itself.
+            // In this development mode librdkafka creates unsigned tokens itself.
             None if get("enable.sasl.oauthbearer.unsecure.jwt") == Some("true") => Ok(None),
             None => Err(mistake(key, format!("OAUTHBEARER needs a token source; set {METHOD} to {METHODS}"))),
             Some(_) if !with_sasl => {
@@ -168,7 +171,7 @@ fn msk(get: &Keys<'_>) -> Result<Source, Mistake> {
     Ok(Source::Msk(Msk { region: region.to_owned(), role, ca }))
 }
 
-/// None where RFC 7628 does not allow them.
+/// Parses SASL extensions. Returns `None` if RFC 7628 does not allow them.
 fn extensions(text: &str) -> Option<Vec<CString>> {
     let mut all = Vec::new();
     for pair in text.split(',') {

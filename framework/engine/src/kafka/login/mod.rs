@@ -1,6 +1,8 @@
-//! Logins by token. librdkafka is built without curl, so tokens are got here.
+//! Token-based authentication with Kafka. librdkafka is built without curl, so this module fetches the
+//! tokens.
 //!
-//! Invariant: every client of the user's brokers is made by [`create`]. Must not: put a token or a secret into words.
+//! Invariant: [`create`] creates every client for the user's brokers. No message may contain a token or a
+//! secret.
 
 mod aws;
 pub(super) mod http;
@@ -22,7 +24,7 @@ pub(crate) use self::method::{KEYS, Login, METHOD, MSK};
 pub(super) use self::token::NoToken;
 use super::ffi::{Owner, WithInlet};
 
-/// A client that is given tokens for as long as it lives, if its login needs any.
+/// A client that is supplied with tokens for as long as it lives, if its login needs them.
 pub(super) struct LoggedIn<T> {
     client: WithInlet<T>,
     pub(super) tokens: Tokens,
@@ -36,7 +38,7 @@ impl<T> Deref for LoggedIn<T> {
     }
 }
 
-/// Does not wait for a token: librdkafka connects once it has one.
+/// Creates a client. It does not wait for a token, and librdkafka connects once it has one.
 pub(super) fn create<C: ClientContext, T: FromClientConfigAndContext<C> + Owner>(
     config: &ClientConfig,
     context: C,
@@ -52,7 +54,7 @@ pub(super) fn create<C: ClientContext, T: FromClientConfigAndContext<C> + Owner>
     Ok(LoggedIn { client, tokens: Tokens(keeper) })
 }
 
-/// Without the keys that are read here.
+/// Returns a copy of the configuration without the options that this module handles.
 pub(super) fn for_librdkafka(config: &ClientConfig) -> ClientConfig {
     let mut config = config.clone();
     for key in KEYS {
@@ -61,17 +63,17 @@ pub(super) fn for_librdkafka(config: &ClientConfig) -> ClientConfig {
     config
 }
 
-/// Tells why a client cannot log in. Without a token librdkafka only waits, and says nothing.
+/// Reports why a client has no token. Without a token librdkafka waits silently.
 #[derive(Clone)]
 pub(super) struct Tokens(Option<Arc<Keeper>>);
 
 impl Tokens {
-    /// Why there is no valid token now.
+    /// Returns why there is currently no valid token, if that is the case.
     pub(super) fn lack(&self) -> Option<NoToken> {
         self.0.as_ref()?.lack()
     }
 
-    /// The same once the first one was asked for; blocks until then.
+    /// Like [`Self::lack`], but first blocks until the initial request for a token has ended.
     pub(super) fn lack_when_tried(&self) -> Option<NoToken> {
         self.0.as_ref()?.wait_until_tried();
         self.lack()

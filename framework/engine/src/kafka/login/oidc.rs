@@ -1,4 +1,4 @@
-//! A token from an issuer, by the grant of client credentials (RFC 6749, section 4.4).
+//! Fetches a token from an OAuth issuer with the client credentials grant (RFC 6749, section 4.4).
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -9,7 +9,7 @@ use super::http::{self, Call};
 use super::method::{ASSERTION, CLIENT, SCOPE, SECRET, URL};
 use super::token::{self, NoToken, Token};
 
-/// Of an issuer's own words.
+/// The maximum number of characters that are quoted from an issuer's error message.
 const QUOTED_MAX: usize = 300;
 
 #[derive(PartialEq)]
@@ -21,11 +21,11 @@ pub(super) struct Issuer {
     pub(super) ca: Option<String>,
 }
 
-/// How the client shows who it is.
+/// How the client authenticates with the issuer.
 #[derive(PartialEq)]
 pub(super) enum Proof {
     Secret(String),
-    /// A JWT that the platform keeps fresh (RFC 7523, section 2.2).
+    /// The path of a JWT that the platform keeps up to date (RFC 7523, section 2.2).
     AssertionFile(String),
 }
 
@@ -36,7 +36,8 @@ impl Issuer {
         let without =
             |field| NoToken::refused(format!("the response from {place} lacks {field}")).look_at(URL);
         let text = answer["access_token"].as_str().ok_or_else(|| without("access_token"))?;
-        // Some write it as a string. It comes first, since it holds also where the clocks differ.
+        // Some issuers send `expires_in` as a string. It is preferred to the token's own expiry time, because
+        // it is correct even if the clocks differ.
         let seconds = answer["expires_in"].as_u64().or_else(|| answer["expires_in"].as_str()?.parse().ok());
         let expires = seconds.map(token::in_seconds).or_else(|| token::expiry(text));
         Token::new(text, expires.ok_or_else(|| without("expires_in"))?, place)
@@ -45,7 +46,8 @@ impl Issuer {
     fn ask(&self) -> Result<String, NoToken> {
         match &self.proof {
             Proof::Secret(secret) => {
-                // Not escaped first, as in librdkafka: what works there works here.
+                // The credentials are not percent-encoded first, so that whatever works with librdkafka works
+                // here.
                 let basic = BASE64_STANDARD.encode(format!("{}:{secret}", self.client));
                 self.post(Some(("Authorization", &format!("Basic {basic}"))), &[], &[&basic, secret], SECRET)
             }
@@ -61,7 +63,7 @@ impl Issuer {
         }
     }
 
-    /// `key` is where the proof comes from.
+    /// Posts the token request. `key` names the option that supplied the client's credentials.
     fn post(
         &self,
         header: Option<(&str, &str)>,
@@ -75,7 +77,7 @@ impl Issuer {
         let mut keys = URL.to_owned();
         let answer = call.send(|body| {
             let words = complaint(body, secrets)?;
-            // It speaks as an issuer, so the address is right.
+            // The response is an OAuth error, so the URL is right.
             keys = format!("{CLIENT}, {key} and {SCOPE}");
             Some(words)
         });
@@ -83,7 +85,7 @@ impl Issuer {
     }
 }
 
-/// An issuer may repeat what it was sent.
+/// Extracts an issuer's error message. Secrets are masked, because an issuer may echo the request.
 fn complaint(body: &str, secrets: &[&str]) -> Option<String> {
     let answer: Value = serde_json::from_str(body).ok()?;
     let words =

@@ -1,4 +1,4 @@
-//! A token, how long it lasts, and why there is none.
+//! A token with its expiry time, and the error for when none can be obtained.
 
 use std::ffi::CString;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use super::method::TOKEN_FILE;
 #[error("no token: {why}")]
 pub(in crate::kafka) struct NoToken {
     pub(super) why: String,
-    /// Waiting will hardly mend it.
+    /// Whether the request was rejected, so that a retry is unlikely to help.
     pub(in crate::kafka) is_refusal: bool,
 }
 
@@ -38,7 +38,7 @@ pub(super) struct Token {
 
 impl Token {
     pub(super) fn new(text: &str, expires: Timestamp, from: &str) -> Result<Self, NoToken> {
-        // The characters of RFC 6750.
+        // These are the characters that RFC 6750 allows in a token.
         let is_token =
             !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "-._~+/=".contains(c));
         let Some(text) = CString::new(text).ok().filter(|_| is_token) else {
@@ -56,7 +56,7 @@ impl Token {
 
     pub(super) fn of_file(path: &str) -> Result<Self, NoToken> {
         let text = read(TOKEN_FILE, path)?;
-        // Only the broker knows when an opaque one ends.
+        // Only the broker knows when an opaque token expires.
         Self::new(&text, expiry(&text).unwrap_or_else(|| in_seconds(3600)), &format!("{TOKEN_FILE} = {path}"))
     }
 
@@ -69,14 +69,15 @@ pub(super) fn in_seconds(seconds: u64) -> Timestamp {
     Timestamp::now().checked_add(Duration::from_secs(seconds)).unwrap_or(Timestamp::MAX)
 }
 
-/// The end of a JWT. Whether it is genuine is the broker's business.
+/// Returns the expiry time of a JWT. Its signature is not checked, because the broker does that.
 pub(super) fn expiry(token: &str) -> Option<Timestamp> {
     let claims = BASE64_URL_SAFE_NO_PAD.decode(token.split('.').nth(1)?.trim_end_matches('=')).ok()?;
     let claims: serde_json::Value = serde_json::from_slice(&claims).ok()?;
     Timestamp::from_second(claims["exp"].as_f64()? as i64).ok()
 }
 
-/// A file that another program writes, perhaps only after our start. `key` is what names it.
+/// Reads a file that another program writes, possibly only after we have started. `key` is the option or
+/// variable that names the file.
 pub(super) fn read(key: &str, path: &str) -> Result<String, NoToken> {
     let flaw = |flaw: &str| format!("{key} = {path}: {flaw}");
     let bytes =

@@ -1,4 +1,4 @@
-//! The table of inputs by state, and properties over random sequences of inputs.
+//! Tests of each input in each state, and of properties over random sequences of inputs.
 
 use std::collections::BTreeSet;
 
@@ -58,7 +58,7 @@ fn a_subscription_changes_at_once_unless_the_group_is_changing() {
     let now = Instant::now();
     let [one, two] = ["one", "two"].map(|topic| Action::Subscribe(vec![topic.to_owned()]));
     assert_eq!(subscribe(&mut Membership::new(PATIENCE), "one", now), [one]);
-    // The last of several, when the revoke was answered.
+    // Only the last of several subscriptions is applied, once the revocation has been answered.
     let mut waiting = waiting(now);
     assert_eq!(subscribe(&mut waiting, "one", now), []);
     assert_eq!(subscribe(&mut waiting, "two", now), []);
@@ -171,7 +171,8 @@ fn moves() -> impl Strategy<Value = Vec<Move>> {
     proptest::collection::vec(one, 0..40)
 }
 
-/// The group as it behaves: nothing new while a revoke waits, only what is held is revoked.
+/// A simulated group. It sends nothing new while a revocation is pending, and revokes only assigned
+/// partitions.
 #[derive(Default)]
 struct Group {
     held: BTreeSet<i32>,

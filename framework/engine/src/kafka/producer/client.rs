@@ -1,4 +1,4 @@
-//! librdkafka's producer: its settings, its delivery reports, and the thread on which its calls block.
+//! Wraps librdkafka's producer with its settings, its delivery reports, and a thread for its blocking calls.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
@@ -17,15 +17,16 @@ use crate::kafka::{CLIENT_ID, ErrorCode, FORCED_PROPERTIES};
 use crate::position::after;
 use crate::record::TopicPartition;
 
-/// What `[kafka]` may replace.
+/// The producer settings that `[kafka]` may override.
 const DEFAULTS: [(&str, &str); 7] = [
     ("client.id", CLIENT_ID),
-    // librdkafka's own puts a key elsewhere than Java's does, and what both write of it would have no order.
+    // librdkafka's default partitioner differs from Java's, so records of one key from both would lose their
+    // order.
     ("partitioner", "murmur2_random"),
-    // The topic says what is too large. This is just below what brokers take as a request.
+    // Let the topic decide what is too large. This is just below the brokers' limit for a request.
     ("message.max.bytes", "100000000"),
     ("batch.size", "262144"),
-    // Each transaction ends with a flush, which does not linger.
+    // Each transaction ends with a flush, which does not wait for this time.
     ("linger.ms", "100"),
     ("reconnect.backoff.max.ms", "1000"),
     ("topic.metadata.propagation.max.ms", "3000"),
@@ -36,7 +37,7 @@ const FORCED: [(&str, &str); 6] = [
     ("allow.auto.create.topics", "false"),
     ("delivery.report.only.error", "false"),
     ("retry.backoff.max.ms", "1000"),
-    // Callers bound their transactions; a full queue would refuse the rest of one.
+    // Callers limit the size of their transactions. A full queue would reject the rest of one.
     ("queue.buffering.max.messages", "0"),
     ("queue.buffering.max.kbytes", "2147483647"),
 ];
@@ -44,7 +45,7 @@ const FORCED: [(&str, &str); 6] = [
 fn config(properties: &BTreeMap<String, String>, id: &str) -> ClientConfig {
     let mut config = ClientConfig::new();
     let given = properties.iter().map(|(key, value)| (key.as_str(), value.as_str()));
-    // librdkafka derives the two timeouts from the transaction's, and refuses longer ones.
+    // librdkafka derives these two timeouts from the transaction timeout, and rejects longer ones.
     let given = given.filter(|(key, _)| {
         !FORCED_PROPERTIES.contains(key) && !["socket.timeout.ms", "message.timeout.ms"].contains(key)
     });
@@ -58,11 +59,11 @@ fn config(properties: &BTreeMap<String, String>, id: &str) -> ClientConfig {
     config
 }
 
-/// What became of the records of the open transaction.
+/// The delivery reports for the records of the open transaction.
 #[derive(Debug, Default)]
 pub(super) struct Reports {
     pub(super) delivered: usize,
-    /// The offset behind each run of records of one partition.
+    /// The end offset of each run of consecutive records for one partition.
     pub(super) ends: Vec<(TopicPartition, i64)>,
     /// The first offset of each of these runs.
     pub(super) starts: Vec<i64>,
@@ -72,7 +73,8 @@ pub(super) struct Reports {
 }
 
 impl Reports {
-    /// One refusal takes many records with it, which only say that they were purged.
+    /// Records a failure, and keeps that of the earliest rejected record. One rejection fails many other
+    /// records, which only report that they were purged.
     pub(super) fn failed(&mut self, trouble: Trouble) {
         let rank = |trouble: &Trouble| trouble.record.unwrap_or(usize::MAX);
         if self.trouble.as_ref().is_none_or(|known| rank(&trouble) < rank(known)) {
@@ -90,7 +92,7 @@ impl Context {
     }
 }
 
-/// What matters of both comes back from the call that fails.
+/// Logs only at debug level, because the failing call returns the relevant error.
 impl ClientContext for Context {
     fn log(&self, _: RDKafkaLogLevel, facility: &str, message: &str) {
         tracing::debug!(target: "librdkafka", facility, "{message}");
@@ -139,7 +141,8 @@ impl ProducerContext for Context {
 pub(super) type Native = LoggedIn<ThreadedProducer<Context>>;
 type Call = Box<dyn FnOnce(&Native) + Send>;
 
-/// Gives up at a refusal: records behind a refused one may get no report before they time out.
+/// Waits for all delivery reports, or until a record is rejected. The records after a rejected one may get no
+/// report before they time out.
 pub(super) fn flush(native: &Native) -> Result<(), Trouble> {
     let began = Instant::now();
     let is_doomed = || native.context().reports().trouble.as_ref().is_some_and(Trouble::is_refusal);
@@ -151,9 +154,10 @@ pub(super) fn flush(native: &Native) -> Result<(), Trouble> {
     }
 }
 
-/// Dropping it never blocks: its thread holds the last reference.
+/// A native producer and the thread that runs its blocking calls. Dropping it never blocks, because that
+/// thread holds the last reference.
 pub(super) struct Client {
-    // In this order, so that the thread ends behind our reference.
+    // The fields must drop in this order, so that the thread ends after our reference is gone.
     pub(super) native: Arc<Native>,
     calls: mpsc::Sender<Call>,
 }
@@ -183,13 +187,14 @@ impl Client {
         answered.await.unwrap_or_else(|_| Err(ErrorCode::Fail.into())).map_err(|trouble| self.cause(trouble))
     }
 
-    /// Once something has ended the producer or its transaction, calls and records say no more than that it has.
+    /// Replaces an error with its root cause. Once the producer or its transaction has failed, later calls
+    /// and records only report that it has.
     pub(super) fn cause(&self, trouble: Trouble) -> Trouble {
         if let Some((code, reason)) = self.native.client().fatal_error() {
             return Trouble { code, reason, record: None };
         }
         match trouble.code {
-            // Within a transaction this call always fails, and with what has doomed it.
+            // Within a transaction this call always fails, and returns the error that failed the transaction.
             ErrorCode::PurgeQueue | ErrorCode::State => {
                 self.native.begin_transaction().err().map_or(trouble, Trouble::from)
             }

@@ -1,4 +1,4 @@
-//! What a producer is given, and what it answers.
+//! The inputs, results and errors of the transactional producer.
 
 use rdkafka::error::KafkaError;
 
@@ -7,33 +7,33 @@ use crate::kafka::ErrorCode;
 /// A header's name and value.
 pub type Header<'r> = (&'r [u8], Option<&'r [u8]>);
 
-/// A record on its way to a topic.
+/// A record to send to a topic.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Outgoing<'r> {
-    /// It must exist.
+    /// The topic, which must exist.
     pub topic: &'r str,
-    /// None: by the key, as Java's producers choose it.
+    /// The partition. With `None` it is chosen from the key, as the Java producer does.
     pub partition: Option<i32>,
-    /// Its key.
+    /// The record's key.
     pub key: Option<&'r [u8]>,
-    /// None makes a tombstone.
+    /// The record's value, or `None` for a tombstone.
     pub value: Option<&'r [u8]>,
-    /// Its headers, in order.
+    /// The record's headers, in order.
     pub headers: &'r [Header<'r>],
-    /// Milliseconds since the epoch; none: now.
+    /// The timestamp in milliseconds since the Unix epoch, or `None` for the current time.
     pub timestamp: Option<i64>,
 }
 
-/// Who sends offsets, as his group knows him.
+/// The identity of the consumer group member on whose behalf offsets are committed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Member {
-    /// The group.
+    /// The name of the consumer group.
     pub group: String,
     /// The group's generation, or the member's epoch.
     pub generation: i32,
-    /// The id that the group gave him.
+    /// The member id that the group assigned.
     pub id: String,
-    /// `group.instance.id`.
+    /// The member's `group.instance.id`, if it has one.
     pub instance: Option<String>,
 }
 
@@ -42,44 +42,46 @@ pub struct Member {
 pub struct GroupOffset {
     /// The partition.
     pub place: crate::TopicPartition,
-    /// Next to read.
+    /// The next offset to read.
     pub offset: i64,
-    /// Kept beside it; at most 4,095 characters.
+    /// The metadata that is stored with the offset, at most 4,095 characters.
     pub metadata: String,
 }
 
-/// What became of a transaction.
+/// The outcome of committing a Kafka transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// All of it is in the log, and readable a moment later.
+    /// All its records are in the log, and become readable a moment later.
     Committed,
-    /// No commit was asked for: nothing of it will ever be readable.
+    /// No commit was requested, so none of its records will ever be readable.
     Aborted(Trouble),
-    /// Only the log tells, once a new producer of the same id is open. Also where the answer is [that it was fenced](Trouble::is_fenced): that may be the
-    /// answer to the second copy of a commit whose first one got through.
+    /// The outcome is unknown. Only the log can show it, after a new producer with the same id has been
+    /// opened. This includes an error that says the producer [was fenced](Trouble::is_fenced), which may
+    /// answer the second copy of a commit whose first copy succeeded.
     InDoubt(Trouble),
 }
 
-/// Why a call failed.
+/// The error of a producer call.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}")]
 pub struct Trouble {
-    /// librdkafka's code.
+    /// librdkafka's error code.
     pub code: ErrorCode,
-    /// For people.
+    /// A readable explanation.
     pub reason: String,
-    /// The first record of the transaction, counted from 0, that was refused for what it is or where it goes. Brokers refuse those together that travel
-    /// together: the one at fault may be a later one.
+    /// The zero-based index in the transaction of the first record that was rejected because of its content
+    /// or its destination. Brokers reject a whole batch, so the record at fault may be a later one.
     pub record: Option<usize>,
 }
 
 impl Trouble {
-    /// Another producer has taken the transactional.id, or the transaction ran out of time: the brokers say both in the same way.
+    /// Returns whether another producer has taken the `transactional.id` or the transaction has timed out.
+    /// The brokers report both in the same way.
     pub fn is_fenced(&self) -> bool {
         matches!(self.code, ErrorCode::Fenced | ErrorCode::ProducerFenced | ErrorCode::InvalidProducerEpoch)
     }
 
-    /// Whether the same record would meet the same again.
+    /// Returns whether the record was rejected, so that sending it again would fail in the same way.
     pub fn is_refusal(&self) -> bool {
         use ErrorCode::*;
         matches!(
@@ -113,7 +115,7 @@ impl From<KafkaError> for Trouble {
         let code = error.rdkafka_error_code().unwrap_or(ErrorCode::InvalidArgument);
         let reason = match error {
             KafkaError::Transaction(error) => error.string(),
-            // Without the value, which may be a secret.
+            // Leave out the value, which may be a secret.
             KafkaError::ClientConfig(_, words, ..) => words,
             other => other.to_string(),
         };

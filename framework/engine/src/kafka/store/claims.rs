@@ -1,4 +1,5 @@
-//! Transactions without records: first offsets, claims, and notes beside an offset.
+//! Kafka transactions that write no records. They store first offsets, claims, and the state in an offset's
+//! metadata.
 
 use std::collections::HashMap;
 use std::slice;
@@ -15,7 +16,8 @@ use crate::store::{Claim, Fence, Identity, Starts, Wanted, claim_rules};
 use crate::{Class, CommitFailure, Failure, TopicPartition};
 
 impl Kafka {
-    /// The partitions that these topics have now. The offsets of a topic go when it is deleted.
+    /// Returns the current partitions of these topics. Kafka deletes a topic's offsets together with the
+    /// topic.
     pub(super) async fn places(&self, topics: &[Arc<str>]) -> Result<Vec<TopicPartition>, Failure> {
         let mut places = Vec::new();
         for facts in self.0.monitor.poll_topics(topics).await.map_err(from_kafka)? {
@@ -32,7 +34,8 @@ impl Kafka {
         Ok(places)
     }
 
-    /// A pattern counts as recorded: every match begins at its beginning, whenever it came.
+    /// Returns the recorded partition count of each topic. A pattern always counts as recorded, because every
+    /// matching topic is read from its beginning, whenever it was created.
     pub(super) async fn counts(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure> {
         let is_pattern = |topic: &str| topic.starts_with('^');
         let names: Vec<Arc<str>> = topics.iter().filter(|topic| !is_pattern(topic)).cloned().collect();
@@ -67,7 +70,8 @@ impl Kafka {
         self.write(Change { tenancy, old: Found::new(), new }).await
     }
 
-    /// One offset that is held makes all of them busy: the brokers' client does not say which.
+    /// Claims partitions. If a transaction holds any of their offsets, all are reported as busy, because
+    /// librdkafka does not say which one it is.
     pub(super) async fn claim_all(
         &self,
         identity: &Identity,
@@ -108,7 +112,8 @@ impl Kafka {
         Ok(claims)
     }
 
-    /// Each is read once more behind its count: another process may have recorded both since.
+    /// Returns the result of the claim for each partition that has no offset. Each offset is read again after
+    /// its topic's partition count, because another process may have stored both in the meantime.
     async fn absent(
         &self,
         wanted: &[Wanted],
@@ -124,9 +129,10 @@ impl Kafka {
         Ok(absent)
     }
 
-    /// Ends the transactions of the process that wrote this offset last. Should another one hold it, that runs out of time.
+    /// Ends the transactions of the process that last wrote this offset. If another process holds the offset,
+    /// its transaction will time out.
     pub(super) async fn end_holder(&self, place: &TopicPartition) -> Result<(), Failure> {
-        // Several claims wait for the same one, and would fence each other's attempts.
+        // Several claims wait for the same process, and their attempts would fence each other.
         let Ok(_turn) = self.0.noting.try_lock() else { return Ok(()) };
         let mut found = self.0.offsets.latest(slice::from_ref(place)).await?;
         match found.remove(place).and_then(|stored| stored.producers) {
@@ -135,7 +141,8 @@ impl Kafka {
         }
     }
 
-    /// Changes what is stored where it is mine, and stands `at` this offset; answers whether it did.
+    /// Changes a stored offset if it still has this fence and, if given, the offset `at`. Returns whether it
+    /// was changed.
     pub(super) async fn amend(
         &self,
         place: &TopicPartition,

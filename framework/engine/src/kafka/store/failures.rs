@@ -1,4 +1,4 @@
-//! From a producer's trouble to what is to be done about it.
+//! Converts producer errors into classified failures.
 
 use std::time::Duration;
 
@@ -24,7 +24,7 @@ pub(super) fn copy(failure: &Failure) -> Failure {
 }
 
 impl Producers {
-    /// Of the producer `id`, whose transaction has been open for `age`.
+    /// Classifies an error of the producer `id`, whose transaction has been open for `age`.
     pub(super) fn failure(&self, trouble: &Trouble, id: &str, age: Duration) -> Failure {
         use ErrorCode::*;
         let refused = |why: String| Failure { refused: true, ..Failure::new(Class::Transient, why) };
@@ -52,7 +52,7 @@ impl Producers {
                  transaction.max.timeout.ms to {0}",
                 TRANSACTION_TIMEOUT.as_millis()
             )),
-            // Opening the sink again names the topic.
+            // Opening the sink again produces an error that names the topic.
             _ if trouble.is_refusal() => {
                 Failure::new(Class::StaleCatalog, format!("an output topic: {trouble}"))
             }
@@ -69,7 +69,8 @@ impl Producers {
     }
 }
 
-/// Records that travel together are refused together, so the framework looks for the one.
+/// Returns a data error that names no record. Brokers reject a whole batch, so the framework searches for the
+/// record.
 fn bad(reason: Reason, message: &str) -> Failure {
     let data = Some(Box::new(DataError { reason, table: None, column: None }));
     Failure { data, session_alive: true, ..Failure::new(Class::BadRecord, message) }

@@ -1,7 +1,8 @@
-//! What people order of this store. For a process that soon ends: see `ffi::describe_group`.
+//! The operator commands of the Kafka store. They are meant for a short-lived process. See
+//! `ffi::describe_group` for the reason.
 //!
-//! Invariant: offsets are changed from outside only while the group has no member. That is asked before they are read, and the brokers ask it again when
-//! they are written.
+//! Invariant: these commands change offsets only while the group has no members. We check that before reading
+//! the offsets, and the brokers check it again when they are written.
 
 use std::slice;
 use std::sync::Arc;
@@ -19,13 +20,16 @@ use crate::store::operator_rules::{
 use crate::store::{Fence, Store};
 use crate::{Class, Failure, TopicPartition};
 
-/// A dead letter may be the only copy of its record.
+/// The settings of the dead-letter topic. It never expires records, because a dead letter may be the only
+/// copy.
 const LETTER_SETTINGS: [(&str, &str); 2] = [("retention.ms", "-1"), ("cleanup.policy", "delete")];
 
 /// # Errors
-/// The brokers fail; or a verb is refused, and has changed nothing.
+///
+/// These methods fail if the brokers fail, or if the command is refused. A refused command has changed
+/// nothing.
 impl Kafka {
-    /// What `check` says of the store.
+    /// Returns what `oncesink check` reports about the store.
     pub async fn preflight(&self) -> Result<Preflight, Failure> {
         let problems = match self.verify().await {
             Ok(_) => Vec::new(),
@@ -36,7 +40,7 @@ impl Kafka {
         Ok(Preflight { server_version, offsets, role: None, encryption: None, problems })
     }
 
-    /// Makes the topic of the dead letters where the sink keeps them; a line for what was done.
+    /// Creates the dead-letter topic if the sink needs one. Returns a line for each action taken.
     pub async fn migrate(&self) -> Result<Vec<String>, Failure> {
         let Some(topic) = &self.0.letters else { return Ok(Vec::new()) };
         if self.0.monitor.output(topic).await.map_err(from_kafka)? != Output::Missing {
@@ -52,7 +56,7 @@ impl Kafka {
         Ok(made.then(|| format!("created topic {topic}")).into_iter().collect())
     }
 
-    /// The same as a command, for whoever may create topics.
+    /// Returns a shell command that does the same as [`migrate`](Self::migrate), for an administrator to run.
     pub fn migration_text(&self) -> String {
         let Some(topic) = &self.0.letters else { return String::new() };
         let properties = (self.0.properties)().unwrap_or_default();
@@ -63,13 +67,13 @@ impl Kafka {
         )
     }
 
-    /// The offsets of the sink's topics.
+    /// Returns the stored offsets and states of the sink's partitions.
     pub async fn status(&self) -> Result<Vec<StatusRow>, Failure> {
         let matching = self.0.monitor.matching(&self.0.inputs).await.map_err(from_kafka)?;
         let mut topics = self.0.inputs.names().to_vec();
         topics.extend(matching.into_iter().map(|(name, _)| name));
         let found = self.0.offsets.latest(&self.places(&topics).await?).await?;
-        // Who has left the group cannot write that down any more.
+        // A process that has left the group can no longer record that it has ended.
         let has_ended = !self.has_members().await?;
         let row = |(place, stored): (TopicPartition, Stored)| StatusRow {
             group: self.0.group.to_string(),
@@ -91,21 +95,22 @@ impl Kafka {
         Ok(found.into_iter().map(row).collect())
     }
 
-    /// Leaves out the record before which a partition has stopped.
+    /// Skips the record at which a partition has stopped.
     pub async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError> {
         let found = self.unattended(&place.topic).await?;
         let moved = rules::skipped(place, expect, &self.standing(&found, place)?)?;
         self.carry_out(found, slice::from_ref(&moved), Some(reason)).await.map(|()| moved)
     }
 
-    /// Ends a stop or a pause.
+    /// Resumes a stopped or paused partition.
     pub async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, VerbError> {
         let found = self.unattended(&place.topic).await?;
         let moved = rules::resumed(place, &self.standing(&found, place)?)?;
         self.carry_out(found, slice::from_ref(&moved), reason).await.map(|()| moved)
     }
 
-    /// Moves offsets, and takes over the identity. A single partition may be the first of its topic: the others then stop until they are reset too.
+    /// Moves offsets, and adopts the current cluster id, topic id and target. If a single partition is the
+    /// first of its topic to get an offset, the others stop until they are reset too.
     pub async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, VerbError> {
         let name = &reset.topic.name;
         let mut found = self.unattended(name).await?;
@@ -135,7 +140,7 @@ impl Kafka {
         self.0.monitor.has_members(&self.0.group).await.map_err(from_kafka)
     }
 
-    /// The offsets of a topic, which nobody is about to move.
+    /// Returns the offsets of a topic. Fails if the group has members, which could move them.
     async fn unattended(&self, topic: &Arc<str>) -> Result<Found, VerbError> {
         self.0.offsets.prepare();
         let places = self.places(slice::from_ref(topic)).await?;

@@ -1,4 +1,4 @@
-//! The producers of a store, which are lent for one transaction at a time.
+//! The pool of a store's producers. Each is leased for one transaction at a time.
 //!
 //! Invariant: a transactional.id has one holder. The holder keeps it until the outcome of its transaction is
 //! known.
@@ -18,7 +18,7 @@ use crate::kafka::silence::Silence;
 use crate::kafka::{Monitor, MonitorError, PropertySource};
 use crate::{Class, Failure, TopicPartition};
 
-/// What every transactional.id of a sink in this group begins with.
+/// Returns the prefix of every `transactional.id` that a sink with this group uses.
 pub fn transactional_prefix(group: &str) -> String {
     format!("oncesink-{group}-")
 }
@@ -33,12 +33,12 @@ pub(super) struct Producers {
 
 #[derive(Default)]
 struct IdleProducers {
-    /// With their numbers and since when they rest, the longest first.
+    /// The open producers, each with its number and the time since which it is idle, longest idle first.
     open: VecDeque<(usize, Producer, Instant)>,
-    /// Numbers without a producer.
+    /// The numbers of the ids that are not leased and have no open producer.
     free: Vec<usize>,
     numbers: usize,
-    /// The history of each id that is not lent.
+    /// The history of each id that is not leased.
     histories: HashMap<usize, IdHistory>,
     /// When the producers of another process were last fenced.
     fenced: HashMap<String, Instant>,
@@ -54,15 +54,15 @@ struct IdHistory {
     retry: Vec<TopicPartition>,
 }
 
-/// The hold on one transactional.id.
+/// The exclusive use of one `transactional.id`. Dropping it returns the id to the pool.
 pub(super) struct Lease {
     from: Arc<Producers>,
     number: usize,
     /// When its transaction began.
     began: Option<Instant>,
-    /// When the one before it ended.
+    /// When the previous transaction of its producer ended.
     pub(super) rests_since: Option<Instant>,
-    /// The producer, once it has come back.
+    /// The producer, while no transaction is using it.
     back: Option<Producer>,
     history: IdHistory,
 }
@@ -79,7 +79,8 @@ impl Producers {
         }
     }
 
-    /// What another process needs to [end](Self::end) our transactions.
+    /// Returns this process's id and its number of transactional ids. Another process needs them to
+    /// [end](Self::end) our transactions.
     pub(super) fn signature(&self) -> (String, usize) {
         (self.process.clone(), locked(&self.idle).numbers)
     }
@@ -149,7 +150,7 @@ impl Lease {
         self.from.failure(trouble, &self.from.id(&self.from.process, self.number), age)
     }
 
-    /// Gives the id back, with its producer if that can be used again.
+    /// Returns the id to the pool, with its producer if that can be reused.
     pub(super) fn end(mut self, survivor: Option<Producer>) {
         self.back = survivor;
     }

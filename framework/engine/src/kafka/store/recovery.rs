@@ -22,7 +22,7 @@ use crate::{Failure, TopicPartition};
 /// The pause after the first failed attempt, and the longest pause.
 const RETRY: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(1)];
 
-/// How far a transaction has come.
+/// How far a Kafka transaction has progressed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Stage {
     Writing,

@@ -1,4 +1,4 @@
-//! `kind = "kafka"`: each record goes to another topic as it is.
+//! The sink for `kind = "kafka"`, which copies each record unchanged to another topic.
 
 use async_trait::async_trait;
 use serde::Deserialize;
@@ -7,7 +7,7 @@ use super::{Kafka, Tx};
 use crate::kafka::producer::Outgoing;
 use crate::{Batch, Preview, Record, Sink, SinkError, Written};
 
-/// The keys of [`TopicSink`].
+/// The options of [`TopicSink`].
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TopicConfig {
@@ -28,7 +28,7 @@ enum Partitioning {
 }
 
 impl TopicConfig {
-    /// Records go to this topic; `${topic}` in it stands for the one that they come from.
+    /// Creates a configuration that writes to this topic. `${topic}` in the name stands for the input topic.
     pub fn new(topic: impl Into<String>) -> Self {
         Self { topic: topic.into(), partition: Partitioning::Key }
     }
@@ -40,7 +40,7 @@ impl TopicConfig {
     }
 }
 
-/// Copies key, value, headers and timestamp.
+/// A sink that copies the key, value, headers and timestamp of each record to another topic.
 #[derive(Debug)]
 pub struct TopicSink(TopicConfig);
 

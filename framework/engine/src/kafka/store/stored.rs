@@ -1,4 +1,5 @@
-//! An offset of the group, and what stands beside it as JSON in its metadata: all that a row of `kafka_offsets` has.
+//! Reads and writes the consumer group's offsets. The metadata of each offset is JSON that holds the same
+//! information as a row of `kafka_offsets`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,22 +17,22 @@ use crate::store::claim_rules::Locked;
 use crate::store::{Fence, Row, TopicIdentity};
 use crate::{Class, Failure, TopicPartition};
 
-/// How long an offset is waited for that a transaction holds.
+/// How long to wait for an offset that an open transaction holds.
 pub(super) const HELD_MAX: Duration = Duration::from_secs(2);
 const ANSWER_MAX: Duration = Duration::from_secs(8);
-/// Characters of a reason. Brokers take 4,095 in all.
+/// The maximum number of characters in a state's reason. Brokers accept 4,095 for the whole metadata.
 const REASON_MAX: usize = 1_000;
 
 pub(super) type Found = BTreeMap<TopicPartition, Stored>;
 
-/// The names of the fields are stored.
+/// A committed offset and its metadata. The field names are stored in Kafka, so they must not change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Stored {
     #[serde(skip)]
     pub(super) offset: i64,
     epoch: i64,
     token: String,
-    /// So many partitions of its topic had an offset when this one got its first.
+    /// The number of partitions of the topic that had an offset when this one got its first.
     pub(super) partitions: i32,
     pub(super) cluster_id: Option<String>,
     pub(super) topic_id: Option<String>,
@@ -39,7 +40,7 @@ pub(super) struct Stored {
     pub(super) leader_epoch: Option<i32>,
     pub(super) record_timestamp: Option<i64>,
     pub(super) owner: Option<String>,
-    /// Who wrote it, as in his transactional ids, and how many of them he had.
+    /// The process that wrote the offset, as named in its transactional ids, and the number of those ids.
     pub(super) producers: Option<(String, usize)>,
     pub(super) state: Option<String>,
     pub(super) reason: Option<String>,
@@ -55,7 +56,8 @@ impl Stored {
         Self { offset, partitions, ..Self::default() }
     }
 
-    /// An offset that another program committed is taken over by its first claim.
+    /// Parses a committed offset. One that another program committed gets default metadata, so that the first
+    /// claim adopts it.
     fn read(GroupOffset { place, offset, metadata }: GroupOffset) -> (TopicPartition, Self) {
         let foreign = Self::new(offset, place.partition.saturating_add(1));
         (place, serde_json::from_str(&metadata).map_or(foreign, |ours| Self { offset, ..ours }))
@@ -99,12 +101,12 @@ fn now() -> i64 {
     jiff::Timestamp::now().as_millisecond()
 }
 
-/// The recorded partition count of a topic.
+/// Returns the recorded partition count of a topic.
 pub(super) fn count(found: &Found, topic: &str) -> Option<i32> {
     found.iter().filter(|(place, _)| &*place.topic == topic).map(|(_, stored)| stored.partitions).max()
 }
 
-/// The offsets of a group, from outside of it. Partitions without one are left out.
+/// Accesses a consumer group's offsets without joining it. Results omit partitions that have no offset.
 pub(super) struct Offsets {
     latest: Arc<GroupClient>,
     decided: Arc<GroupClient>,
@@ -127,18 +129,19 @@ impl Offsets {
         self.decided.prepare();
     }
 
-    /// What is committed, whatever is about to be.
+    /// Returns the committed offsets without waiting for open transactions.
     pub(super) async fn latest(&self, places: &[TopicPartition]) -> Result<Found, Failure> {
         let found =
             self.latest.offsets(places, ANSWER_MAX).await.map_err(|trouble| self.failure(&trouble))?;
         Ok(found.into_iter().map(Stored::read).collect())
     }
 
-    /// What is committed once no transaction holds any of them; none when that takes too long.
+    /// Returns the committed offsets once no transaction holds any of them, or `None` if that takes too long.
     pub(super) async fn decided(&self, places: &[TopicPartition]) -> Result<Option<Found>, Failure> {
         match self.decided.offsets(places, HELD_MAX).await {
             Ok(found) => Ok(Some(found.into_iter().map(Stored::read).collect())),
-            // Brokers that are away look the same, until they are asked what needs no waiting.
+            // Unreachable brokers cause the same error. A request that need not wait tells the two cases
+            // apart.
             Err(Trouble { code: ErrorCode::OperationTimedOut | ErrorCode::UnstableOffsetCommit, .. }) => {
                 self.latest(places).await.map(|_| None)
             }
@@ -146,7 +149,8 @@ impl Offsets {
         }
     }
 
-    /// Writes without a transaction; false when the brokers refuse it because the group has members.
+    /// Commits offsets without a transaction. Returns `false` if the brokers refuse because the group has
+    /// members.
     pub(super) async fn overwrite(&self, new: Found) -> Result<bool, Failure> {
         match self.latest.commit(new.into_iter().map(|(place, stored)| stored.written(place)).collect()).await
         {

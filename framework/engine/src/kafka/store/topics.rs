@@ -1,4 +1,4 @@
-//! The topics that are written to: whether they can be, and whether they were.
+//! Checks whether the output topics can be written to, and whether they already have been.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -9,15 +9,15 @@ use crate::kafka::{MonitorError, Output, Right, TopicState};
 use crate::store::LetterRoom;
 use crate::{Class, Failure, TopicPartition};
 
-/// More than key, headers and frame that a dead letter adds to its record.
+/// An upper bound for the bytes that a dead letter's key, headers and framing add to its record.
 const LETTER_OVERHEAD: usize = 512;
 
-/// Where the sink of this name keeps its dead letters.
+/// Returns the name of a sink's dead-letter topic.
 pub fn dead_letter_topic(sink: &str) -> String {
     format!("{sink}.dead-letters")
 }
 
-/// The topics that a sink's [target](crate::Sink::target) names, with commas between them.
+/// Splits a sink's [target](crate::Sink::target) into its comma-separated topic names.
 pub fn target_topics(target: &str) -> impl Iterator<Item = &str> {
     target.split(',').map(str::trim)
 }
@@ -42,7 +42,8 @@ impl Kafka {
         )))
     }
 
-    /// The partition count of a topic that records can go to. One that is missing is no record's fault, and is waited for as a table is.
+    /// Checks that a topic is writable, and returns its partition count. A missing topic is not a record's
+    /// fault, so the sink waits for it as for a missing table.
     pub(super) async fn output(&self, topic: &str) -> Result<i32, Failure> {
         let unnamed = |why| Failure::configuration(format!("[sinks.{}.target]: {why}", self.0.sink));
         crate::topics::check_name(topic).map_err(unnamed)?;
@@ -89,7 +90,8 @@ impl Kafka {
         }
     }
 
-    /// Whether a topic ever had a record: what retention has taken, its readers have had.
+    /// Returns whether a topic has ever had a record. Expired records count, because consumers may have read
+    /// them.
     async fn was_written(&self, topic: &str) -> Result<bool, Failure> {
         let places = partitions(&topic.into(), 0..self.output(topic).await?);
         let ends: Result<Vec<_>, _> =

@@ -1,4 +1,5 @@
-//! What the conformance kit needs of a cluster: topics and a group of its own, stores without a consumer, and a look behind their backs.
+//! Kafka support for the conformance kit. It provides temporary topics and a group, stores that need no
+//! consumer, and direct access to what they wrote.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -20,17 +21,21 @@ use crate::kafka::seat::Tenancy;
 use crate::position::Interval;
 use crate::{Failure, Record, SinkSettings, TopicPartition};
 
-/// The most that a scenario reads.
+/// The largest number of partitions that a test scenario reads.
 const PARTITIONS: i32 = 8;
 const PATIENCE: Duration = Duration::from_secs(30);
 
+/// The topics and consumer group for one run of the conformance kit.
+///
 /// # Errors
-/// Whatever the brokers refuse.
+///
+/// The methods fail if the brokers reject a request.
 pub struct Trial {
     settings: SinkSettings,
     admin: AdminClient<DefaultClientContext>,
     inputs: Vec<TopicPartition>,
-    /// The topics that are written to, each of one partition, and where the present scenario begins in them.
+    /// The output topics, each with one partition, and the offset at which the current scenario begins in
+    /// each.
     outputs: BTreeMap<String, i64>,
     made: Vec<String>,
     looking: Kafka,
@@ -42,7 +47,7 @@ fn failed(cause: impl Display) -> Failure {
 }
 
 impl Trial {
-    /// Nothing is made yet.
+    /// Prepares a run. It creates nothing in the cluster yet.
     pub fn new(brokers: &str, name: &str, input: &str, outputs: Vec<String>) -> Result<Self, Failure> {
         let settings = SinkSettings {
             on_bad_record: OnBadRecord::DeadLetter,
@@ -59,7 +64,7 @@ impl Trial {
         })
     }
 
-    /// A new group, and outputs that are read from their present ends.
+    /// Starts a new scenario, with a new group and with the outputs read from their current ends.
     pub async fn fresh(&mut self) -> Result<(), Failure> {
         self.make_topics().await?;
         self.delete_group().await?;
@@ -73,7 +78,8 @@ impl Trial {
         Ok(())
     }
 
-    /// A topic that is there already is somebody else's, and is neither written to nor removed.
+    /// Creates the topics. If one already exists, it belongs to somebody else and is neither written to nor
+    /// removed.
     async fn make_topics(&mut self) -> Result<(), Failure> {
         let inputs = self.settings.topics.iter().map(|topic| (topic.to_string(), PARTITIONS));
         let mut wanted: Vec<_> = inputs.chain(self.outputs.keys().map(|topic| (topic.clone(), 1))).collect();
@@ -89,7 +95,8 @@ impl Trial {
         Ok(())
     }
 
-    /// A store that takes every partition for its own. A group without members takes offsets from anybody, so that claims alone fence here.
+    /// Creates a store that assumes it owns every partition. A group without members accepts offsets from any
+    /// client, so only the claims fence stale owners here.
     pub fn store(&self) -> Result<Kafka, Failure> {
         let shared =
             Arc::new(Shared { offsets: Arc::clone(&self.looking.0.offsets), ..Shared::new(&self.settings)? });
@@ -100,7 +107,7 @@ impl Trial {
         Ok(Kafka(shared))
     }
 
-    /// What is committed in one of the outputs.
+    /// Calls `each` for every record that the current scenario has committed to an output topic.
     pub async fn read(&self, topic: &str, mut each: impl FnMut(&Record<'_>)) -> Result<(), Failure> {
         let from = self.outputs.get(topic).copied().unwrap_or_default();
         let mut within = Interval { from, to: self.ends(topic).await?.last_stable };
@@ -116,7 +123,8 @@ impl Trial {
         Ok(())
     }
 
-    /// Once all is decided there, unless a transaction is kept open on purpose.
+    /// Returns the ends of a topic once it has no open transaction. It does not wait if a test keeps one open
+    /// on purpose.
     async fn ends(&self, topic: &str) -> Result<Ends, Failure> {
         let is_writing =
             |store: Arc<Shared>| locked(&store.locks).values().any(|lock| lock.try_lock().is_err());
@@ -137,7 +145,7 @@ impl Trial {
         }
     }
 
-    /// Sets or removes an offset, and leaves what stands beside it.
+    /// Sets or removes an offset without changing its metadata.
     pub async fn tamper(&self, place: &TopicPartition, offset: Option<i64>) -> Result<(), Failure> {
         let mut found = self.looking.0.offsets.latest(&self.inputs).await?;
         if let (Some(mut stored), Some(offset)) = (found.remove(place), offset) {
@@ -156,7 +164,7 @@ impl Trial {
             .map_err(failed)
     }
 
-    /// Removes what was made.
+    /// Deletes the topics and the group that were created.
     pub async fn remove(self) -> Result<(), Failure> {
         for topic in &self.made {
             for answer in self.admin.delete_topics(&[topic], &AdminOptions::new()).await.map_err(failed)? {

@@ -1,6 +1,7 @@
-//! One transaction: offsets are compared first and sent last, and records go out in between.
+//! One Kafka transaction. It compares the offsets first, then sends the records, and sends the offsets last.
 //!
-//! Sent first they would meet the end of the transaction before, and the retry would cost half a second and the producer.
+//! Offsets that were sent first would collide with the end of the previous transaction. The retry would cost
+//! half a second and make the producer unusable.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,10 +20,12 @@ use crate::kafka::seat::Tenancy;
 use crate::store::Step;
 use crate::{Class, CommitFailure, DeadLetter, Failure, TopicPartition};
 
-/// By then the brokers have, as a rule, finished a producer's last transaction. One with records waits for that by itself.
+/// The time after which the brokers have usually completed a producer's last transaction. A transaction with
+/// records needs no such pause, because its flush waits anyway.
 const REST: Duration = Duration::from_millis(50);
 
-/// What a sink sends its records into. They become readable together with the offsets of the batch, or never.
+/// The Kafka transaction into which a sink sends its records. They become readable together with the batch's
+/// offsets, or not at all.
 pub struct Tx {
     pub(super) store: Kafka,
     pub(super) session: Session,
@@ -30,9 +33,9 @@ pub struct Tx {
     /// The topic of the last record, which need not be looked up again.
     topic: Option<String>,
     sent: usize,
-    /// The number of the first dead letter among the records.
+    /// The index of the first dead letter among the sent records.
     letters_from: Option<usize>,
-    /// Why a record was not taken: a sink that passes over the error must not commit without it.
+    /// Why a record could not be sent. It prevents the commit even if the sink ignores the error.
     unsent: Option<(Class, String)>,
     locks: Vec<OwnedMutexGuard<()>>,
 }
@@ -45,7 +48,8 @@ struct Open {
     clears_leftovers: bool,
 }
 
-/// Offsets as they were read, what is to stand in their place, and the tenancy from before they were read.
+/// A conditional update of offsets: their old and new values, and the group membership from before they were
+/// read.
 pub(super) struct Change {
     pub(super) tenancy: Arc<Tenancy>,
     pub(super) old: Found,
@@ -68,19 +72,22 @@ impl Change {
 }
 
 impl Tx {
-    /// For [`Sink::open`](crate::Sink::open): looks whether records can go to this topic, and answers its number of partitions.
+    /// Checks that a topic can be written to, and returns its partition count. Call this from
+    /// [`Sink::open`](crate::Sink::open).
     ///
     /// # Errors
-    /// It is missing, may not be written to, or is read by this very sink.
+    ///
+    /// Fails if the topic is missing, is not writable, or is an input of this sink.
     pub async fn output(&mut self, topic: &str) -> Result<i32, Failure> {
         self.store.output(topic).await
     }
 
-    /// For [`Sink::write`](crate::Sink::write): sends a copy of a record. It waits only for a topic's first one; whether the brokers took them all, the
-    /// framework finds out before it commits.
+    /// Sends a copy of a record. Call this from [`Sink::write`](crate::Sink::write). It waits only for the
+    /// first record of a topic. The framework checks that all records were delivered before it commits.
     ///
     /// # Errors
-    /// As [`output`](Self::output), or the brokers do not answer.
+    ///
+    /// Fails like [`output`](Self::output), or if the brokers do not respond.
     pub async fn send(&mut self, record: Outgoing<'_>) -> Result<(), Failure> {
         if self.topic.as_deref() != Some(record.topic) {
             let found = self.look_up(record.topic).await;
@@ -140,7 +147,8 @@ impl Tx {
         Ok(())
     }
 
-    /// A letter has the time of now: with its record's it could be refused, or expire at once.
+    /// Sends dead letters to their topic. They get the current time, because with the original timestamp they
+    /// could be rejected or expire at once.
     pub(super) async fn keep(&mut self, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
         let topic = super::dead_letter_topic(&self.store.0.sink);
         self.letters_from = Some(self.sent);
@@ -172,7 +180,7 @@ impl Tx {
             let failure = lease.failure(&trouble);
             let is_of_a_letter =
                 trouble.record.zip(self.letters_from).is_some_and(|(record, first)| record >= first);
-            // That must not be held against a good record.
+            // The failure of a dead letter must not be blamed on a good record.
             let of_letter =
                 |failure| Failure::new(Class::SickObject, format!("a dead letter cannot be kept: {failure}"));
             return Err(if is_of_a_letter { of_letter(failure) } else { failure });
@@ -267,7 +275,8 @@ impl Open {
         *stage = Stage::OffsetsSent;
         let sent = self.transaction.offsets(&offsets, &tenancy.member).await;
         sent.map_err(|trouble| lease.failure(&trouble))?;
-        // Now that they are held, one more look: first offsets are written for the partitions of other members too, which no generation protects.
+        // Check the offsets again now that our transaction holds them. First offsets are also written for
+        // other members' partitions, and no generation protects those.
         let now = store.0.offsets.latest(&places).await?;
         if new.keys().any(|place| now.get(place) != old.get(place)) {
             return Err(Failure::new(Class::Transient, "another process has written an offset meanwhile"));
@@ -277,7 +286,7 @@ impl Open {
     }
 }
 
-/// What a step leaves behind; none where the offset is not mine, or stands elsewhere.
+/// Returns the stored offset after a step, or `None` if its fence or current offset does not match the step.
 fn moved(stored: &Stored, step: &Step) -> Option<Stored> {
     (stored.fence() == step.fence && stored.offset == step.interval.from).then(|| {
         let mut moved = stored.clone();

@@ -1,6 +1,7 @@
-//! Where AWS credentials come from.
+//! Finds AWS credentials in the environment, a profile, or the role of the pod, task or instance.
 //!
-//! Invariant: the first source that is set up decides. Where it fails the next one is not tried: that would be another identity, such as the node's.
+//! Invariant: the first source that is configured decides. If it fails, the next one is not tried, because
+//! that would be another identity, such as the node's.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -22,7 +23,8 @@ pub(super) struct Credentials {
 }
 
 impl Credentials {
-    /// Out of an answer whose fields `get` gives; the services differ in what they call the session's token.
+    /// Builds temporary credentials from a response whose fields `get` returns. `session` names the field of
+    /// the session token, which differs between services.
     pub(super) fn temporary(
         get: impl Fn(&str) -> Option<String>,
         session: &str,
@@ -38,7 +40,7 @@ impl Credentials {
         })
     }
 
-    /// Variables and profiles have the same names.
+    /// Reads static credentials. Environment variables and profiles use the same names.
     fn written(get: impl Fn(&str) -> Option<String>) -> Option<Self> {
         let (id, secret) = (get("AWS_ACCESS_KEY_ID")?, get("AWS_SECRET_ACCESS_KEY")?);
         Some(Self { id, secret, session: get("AWS_SESSION_TOKEN"), expires: Timestamp::MAX })
@@ -86,7 +88,7 @@ fn of_profile() -> Result<Option<Credentials>, NoToken> {
     }
 }
 
-/// Its keys in upper case.
+/// Returns the entries of one section of a credentials file, with their keys in upper case.
 fn section(text: &str, name: &str) -> HashMap<String, String> {
     let head = format!("[{name}]");
     let lines = text.lines().map(str::trim).skip_while(|line| !line.starts_with(&head)).skip(1);
@@ -95,7 +97,7 @@ fn section(text: &str, name: &str) -> HashMap<String, String> {
     pairs.map(|(key, value)| (key.trim().to_ascii_uppercase(), value.trim().to_owned())).collect()
 }
 
-/// ECS, and Pod Identity on EKS.
+/// Fetches the credentials of an ECS task or of EKS Pod Identity.
 fn of_container(url: &str) -> Result<Credentials, NoToken> {
     const FILE: &str = "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE";
     let pass = variable(FILE).map(|file| token::read(FILE, &file)).transpose()?;
@@ -103,7 +105,7 @@ fn of_container(url: &str) -> Result<Credentials, NoToken> {
     fetch(url, pass.as_deref().map(|pass| ("Authorization", pass)))
 }
 
-/// EC2, by version 2 of its metadata service.
+/// Fetches the credentials of an EC2 instance from version 2 of its metadata service.
 fn of_instance() -> Result<Credentials, NoToken> {
     let base =
         variable("AWS_EC2_METADATA_SERVICE_ENDPOINT").unwrap_or_else(|| "http://169.254.169.254".to_owned());

@@ -1,4 +1,5 @@
-//! The token of Amazon MSK: a signed URL that nobody calls, which the broker has IAM check.
+//! Creates IAM tokens for Amazon MSK. A token is a signed URL, which the broker passes to IAM for
+//! verification.
 
 mod credentials;
 mod signature;
@@ -14,13 +15,14 @@ use super::token::{self, NoToken, Token};
 #[derive(PartialEq)]
 pub(super) struct Msk {
     pub(super) region: String,
-    /// Assumed with the credentials that were found.
+    /// A role to assume with the credentials that were found.
     pub(super) role: Option<String>,
     pub(super) ca: Option<String>,
 }
 
 impl Msk {
-    /// With fresh credentials each time: a token ends with them, and brokers refuse one that ends soon.
+    /// Creates a token. It fetches fresh credentials each time, because the token expires with them and
+    /// brokers reject a token that expires soon.
     pub(super) fn token(&self) -> Result<Token, NoToken> {
         let mut credentials = credentials::find(self)?;
         if let Some(role) = &self.role {
@@ -36,7 +38,7 @@ impl Msk {
     }
 }
 
-/// The cluster's, which need not be that of this machine.
+/// Derives the cluster's region from the broker names. It need not be the region of this machine.
 pub(super) fn region_of(brokers: &str) -> Option<&str> {
     brokers.split_once(".amazonaws.com")?.0.rsplit('.').next().filter(|region| is_region(region))
 }
@@ -47,7 +49,7 @@ pub(super) fn is_region(text: &str) -> bool {
         && text.chars().all(|c| matches!(c, 'a'..='z' | '0'..='9' | '-'))
 }
 
-/// As in Amazon's own tools, an empty one is not set.
+/// Reads an environment variable. An empty one counts as unset, as in Amazon's own tools.
 fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
 }

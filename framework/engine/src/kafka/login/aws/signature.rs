@@ -1,4 +1,5 @@
-//! Amazon's Signature Version 4, for a GET of `/` that carries it in the query. Pure.
+//! Computes AWS Signature Version 4 for a GET of `/` that has the signature in its query. This module does no
+//! I/O.
 
 use jiff::Timestamp;
 use openssl::error::ErrorStack;
@@ -10,7 +11,7 @@ use openssl::sign::Signer;
 use super::credentials::Credentials;
 use crate::kafka::login::{NoToken, http};
 
-/// How long a signature holds.
+/// How long a signature is valid.
 pub(super) const SECONDS: u64 = 900;
 const ALGORITHM: &str = "AWS4-HMAC-SHA256";
 
@@ -22,7 +23,7 @@ pub(super) struct Request<'r> {
 }
 
 impl Request<'_> {
-    /// The whole query.
+    /// Returns the complete query string, including the signature.
     pub(super) fn signed(&self, credentials: &Credentials, now: Timestamp) -> Result<String, NoToken> {
         let time = now.strftime("%Y%m%dT%H%M%SZ").to_string();
         let scope = format!("{}/{}/{}/aws4_request", now.strftime("%Y%m%d"), self.region, self.service);
@@ -61,7 +62,8 @@ fn hmac(key: &[u8], text: &str) -> Result<Vec<u8>, ErrorStack> {
 mod tests {
     use super::*;
 
-    /// The expected ones were computed by botocore's `SigV4QueryAuth`, which Amazon's signer for Python uses.
+    /// The expected values were computed by botocore's `SigV4QueryAuth`, which Amazon's signer for Python
+    /// uses.
     #[test]
     fn it_signs_as_amazon_does() {
         let request = Request {

@@ -1,6 +1,6 @@
-//! The credentials of a role, from Amazon's Security Token Service.
+//! Fetches the credentials of a role from the AWS Security Token Service.
 //!
-//! Must not: quote more of a refusal than its code; the message can repeat a session's token.
+//! An error may quote only the code of a rejection, because its message can repeat a session token.
 
 use jiff::Timestamp;
 use ureq::http::Method;
@@ -15,7 +15,7 @@ use crate::kafka::login::token::{self, NoToken};
 pub(super) const WEB_IDENTITY: &str = "AWS_WEB_IDENTITY_TOKEN_FILE";
 const VERSION: (&str, &str) = ("Version", "2011-06-15");
 
-/// For the token of a Kubernetes service account.
+/// Exchanges the token of a Kubernetes service account for credentials.
 pub(super) fn by_web_identity(msk: &Msk, file: &str) -> Result<Credentials, NoToken> {
     let role = variable("AWS_ROLE_ARN");
     let role = role.ok_or_else(|| NoToken::refused(format!("{WEB_IDENTITY} is set without AWS_ROLE_ARN")))?;
@@ -40,7 +40,8 @@ pub(super) fn assume(msk: &Msk, role: &str, own: &Credentials) -> Result<Credent
         .map_err(|lack| lack.look_at(&format!("{ROLE} and the trust policy of that role")))
 }
 
-/// Always the same: it is a part of the principal, which must not change when a connection logs in again.
+/// Returns the role session name. It is constant because it is part of the principal, which must not change
+/// when a connection authenticates again.
 fn session_name() -> String {
     variable("AWS_ROLE_SESSION_NAME").unwrap_or_else(|| "oncesink".to_owned())
 }
@@ -66,7 +67,8 @@ fn ask(call: &Call<'_>) -> Result<Credentials, NoToken> {
     Credentials::temporary(|name| element(&answer, name), "SessionToken", http::place(call.url))
 }
 
-/// Those that are read hold words, times and base64, in which XML escapes nothing.
+/// Returns the text of an XML element. The elements that we read hold only words, times and base64, so
+/// nothing needs unescaping.
 fn element(xml: &str, name: &str) -> Option<String> {
     Some(xml.split_once(&format!("<{name}>"))?.1.split_once('<')?.0.trim().to_owned())
 }
