@@ -90,8 +90,8 @@ pub enum FailureCause {
 }
 
 impl Failure {
-    /// The path of a sink's section, as a connector writes it in a message. A connector does not know the name
-    /// of its sink, so [`Failure::of_sink`] fills it in.
+    /// The path of a sink's section, as a connector writes it in a message. A connector does not know the
+    /// name of its sink, so [`Failure::of_sink`] fills it in.
     #[doc(hidden)]
     pub const SINK_SECTION: &'static str = "sinks.<name>";
 

@@ -82,8 +82,8 @@ fn refusal(sink: &str, old: &[String], new: &[String]) -> String {
     )
 }
 
-/// Records the configured paths on an operator's order, and returns how many ids it deleted. It is safe to run
-/// again after an interruption.
+/// Records the configured paths on an operator's order, and returns how many ids it deleted. It is safe to
+/// run again after an interruption.
 ///
 /// # Errors
 ///

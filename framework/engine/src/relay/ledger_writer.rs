@@ -1,7 +1,7 @@
 //! Writes the ledger, and brings it into a known state whenever a new producer takes over.
 //!
-//! Invariant: when [`LedgerWriter::take_over`] returns, no transaction of this relay is open in the ledger, and
-//! every event that is known to be committed is named by a committed ledger record.
+//! Invariant: when [`LedgerWriter::take_over`] returns, no transaction of this relay is open in the ledger,
+//! and every event that is known to be committed is named by a committed ledger record.
 
 use std::time::{Duration, Instant};
 
@@ -33,7 +33,8 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
         Self { running, id: transactional_id(&running.relay.settings.group), reader: None }
     }
 
-    /// Fences all earlier producers and repairs their last transaction. Returns the producer and the ledger's end.
+    /// Fences all earlier producers and repairs their last transaction. Returns the producer and the ledger's
+    /// end.
     pub(super) async fn take_over(&mut self) -> Result<(Producer, i64), Failure> {
         let (mut producer, mut ends) = self.open().await?;
         if ends.last_stable < ends.high_watermark {
@@ -53,7 +54,8 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
                 "Kafka committed {rows} events but aborted their ledger record, which has been written again"
             )));
         }
-        // This is not the last stable offset, because committed records may follow another program's transaction.
+        // This is not the last stable offset, because committed records may follow another program's
+        // transaction.
         Ok((producer, ends.high_watermark))
     }
 
@@ -67,8 +69,9 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
     ) -> Result<i64, Failure> {
         let header = receipt.encode();
         let landed = self.send(tx, ledger, &[(HEADER.as_bytes(), Some(&header))]).await?;
-        // If the record is elsewhere, the publisher may have missed one: a deposed leader reported the end, or the
-        // topic was created again. Offsets without a record do no harm. Redpanda uses one for each transaction.
+        // If the record is elsewhere, the publisher may have missed one: a deposed leader reported the end,
+        // or the topic was created again. Offsets without a record do no harm. Redpanda uses one for each
+        // transaction.
         let gap = Interval { from: end, to: landed - 1 };
         if gap.from > gap.to || self.last_in(gap, |_| true).await?.is_some() {
             return Err(passing("the ledger does not end where it did; reading it again"));
@@ -95,8 +98,8 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
         Ok((producer, relay.ledger_ends().await?))
     }
 
-    /// Aborts an empty ledger record. Its marker also aborts a record of ours that the brokers left without one
-    /// (KAFKA-20734), which would block the ledger forever.
+    /// Aborts an empty ledger record. Its marker also aborts a record of ours that the brokers left without
+    /// one (KAFKA-20734), which would block the ledger forever.
     async fn abort_open_records(&self, producer: Producer) -> Result<(), Failure> {
         let empty = Ledger { source: self.running.source, entries: Vec::new() };
         let mut tx = producer.begin().map_err(|trouble| self.failure(&trouble, 0))?;
@@ -105,8 +108,8 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
         Ok(())
     }
 
-    /// Returns the last record that names rows, whether or not it is committed. Every earlier record was checked
-    /// before that one was written.
+    /// Returns the last record that names rows, whether or not it is committed. Every earlier record was
+    /// checked before that one was written.
     async fn last_record(&mut self, ends: &Ends) -> Result<Option<LastRecord>, Failure> {
         let source = Some(self.running.source);
         let names_rows =
@@ -133,7 +136,8 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
         }
         let relay = &self.running.relay;
         let failed = |why: String| passing(format!("reading the ledger {}: {why}", relay.ledger.topic));
-        // The reader is put back only after a success, so that a failure leads to a client with current secrets.
+        // The reader is put back only after a success, so that a failure leads to a client with current
+        // secrets.
         let mut reader = match self.reader.take() {
             Some(reader) => reader,
             None => {
@@ -157,8 +161,9 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
         tokio::task::spawn_blocking(move || drop(reader));
     }
 
-    /// Reads back the transaction of the last record, and restores the list of recently committed events from it.
-    /// Returns the record to write if Kafka aborted the last one but committed some of its events (KAFKA-21349).
+    /// Reads back the transaction of the last record, and restores the list of recently committed events from
+    /// it. Returns the record to write if Kafka aborted the last one but committed some of its events
+    /// (KAFKA-21349).
     async fn missing_record(&self, last: Option<&LastRecord>) -> Result<Option<MissingRecord>, Failure> {
         let Running { relay, verifier, source, .. } = self.running;
         let Some(record) = last.and_then(LastRecord::record) else { return Ok(None) };
@@ -170,7 +175,8 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
 
         let events = verifier.verify(&receipt.events).await?;
         let mut committed = events.with(RecordState::Committed);
-        // Trusted commits were never read back. If a marker of theirs was missing, an abort may have hit them since.
+        // Trusted commits were never read back. If a marker of theirs was missing, an abort may have hit them
+        // since.
         let mut recent = receipt.earlier.clone();
         recent.extend(committed.clone());
         recent.insert(relay.ledger.clone(), after(record.offset()));

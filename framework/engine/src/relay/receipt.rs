@@ -1,9 +1,9 @@
 //! The header of a ledger record that says where the events of its rows were written.
 //!
-//! This is stored data, and releases without it ignore it. It consists of the version 1, two receipts, and two
-//! bytes for each row of the record. A receipt is the number of its topics, and for each topic the name, the
-//! number of partitions, and each partition (4 bytes) with its end offset (8 bytes). Counts have 4 bytes, and
-//! numbers are big-endian.
+//! This is stored data, and releases without it ignore it. It consists of the version 1, two receipts, and
+//! two bytes for each row of the record. A receipt is the number of its topics, and for each topic the name,
+//! the number of partitions, and each partition (4 bytes) with its end offset (8 bytes). Counts have 4 bytes,
+//! and numbers are big-endian.
 
 use std::collections::HashMap;
 

@@ -23,12 +23,14 @@ use crate::store::Store;
 use crate::supervisor::starts::from_kafka;
 use crate::{Batch, Failure, Part, Record, Sink, SinkError, Statements, Written};
 
-/// How long a database transaction waits for a read-back. It is retried after that, and the read-back goes on.
+/// How long a database transaction waits for a read-back. It is retried after that, and the read-back goes
+/// on.
 const TRANSACTION_WAIT: Duration = Duration::from_secs(2);
 /// The timeout of a read-back that continues in the background.
 const BACKGROUND_MAX: Duration = Duration::from_secs(60);
 
-/// Reads events back, and remembers the latest result so that the publisher and the ledger's sink agree on it.
+/// Reads events back, and remembers the latest result so that the publisher and the ledger's sink agree on
+/// it.
 pub(super) struct EventVerifier {
     monitor: Monitor,
     group: Arc<str>,
@@ -124,7 +126,8 @@ impl<S: Store, K: Outbox<S>> Sink<S> for VerifiedOutbox<K> {
 }
 
 impl<K> VerifiedOutbox<K> {
-    /// Returns the value of the ledger record without the rows of aborted events, or `None` if there are none.
+    /// Returns the value of the ledger record without the rows of aborted events, or `None` if there are
+    /// none.
     async fn without_aborted(
         &self,
         record: &Record<'_>,

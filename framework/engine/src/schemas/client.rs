@@ -1,7 +1,7 @@
 //! Fetches a schema from one of the registry's URLs, or establishes that the registry does not have it.
 //!
-//! Invariant: a schema counts as missing only if every URL says so in a registry's own format, and only if the
-//! registry still returns other schemas. Any other answer is an error, for which records wait.
+//! Invariant: a schema counts as missing only if every URL says so in a registry's own format, and only if
+//! the registry still returns other schemas. Any other answer is an error, for which records wait.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -52,7 +52,8 @@ impl<'c> Client<'c> {
     pub(super) fn probe(settings: &RegistrySettings, url: &str) -> Result<(), String> {
         let client = Client::new(Http::new(settings, TIMEOUT)?, settings, 0, Vec::new());
         match client.stored(url, &UNUSED)? {
-            // Redpanda answers 403 for an id that does not exist. The list of subjects shows if the login works.
+            // Redpanda answers 403 for an id that does not exist. The list of subjects shows if the login
+            // works.
             Reply::Forbidden => client.subjects(url).map(drop),
             Reply::Found(_) | Reply::NotFound => Ok(()),
         }
@@ -86,8 +87,8 @@ impl<'c> Client<'c> {
         Ok(None)
     }
 
-    /// Asks with the subject, by which the registry chooses the context, and then without it, because producers
-    /// with another subject name strategy register their schemas under other subjects.
+    /// Asks with the subject, by which the registry chooses the context, and then without it, because
+    /// producers with another subject name strategy register their schemas under other subjects.
     fn stored(&self, url: &str, Lookup { id, subject }: &Lookup) -> Result<Reply<Stored>, String> {
         let path = match id {
             Id::Number(number) => format!("/schemas/ids/{number}"),
@@ -97,14 +98,15 @@ impl<'c> Client<'c> {
         match self.http.get(url, &format!("{path}?subject={}", escaped(subject)))? {
             Reply::Found(stored) => Ok(Reply::Found(stored)),
             Reply::NotFound => self.http.get(url, &path),
-            // The schema may be in a context that we must not read, and then the one of the same number in the
-            // default context is another schema.
+            // The schema may be in a context that we must not read, and then the one of the same number in
+            // the default context is another schema.
             Reply::Forbidden if !self.hides_unknown_ids(url)? => Ok(Reply::Forbidden),
             Reply::Forbidden => self.http.get(url, &path),
         }
     }
 
-    /// Whether this registry answers 403 for an id that does not exist. If not, 403 means a missing permission.
+    /// Whether this registry answers 403 for an id that does not exist. If not, 403 means a missing
+    /// permission.
     fn hides_unknown_ids(&self, url: &str) -> Result<bool, String> {
         Ok(matches!(self.stored(url, &UNUSED)?, Reply::Forbidden))
     }

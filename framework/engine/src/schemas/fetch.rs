@@ -71,7 +71,8 @@ impl Schemas {
         progress
     }
 
-    /// Removes the schemas that are fetched or unknown by now from what the slices want, and returns the rest.
+    /// Removes the schemas that are fetched or unknown by now from what the slices want, and returns the
+    /// rest.
     fn still_open<'q>(
         &self,
         slices: &[&Lookups],

@@ -1,4 +1,5 @@
-//! Sends GET requests to a registry, with the credentials and certificates that their files hold at that time.
+//! Sends GET requests to a registry, with the credentials and certificates that their files hold at that
+//! time.
 //!
 //! It must not follow a redirect, which would send the credentials elsewhere, or quote a body, which may echo
 //! them.

@@ -177,7 +177,8 @@ impl DrainQueue {
     /// Fails if the descriptor cannot be duplicated or registered.
     pub fn readiness(&self) -> std::io::Result<AsyncFd<OwnedFd>> {
         let fd = self.wake_fd().try_clone_to_owned()?;
-        // SAFETY: the descriptor is a duplicate that the `AsyncFd` owns: it stays open, and refers to the same eventfd, until that is dropped.
+        // SAFETY: the descriptor is a duplicate that the `AsyncFd` owns: it stays open, and refers to the
+        // same eventfd, until that is dropped.
         Ok(unsafe { AsyncFd::register_with_interest(fd, Interest::READABLE) }?)
     }
 

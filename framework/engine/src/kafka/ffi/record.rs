@@ -91,7 +91,8 @@ impl NativeEvent {
     }
 
     fn record(&mut self) -> Item<'_> {
-        // SAFETY: the event is valid and owns the message, so the reference lives as long as the borrow of the event.
+        // SAFETY: the event is valid and owns the message, so the reference lives as long as the borrow of
+        // the event.
         let message = unsafe { native::rd_kafka_event_message_next(self.as_ptr()).as_ref() };
         match message {
             Some(message)
@@ -173,7 +174,8 @@ impl<'q> RawRecord<'q> {
 
     /// Returns the topic name.
     pub fn topic(&self) -> &'q str {
-        // SAFETY: a delivered message has a topic, which lives as long as the message; its name is a C string.
+        // SAFETY: a delivered message has a topic, which lives as long as the message; its name is a C
+        // string.
         let name = unsafe { CStr::from_ptr(native::rd_kafka_topic_name(self.message.rkt)) };
         // Kafka allows nothing but ASCII in a name.
         name.to_str().unwrap_or_default()

@@ -1,9 +1,9 @@
 //! Checks at every claim that the records of the last transaction were committed together with its offset.
 //!
 //! Each offset is stored with the receipt of the transaction that moved it. If all of those records were
-//! aborted, the offset moves back. If only some were aborted, no offset is correct, so the partition is paused
-//! until an operator chooses between duplicates and a gap. If the records were committed without the offset,
-//! the offset moves forward, provided that this process wrote them and still remembers them.
+//! aborted, the offset moves back. If only some were aborted, no offset is correct, so the partition is
+//! paused until an operator chooses between duplicates and a gap. If the records were committed without the
+//! offset, the offset moves forward, provided that this process wrote them and still remembers them.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::{Duration, Instant};

@@ -214,8 +214,8 @@ impl Tx {
             }
         };
         progress.stage = Stage::CommitConfirmed;
-        // The offsets become visible a moment after the answer. Until then, the supervisor would take them for
-        // rewound.
+        // The offsets become visible a moment after the answer. Until then, the supervisor would take them
+        // for rewound.
         let found = self.store.0.offsets.decided(&progress.change.places()).await;
         let is_applied = found.ok().flatten().is_some_and(|found| progress.change.is_applied(&found));
         // The producer survives only a commit without a retry, which rules out a change of the coordinator.
