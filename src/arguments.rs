@@ -143,6 +143,14 @@ pub(crate) enum Verb {
     ]))]
     Reset(Reset),
 
+    /// Compare the tables with the records in their topics
+    ///
+    /// Replays the records up to the stored offsets into temporary tables, and reports the rows that are
+    /// missing, extra or different. It changes nothing, and the sink can keep running. The exit code is 0 if
+    /// the tables are equal, 1 if they are different, and 4 if something could not be compared.
+    #[command(after_help = examples(&["verify", "verify orders --values --examples 100"]))]
+    Verify(crate::verbs::verify::Verify),
+
     /// List, inspect, replay or discard dead letters
     ///
     /// A dead letter is a bad record that was saved in the table oncesink_dead_letters.

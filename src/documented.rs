@@ -35,6 +35,7 @@ fn every_command_of_the_documents_is_one() {
         "skip",
         "status",
         "test",
+        "verify",
     ];
     assert_eq!(verbs.into_iter().collect::<Vec<_>>(), shown);
 }

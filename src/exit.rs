@@ -9,12 +9,14 @@ pub enum Exit {
     /// Stopped when asked to, the end reached with `--until-end`, or the verb done.
     Done = 0,
     /// A refused verb: a wrong `--expect`, an unknown place, nothing stopped there. Nothing was changed.
+    /// Also a difference that `test` or `verify` found.
     Refused = 1,
     /// The configuration or the command line.
     Configuration = 2,
     /// What was found before anything was consumed: a wrong password, a missing table, a taken port.
     Preflight = 3,
     /// Every sink ended by a fatal error, or `--until-end` stopped short at partitions that stopped, or a replay of dead letters did only a part.
+    /// Also a `verify` that could not compare everything.
     Fatal = 4,
     /// The drain deadline passed with a COMMIT unanswered.
     DrainPassed = 5,

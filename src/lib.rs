@@ -173,6 +173,7 @@ async fn verb_of(context: Context, verb: Verb, any_port: bool) -> Result<Exit, F
         // These read the configuration in their own ways.
         Verb::Import(_) | Verb::Init(_) | Verb::Test(_) => Ok(Exit::Done),
         Verb::Status => verbs::status::run(&context).await,
+        Verb::Verify(verify) => verbs::verify::run(&context, &verify).await,
         Verb::DeadLetters(verb) => verbs::dead_letters::run(&context, &verb).await,
         Verb::Dedupe(command) => verbs::dedupe::run(&context, &command).await,
         Verb::Skip(skip) => verbs::skip::run(&context, &skip).await,

@@ -114,6 +114,9 @@ impl Registry {
 pub(crate) trait AnyKind: Send + Sync {
     fn kind(&self) -> Kind;
 
+    /// Returns the type that implements [`Sink`].
+    fn sink_type(&self) -> std::any::TypeId;
+
     fn check_keys(&self, sink: &SinkSection) -> Result<(), ConfigError>;
 
     /// What decides where its rows go besides the file.
@@ -203,6 +206,10 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
             one_writer: S::ONE_WRITER,
             refuses: S::refuses,
         }
+    }
+
+    fn sink_type(&self) -> std::any::TypeId {
+        std::any::TypeId::of::<K>()
     }
 
     fn check_keys(&self, sink: &SinkSection) -> Result<(), ConfigError> {

@@ -106,7 +106,7 @@ pub use oncesink_engine::{FailureCause, rehearse};
 #[doc(inline)]
 pub use oncesink_engine::{inbox, letters, schemas, tables};
 #[doc(hidden)]
-pub use oncesink_sql::offsets;
+pub use oncesink_sql::{TableSink, offsets, verify};
 #[doc(inline)]
 pub use oncesink_sql::{plan, value};
 

@@ -26,6 +26,7 @@ pub(crate) mod status;
 mod tables;
 pub(crate) mod test;
 pub(crate) mod transactions;
+pub(crate) mod verify;
 
 use oncesink::TopicPartition;
 use oncesink::command_hints;

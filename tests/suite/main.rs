@@ -39,3 +39,4 @@ mod secured;
 mod sqlite;
 mod startup;
 mod tables;
+mod verify;

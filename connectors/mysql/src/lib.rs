@@ -22,6 +22,7 @@ mod value;
 mod equal_keys;
 mod run;
 mod statement;
+mod verify;
 mod write;
 
 #[cfg(feature = "testing")]

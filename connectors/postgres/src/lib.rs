@@ -25,6 +25,7 @@ mod statement;
 mod find_refused;
 mod run;
 mod unparsable;
+mod verify;
 mod write;
 
 #[cfg(feature = "testing")]

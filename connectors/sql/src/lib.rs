@@ -19,6 +19,8 @@ pub mod sink;
 pub use sink::{Database, TableSink};
 pub mod statement;
 pub mod value;
+#[doc(hidden)]
+pub mod verify;
 
 /// The keys of `[sinks.<name>.table]`, to stand behind those of the engine.
 #[doc(hidden)]

@@ -17,6 +17,7 @@ mod value;
 
 mod run;
 mod statement;
+mod verify;
 mod write;
 
 #[cfg(feature = "testing")]

@@ -48,6 +48,8 @@ pub mod relay;
 pub mod schemas;
 pub mod store;
 pub mod tables;
+#[doc(hidden)]
+pub mod verify;
 
 mod writer;
 pub use writer::{BatchLimits, ConfigSource};

@@ -6,11 +6,12 @@ use std::collections::BTreeMap;
 
 use oncesink_test_support::database::Session;
 use oncesink_test_support::kafka::{Kafka, Record};
-use oncesink_test_support::process::Launch;
+use oncesink_test_support::process::{Launch, Stream};
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 use oncesink_test_support::scrape::{Sample, Scrape};
 use oncesink_test_support::watched::Watched;
 use oncesink_test_support::{Servers, unique};
+use serde_json::Value;
 
 use super::case::Case;
 use super::names::Named;
@@ -51,7 +52,7 @@ pub(super) async fn run<H: Home>(cases: &[&Case]) -> Result<Vec<String>, String>
     let after = Counts::of(&sinks.until(async |now| Counts::of(now).all() >= left).await?);
     sinks.kill9();
 
-    let mut failed = Vec::new();
+    let mut failed = Vec::from_iter(trial.false_differences(&ways[1]).await);
     for named in &trial.cases {
         let Case { name, idea, records, skipped, .. } = named.case;
         // Ways that fail alike are told once.
@@ -167,6 +168,28 @@ impl<'a> Trial<'a> {
             self.kafka.produce_to_each(rest).await;
         }
         Ok(half)
+    }
+
+    /// Returns the output of `verify` for one way, if it fails or calls a correct table different.
+    async fn false_differences(&self, way: &(&str, &str)) -> Option<String> {
+        let verify = self.command("verify", &[*way]).args(["--json", "--values"]).start();
+        let code = verify.wait_exit(PATIENCE).await;
+        let output = verify.lines().into_iter().find(|line| line.stream == Stream::Out);
+        let report: Value = output.and_then(|line| serde_json::from_str(&line.text).ok()).unwrap_or_default();
+        // The rows that a case inserts itself do not come from its records.
+        let ddl = self
+            .cases
+            .iter()
+            .flat_map(|named| named.case.ddl[self.database].iter().map(|sql| named.sql(sql)));
+        let inserts: Vec<String> = ddl.filter(|sql| sql.starts_with("INSERT INTO")).collect();
+        let is_wrong = |table: &&Value| {
+            let name = table["table"].as_str().and_then(|name| name.rsplit('.').next());
+            table["result"] == "different" && !inserts.iter().any(|sql| sql.split([' ', '(']).nth(2) == name)
+        };
+        match report["sinks"][0]["tables"].as_array() {
+            Some(tables) => tables.iter().find(is_wrong).map(|table| format!("== verify reports {table}")),
+            None => Some(format!("== verify exits with {code}\n{}", verify.text())),
+        }
     }
 
     fn records(&self) -> usize {

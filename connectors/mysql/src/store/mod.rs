@@ -157,6 +157,11 @@ impl Mysql {
         self.writable.is(session.server.place_in_url)
     }
 
+    /// Begins a transaction that reads from one snapshot, on a new session.
+    pub(crate) async fn begin_snapshot(&self) -> Result<Tx, Failure> {
+        tx::begin_snapshot(self.session().await?, Arc::clone(&self.names)).await
+    }
+
     /// A transaction of our own on a new session.
     async fn control(&self) -> Result<OwnTransaction, Failure> {
         OwnTransaction::begin(self.session().await?, Arc::clone(&self.names)).await

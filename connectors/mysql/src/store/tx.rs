@@ -117,6 +117,21 @@ pub(super) async fn begin(
     Ok(Tx { sql: Sql::new(connection), id, server, names, form, places: Vec::new() })
 }
 
+/// Begins a transaction that reads from one snapshot, and allows its statements to run long and to sort wide
+/// rows. It cannot be committed, and its session must not be used again.
+pub(super) async fn begin_snapshot(session: Session, names: Arc<Names>) -> Result<Tx, Failure> {
+    let Session { mut connection, id, server, .. } = session;
+    let time_limit = if server.is_mariadb { "max_statement_time" } else { "max_execution_time" };
+    let text = format!(
+        "SET SESSION {time_limit} = 0, wait_timeout = 600, net_write_timeout = 600, \
+         sort_buffer_size = 67108864; \
+         SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION WITH CONSISTENT SNAPSHOT"
+    );
+    connection.execute(&*text).await.map_err(begin_failed)?;
+    let form = Form::Known { savepoint: random_name() };
+    Ok(Tx { sql: Sql::new(connection), id, server, names, form, places: Vec::new() })
+}
+
 fn begin_failed(error: sqlx::Error) -> Failure {
     Failure::from(error).context("begin")
 }

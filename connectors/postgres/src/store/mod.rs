@@ -167,6 +167,11 @@ impl Postgres {
         Ok(session)
     }
 
+    /// Begins a transaction that reads from one snapshot, on a new session.
+    pub(crate) async fn begin_snapshot(&self) -> Result<Tx, Failure> {
+        tx::begin(self.session().await?, &self.pins.of_snapshot()).await
+    }
+
     /// A transaction of our own on a new session.
     async fn control(&self) -> Result<OwnTransaction, Failure> {
         OwnTransaction::begin(self.session().await?, &self.pins.of_ours()).await

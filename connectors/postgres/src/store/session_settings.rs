@@ -43,6 +43,12 @@ impl SessionSettings {
         }
     }
 
+    /// Returns the start of a transaction that reads from one snapshot and may create temporary tables.
+    pub(super) fn of_snapshot(&self) -> String {
+        let pins = self.text(self.timeouts.lock, self.durability);
+        format!("BEGIN ISOLATION LEVEL REPEATABLE READ READ WRITE; {pins}")
+    }
+
     /// Of a transaction of our own, its BEGIN included.
     pub(super) fn of_ours(&self) -> String {
         self.patient(self.timeouts.lock)

@@ -42,7 +42,9 @@ pub use self::operator::{reset, resume, skip, take_over};
 pub use self::rows::{rows, state_reason};
 pub use self::status::status;
 pub use self::table_owners::table_id;
+pub(crate) use self::topics::STARTED;
 pub use self::topics::{recorded, register};
+pub(crate) use self::undo::ROWS_DELETED;
 
 /// Partitions or topics in one statement, at most.
 const CHUNK: usize = 200;

@@ -6,12 +6,18 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use oncesink_engine::Failure;
+use oncesink_engine::position::StartPolicy;
+use oncesink_engine::store::operator_rules::Moved;
 use oncesink_engine::store::{Starts, TopicIdentity};
+use oncesink_engine::{Failure, TopicPartition};
 
 use super::completeness::take_back;
+use super::events::write_moves;
 use super::{CHUNK, SqlStore, SqlTransaction, Value};
 use crate::bookkeeping::partition_count;
+
+/// The kind of the event that records the offset at which a partition started.
+pub(crate) const STARTED: &str = "started";
 
 /// How often a race for the first claim of a topic is run.
 const ATTEMPTS: usize = 5;
@@ -67,6 +73,7 @@ async fn attempt(store: &impl SqlStore, cluster_id: &str, starts: &Starts) -> Re
             .await?;
         let rows: Vec<(i32, i64)> = (0..).zip(starts.first.iter().copied()).collect();
         insert_rows(store, &mut transaction, cluster_id, &starts.topic, &rows).await?;
+        record_start(store, &mut transaction, starts).await?;
         if count > 0 {
             take_back(store, &mut transaction, name).await?;
         }
@@ -75,6 +82,25 @@ async fn attempt(store: &impl SqlStore, cluster_id: &str, starts: &Starts) -> Re
     let (topic_id, recorded) = (known.maybe_text(0)?, known.small(1)?);
     grow(store, &mut transaction, cluster_id, starts, topic_id.as_deref(), recorded).await?;
     store.finish(transaction).await
+}
+
+/// Records where the partitions of a topic started, so that `verify` does not expect rows for earlier
+/// records. Nothing is recorded for the usual start at offset 0.
+async fn record_start<S: SqlStore>(
+    store: &S,
+    transaction: &mut S::Transaction,
+    starts: &Starts,
+) -> Result<(), Failure> {
+    if starts.policy == StartPolicy::Earliest && starts.first.iter().all(|offset| *offset == 0) {
+        return Ok(());
+    }
+    let started = |(partition, offset): (i32, &i64)| Moved {
+        place: TopicPartition::new(starts.topic.name.clone(), partition),
+        old: None,
+        new: Some(*offset),
+    };
+    let moves: Vec<Moved> = (0..).zip(&starts.first).map(started).collect();
+    write_moves(store, transaction, STARTED, "the first start of the sink on this topic", &moves).await
 }
 
 /// Adds rows for partitions beyond the recorded count. A topic with another id than the recorded one, or with none now, is left alone: its claim is refused.

@@ -14,7 +14,7 @@ use super::statement::verbatim;
 use super::{SqlStore, SqlTransaction, Value};
 
 /// The kind of the event that records a deletion.
-const ROWS_DELETED: &str = "rows_deleted";
+pub(crate) const ROWS_DELETED: &str = "rows_deleted";
 
 /// A table whose rows name the records that they came from.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -32,11 +32,13 @@ pub struct Target<T> {
 pub struct Mappings<T> {
     pub(super) by_topic: BTreeMap<String, Topic<T>>,
     targets: Vec<Target<T>>,
+    /// Present if the mappings write to the scratch tables of a verification.
+    pub(super) usages: Option<super::scratch::Usages>,
 }
 
 impl<T> Default for Mappings<T> {
     fn default() -> Self {
-        Self { by_topic: BTreeMap::new(), targets: Vec::new() }
+        Self { by_topic: BTreeMap::new(), targets: Vec::new(), usages: None }
     }
 }
 
@@ -110,7 +112,7 @@ impl<T: Table> Mappings<T> {
         for (index, part) in batch.parts().iter().enumerate().filter(|(_, part)| !part.is_empty()) {
             stages.part(self.topic(&part.topic_partition().topic)?, index, part);
         }
-        stages.finish(batch)
+        stages.finish(batch).map(|planned| self.confine_to_scratch(planned))
     }
 }
 

@@ -67,5 +67,6 @@ pub mod dry;
 mod make;
 mod origin;
 mod outlook;
+pub(crate) mod scratch;
 #[cfg(test)]
 mod tests;

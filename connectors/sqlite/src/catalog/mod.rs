@@ -44,6 +44,8 @@ pub struct Table {
     pub(crate) primary: Vec<String>,
     /// Where it is no table, but stands for a statement of the file.
     pub(crate) statement: Option<Statement>,
+    /// It is a scratch table of a verification.
+    pub(crate) is_temporary: bool,
 }
 
 /// A unique index that holds for every row, on plain columns.
@@ -57,7 +59,8 @@ pub(crate) struct Unique {
 impl Table {
     /// The table in SQL; the schema keeps a temporary table of its name from being meant.
     pub(crate) fn sql(&self) -> String {
-        format!("main.{}", quote::identifier(&self.name))
+        let schema = if self.is_temporary { "temp" } else { "main" };
+        format!("{schema}.{}", quote::identifier(&self.name))
     }
 
     /// The type of a column that is written.

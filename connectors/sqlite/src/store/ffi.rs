@@ -5,12 +5,17 @@
 
 #![allow(unsafe_code)]
 
-use std::ptr::NonNull;
+use std::ffi::{CString, c_int};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::ptr::{NonNull, null_mut};
 
 use libsqlite3_sys as native;
 use oncesink_engine::Failure;
 use sqlx::SqliteConnection;
 use sqlx::sqlite::LockedSqliteHandle;
+
+/// The SQL function that returns a 64-bit hash of the types and values of its arguments.
+pub(crate) const HASH_FUNCTION: &str = "oncesink_hash";
 
 /// A connection whose worker waits.
 pub(super) struct Quiet<'a>(LockedSqliteHandle<'a>);
@@ -51,6 +56,31 @@ impl<'a> Quiet<'a> {
         unsafe { native::sqlite3_limit(self.raw().as_ptr(), native::SQLITE_LIMIT_ATTACHED, 0) };
     }
 
+    /// Defines [`HASH_FUNCTION`] on this connection. SQLite has no hash function of its own.
+    pub(super) fn add_hash_function(&mut self) -> Result<(), Failure> {
+        let name = CString::new(HASH_FUNCTION).unwrap_or_default();
+        let (handle, flags) = (self.raw().as_ptr(), native::SQLITE_UTF8 | native::SQLITE_DETERMINISTIC);
+        // SAFETY: as above; SQLite copies the name, and the function uses no data of ours.
+        let status = unsafe {
+            native::sqlite3_create_function_v2(
+                handle,
+                name.as_ptr(),
+                -1,
+                flags,
+                null_mut(),
+                Some(hash),
+                None,
+                None,
+                None,
+            )
+        };
+        if status == native::SQLITE_OK {
+            Ok(())
+        } else {
+            Err(Failure::fatal(format!("SQLite cannot define the function {HASH_FUNCTION} (code {status})")))
+        }
+    }
+
     /// Whether a row refers to one that is not there, by a foreign key whose check is deferred.
     ///
     /// # Errors
@@ -72,5 +102,34 @@ impl<'a> Quiet<'a> {
         } else {
             Err(Failure::fatal("this SQLite version cannot report pending foreign key violations"))
         }
+    }
+}
+
+/// Implements [`HASH_FUNCTION`].
+unsafe extern "C" fn hash(
+    context: *mut native::sqlite3_context,
+    count: c_int,
+    values: *mut *mut native::sqlite3_value,
+) {
+    let mut hasher = DefaultHasher::new();
+    // SAFETY: SQLite passes `count` values, which are valid during the call. The length of a text or a blob
+    // is requested after its pointer, and the pointer is null for an empty one.
+    unsafe {
+        for nth in 0..usize::try_from(count).unwrap_or(0) {
+            let value = *values.add(nth);
+            let kind = native::sqlite3_value_type(value);
+            kind.hash(&mut hasher);
+            match kind {
+                native::SQLITE_INTEGER => native::sqlite3_value_int64(value).hash(&mut hasher),
+                native::SQLITE_FLOAT => native::sqlite3_value_double(value).to_bits().hash(&mut hasher),
+                _ => {
+                    let start = native::sqlite3_value_blob(value).cast::<u8>();
+                    let length = usize::try_from(native::sqlite3_value_bytes(value)).unwrap_or(0);
+                    let bytes = if start.is_null() { &[] } else { std::slice::from_raw_parts(start, length) };
+                    bytes.hash(&mut hasher);
+                }
+            }
+        }
+        native::sqlite3_result_int64(context, hasher.finish().cast_signed());
     }
 }

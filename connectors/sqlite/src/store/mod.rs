@@ -7,6 +7,7 @@ mod config;
 pub use config::{SqliteConfig, check_url};
 
 mod ffi;
+pub(crate) use ffi::HASH_FUNCTION;
 mod managed;
 mod names;
 
@@ -134,6 +135,12 @@ impl Sqlite {
     async fn open(&self, lock: Duration, patience: Duration, create: bool) -> Result<Session, Failure> {
         let durability = Durability::Synchronous;
         session::open(&Opening { path: &self.path, lock, patience, create, durability }).await
+    }
+
+    /// Begins a transaction that reads from one snapshot, on a new session.
+    pub(crate) async fn begin_snapshot(&self) -> Result<Tx, Failure> {
+        let session = self.open(self.patience, self.patience, false).await?;
+        tx::begin_snapshot(session, Arc::clone(&self.names)).await
     }
 
     /// A transaction of our own that writes, on a new session.

@@ -26,7 +26,8 @@ pub struct Tx {
     session: Session,
     pub(crate) names: Arc<Names>,
     savepoint: String,
-    _turn: Turn,
+    /// A snapshot does not take the write lock, so it has no turn.
+    _turn: Option<Turn>,
 }
 
 impl Tx {
@@ -68,7 +69,18 @@ pub(super) async fn begin(
     session.stays_in_place()?;
     let begin = format!("BEGIN IMMEDIATE; SAVEPOINT {savepoint}");
     write_queue::begin(&mut session.connection, &begin, patience).await?;
-    Ok(Tx { session, names, savepoint, _turn: turn })
+    Ok(Tx { session, names, savepoint, _turn: Some(turn) })
+}
+
+/// Begins a transaction that reads from one snapshot and keeps its temporary tables on disk. It cannot be
+/// committed, because its gate stays shut.
+pub(super) async fn begin_snapshot(mut session: Session, names: Arc<Names>) -> Result<Tx, Failure> {
+    Quiet::of(&mut session.connection).await?.add_hash_function()?;
+    let settings =
+        "PRAGMA temp_store = FILE; PRAGMA main.cache_size = -8192; PRAGMA temp.cache_size = -32768";
+    session.connection.execute(settings).await?;
+    write_queue::begin(&mut session.connection, "BEGIN DEFERRED", Duration::ZERO).await?;
+    Ok(Tx { session, names, savepoint: String::new(), _turn: None })
 }
 
 /// Moves all offsets in one statement, each where the row is mine and stands at the offset expected.

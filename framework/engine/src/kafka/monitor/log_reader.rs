@@ -32,7 +32,16 @@ pub(crate) struct LogReader {
 impl Monitor {
     /// The group's name is shown to brokers that check it; the group is not joined.
     pub(crate) fn log_reader(&self, group: &str, place: &TopicPartition) -> Result<LogReader, ClientError> {
-        self.isolated_log_reader(group, place, "read_committed")
+        self.log_reader_with(group, place, ("isolation.level", "read_committed"))
+    }
+
+    /// Returns a reader of committed records that fetches further ahead, for reading whole topics.
+    pub(crate) fn bulk_log_reader(
+        &self,
+        group: &str,
+        place: &TopicPartition,
+    ) -> Result<LogReader, ClientError> {
+        self.log_reader_with(group, place, ("queued.max.messages.kbytes", "8192"))
     }
 
     /// Returns a reader that also receives the records of aborted and open transactions.
@@ -41,14 +50,14 @@ impl Monitor {
         group: &str,
         place: &TopicPartition,
     ) -> Result<LogReader, ClientError> {
-        self.isolated_log_reader(group, place, "read_uncommitted")
+        self.log_reader_with(group, place, ("isolation.level", "read_uncommitted"))
     }
 
-    fn isolated_log_reader(
+    fn log_reader_with(
         &self,
         group: &str,
         place: &TopicPartition,
-        isolation: &str,
+        (key, value): (&str, &str),
     ) -> Result<LogReader, ClientError> {
         let mut config = config(&locked(&self.0.properties));
         // By default a queue that was full is left alone for a second.
@@ -56,12 +65,17 @@ impl Monitor {
         for (key, value) in READING {
             config.set(key, value);
         }
-        config.set("isolation.level", isolation);
+        config.set(key, value);
         Ok(LogReader { client: Arc::new(client_of(&config)?), place: place.clone() })
     }
 }
 
 impl LogReader {
+    /// Makes the next [`begin`](Self::begin) read another partition with the same client.
+    pub(crate) fn switch_to(&mut self, place: &TopicPartition) {
+        self.place = place.clone();
+    }
+
     /// The partition is assigned anew each time, so that an end of it is not one from before.
     pub(crate) fn begin(&mut self, from: i64) -> Result<(), String> {
         let mut list = TopicPartitionList::new();

@@ -124,6 +124,6 @@ impl Bench {
 
     /// The kinds of all events, in order.
     async fn events(&self) -> Vec<String> {
-        self.schema.column("SELECT kind FROM oncesink_events ORDER BY id").await
+        self.schema.column("SELECT kind FROM oncesink_events WHERE kind <> 'started' ORDER BY id").await
     }
 }

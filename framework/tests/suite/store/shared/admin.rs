@@ -36,7 +36,7 @@ async fn skip_leaves_out_one_record_and_fences_the_owner() {
     assert_eq!(bench.stands(0).await, (2, 11));
     let told: String = bench
         .schema
-        .value("SELECT concat_ws(' ', who, topic, partition_id, kind, old_offset, new_offset, reason) FROM oncesink_events")
+        .value("SELECT concat_ws(' ', who, topic, partition_id, kind, old_offset, new_offset, reason) FROM oncesink_events WHERE kind <> 'started'")
         .await;
     assert_eq!(told, "ann@host t 0 skipped 10 11 broken");
     // The running owner is fenced, also when it had passed the record itself.

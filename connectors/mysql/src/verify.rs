@@ -1,0 +1,212 @@
+//! Creates the scratch tables of `oncesink verify` on MySQL and MariaDB, and writes the SQL of the comparison.
+//!
+//! Invariant: a real table is read only by a plain SELECT. A statement that also writes, such as
+//! `INSERT ... SELECT`, would lock its rows and would read past the snapshot.
+
+use async_trait::async_trait;
+use futures_util::TryStreamExt;
+use oncesink_engine::{Failure, FailureCause};
+use oncesink_sql::plan::Takes;
+use oncesink_sql::verify::{RowVisitor, ScratchOptions, TableFacts, Verifiable, definition};
+use sqlx::mysql::MySqlRow;
+use sqlx::{Executor, Row};
+
+use crate::catalog::{self, Kind, Table};
+use crate::quote;
+use crate::sink::Mysql;
+use crate::store::{self, Tx};
+
+/// The error number for a missing privilege on a database.
+const DENIED: u16 = 1044;
+/// The length of the prefix by which a long text is indexed.
+const PREFIX: u32 = 100;
+
+const COLUMNS: &str = "
+    SELECT COLUMN_NAME, COLUMN_TYPE, COLLATION_NAME FROM information_schema.COLUMNS
+     WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?";
+
+const FOREIGN_KEYS: &str = "
+    SELECT UNIQUE_CONSTRAINT_SCHEMA, REFERENCED_TABLE_NAME, DELETE_RULE
+      FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE CONSTRAINT_SCHEMA = ? AND TABLE_NAME = ?";
+
+const TRIGGERS: &str = "
+    SELECT TRIGGER_NAME FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ?";
+
+#[async_trait]
+impl Verifiable for Mysql {
+    type Store = store::Mysql;
+
+    async fn snapshot(store: &store::Mysql) -> Result<Tx, Failure> {
+        store.begin_snapshot().await
+    }
+
+    async fn create(
+        tx: &mut Tx,
+        mut table: Table,
+        options: &ScratchOptions,
+    ) -> Result<(Table, TableFacts), Failure> {
+        let columns = ask(tx, COLUMNS, &table).await?;
+        let foreign_keys = ask(tx, FOREIGN_KEYS, &table).await?;
+        let triggers = ask(tx, TRIGGERS, &table).await?;
+        let real = definition::items(&table.definition, true);
+        let checks = definition::checks(&real);
+
+        let mut facts = TableFacts::default();
+        facts.has_other_unique_indexes =
+            !options.copies_unique_indexes && table.unique.len() > options.keys.len();
+        facts.has_other_constraints = !foreign_keys.is_empty()
+            || !triggers.is_empty()
+            || (!options.copies_checks && !checks.is_empty())
+            || table.columns.iter().any(|column| column.takes == Takes::Generated)
+            || table.definition.contains("PARTITION BY");
+        for key in foreign_keys.iter().filter(|key| !["RESTRICT", "NO ACTION"].contains(&&*key[2])) {
+            facts.cascades_from.push(format!("{}.{}", key[0], key[1]));
+        }
+        let mut items = Vec::new();
+        for (index, column) in table.columns.iter().enumerate() {
+            let name = quote::identifier(&column.name);
+            if index >= options.real_columns {
+                items.push(format!("{name} bigint"));
+                continue;
+            }
+            let found = columns.iter().find(|found| found[0] == column.name);
+            let words = real.iter().find(|words| words.first() == Some(&&*name));
+            let Some(([_, declared, collation], words)) =
+                found.and_then(|found| found.first_chunk()).zip(words)
+            else {
+                return Err(Failure::fatal("the table was altered; run the command again"));
+            };
+            let mut item = format!("{name} {declared}");
+            if !collation.is_empty() {
+                item = format!("{item} COLLATE {}", quote::identifier(collation));
+            }
+            item.push_str(" NULL");
+            let default = definition::word_after(words, "DEFAULT");
+            let is_generated = ["AUTO_INCREMENT", "UPDATE"].iter().any(|word| words.contains(word));
+            if is_generated || default.is_some_and(|default| !definition::is_literal(default, true)) {
+                facts.generated_defaults.push(index);
+            } else if let (Some(default), false) = (default, options.is_partial) {
+                item = format!("{item} DEFAULT {default}");
+            }
+            items.push(item);
+        }
+        // A server with sql_require_primary_key demands one of temporary tables too.
+        items.push("`oncesink row` bigint NOT NULL AUTO_INCREMENT PRIMARY KEY".to_owned());
+        items.extend(options.indexes.iter().map(|columns| index_on(&table, columns)));
+        if options.copies_unique_indexes {
+            let unique = real.iter().filter(|words| matches!(words.first(), Some(&("PRIMARY" | "UNIQUE"))));
+            let lists = unique.filter_map(|words| words.iter().find(|word| word.starts_with('(')));
+            items.extend(lists.map(|list| format!("UNIQUE KEY {list}")));
+        } else {
+            items.extend(
+                options.keys.iter().map(|key| format!("UNIQUE KEY ({})", quote::list(table.names(key)))),
+            );
+        }
+        items.extend(checks.into_iter().filter(|_| options.copies_checks));
+
+        (table.schema, table.name) = (tx.database().to_owned(), options.name.clone());
+        let create = format!(
+            "CREATE TEMPORARY TABLE {} ({}) ENGINE = InnoDB ROW_FORMAT = DYNAMIC",
+            table.sql(),
+            items.join(", ")
+        );
+        tx.sql().execute(&*create).await.map_err(|error| with_grant(error, &table.schema))?;
+        table.readable = true;
+        table.definition = catalog::held_definition(tx, &table).await?;
+        options.adapt(&mut table.columns);
+        Ok((table, facts))
+    }
+
+    fn temporary(tx: &Tx, name: &str) -> String {
+        format!("{}.{name}", quote::identifier(tx.database()))
+    }
+
+    fn drop_statement(table: &str) -> Option<String> {
+        Some(format!("DROP TEMPORARY TABLE {table}"))
+    }
+
+    async fn execute(tx: &mut Tx, sql: &str) -> Result<(), Failure> {
+        tx.sql().execute(sql).await?;
+        Ok(())
+    }
+
+    async fn scan(tx: &mut Tx, sql: &str, visit: &mut RowVisitor<'_>) -> Result<(), Failure> {
+        let mut rows = tx.sql().fetch(sql);
+        while let Some(row) = rows.try_next().await? {
+            let cells = (0..row.len()).map(|nth| row.try_get_unchecked::<Option<&[u8]>, _>(nth));
+            visit(&cells.collect::<Result<Vec<_>, _>>()?);
+        }
+        Ok(())
+    }
+
+    fn text(table: &Table, column: usize) -> String {
+        let name = quote::list(table.names(&[column]));
+        let value = match table.kind(column) {
+            // A FLOAT is printed with only six digits, and a DOUBLE with as many as it needs.
+            Some(Kind::Float { .. }) => format!("{name} + 0e0"),
+            Some(Kind::Bits(_)) => format!("{name} + 0"),
+            Some(Kind::Text(_) | Kind::Enum(_) | Kind::Set(_) | Kind::Uuid | Kind::Inet4 | Kind::Inet6) => {
+                format!("CONVERT({name} USING utf8mb4)")
+            }
+            _ => name,
+        };
+        format!("CAST({value} AS BINARY)")
+    }
+
+    fn checksum(table: &Table, columns: &[usize], seed: i32) -> String {
+        let texts: Vec<String> = columns.iter().map(|column| Self::text(table, *column)).collect();
+        let hash = format!("CAST(CONV(LEFT({}, 16), 16, 10) AS UNSIGNED)", hash(&texts, seed));
+        // A row that is longer than max_allowed_packet has no hash. It adds a random number instead, so
+        // that the checksums differ and the rows are compared.
+        format!(
+            "SELECT COUNT(*), COALESCE(SUM(COALESCE({hash}, CAST(RAND() * 1e18 AS UNSIGNED))), 0) FROM {}",
+            table.sql()
+        )
+    }
+
+    fn order(columns: &[String]) -> String {
+        // The server sorts by only the first max_sort_length bytes of a value.
+        format!("UNHEX({})", hash(columns, 0))
+    }
+}
+
+/// Returns an expression for the SHA-256 of some texts. QUOTE keeps NULL and the boundaries recognizable.
+/// It needs a character set, and latin1 accepts every byte.
+fn hash(texts: &[String], seed: i32) -> String {
+    let quoted: String = texts.iter().map(|text| format!(", QUOTE(CONVERT({text} USING latin1))")).collect();
+    format!("SHA2(CONCAT('{seed}'{quoted}), 256)")
+}
+
+/// Returns an index that finds rows by these columns, however long their values are.
+fn index_on(table: &Table, columns: &[usize]) -> String {
+    let part = |(column, name): (&usize, &str)| {
+        let is_long = match table.kind(*column) {
+            Some(Kind::Text(text)) => text.characters.is_none_or(|characters| characters > PREFIX),
+            Some(Kind::Bytes(bytes)) => *bytes > PREFIX.into(),
+            _ => false,
+        };
+        if is_long { format!("{}({PREFIX})", quote::identifier(name)) } else { quote::identifier(name) }
+    };
+    format!("KEY ({})", columns.iter().zip(table.names(columns)).map(part).collect::<Vec<_>>().join(", "))
+}
+
+/// Runs a catalog query about a table. NULL becomes an empty text.
+async fn ask(tx: &mut Tx, query: &str, table: &Table) -> Result<Vec<Vec<String>>, sqlx::Error> {
+    let rows = sqlx::query(query).bind(&table.schema).bind(&table.name).fetch_all(tx.sql()).await?;
+    let texts = |row: &MySqlRow| {
+        (0..row.len())
+            .map(|nth| Ok(row.try_get_unchecked::<Option<String>, _>(nth)?.unwrap_or_default()))
+            .collect()
+    };
+    rows.iter().map(texts).collect()
+}
+
+fn with_grant(error: sqlx::Error, database: &str) -> Failure {
+    let mut failure = Failure::from(error);
+    if failure.has_cause(FailureCause::ErrorNumber(DENIED)) {
+        let database = quote::identifier(database);
+        failure.message =
+            format!("{}. Run: GRANT CREATE TEMPORARY TABLES ON {database}.* TO ...", failure.message);
+    }
+    failure
+}

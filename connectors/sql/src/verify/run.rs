@@ -1,0 +1,436 @@
+//! The steps of a verification: take the snapshot, then replay and compare each group of related tables.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use oncesink_engine::config::OnBadRecord;
+use oncesink_engine::store::Store;
+use oncesink_engine::verify::{Logs, Piece};
+use oncesink_engine::{Failure, SinkError, SinkSettings, Topics};
+
+use super::compare::{Comparison, Side};
+use super::doubts::Evidence;
+use super::history::{self, length};
+use super::replay::{Replayer, Tally};
+use super::report::{Limit, Records, Report, TableReport, Verdict};
+use super::sources::{Findings, Source};
+use super::{Request, ScratchOptions, TableFacts, Verifiable, query};
+use crate::TableSink;
+use crate::plan::scratch::Destination;
+use crate::plan::{Keys, Mode, Table};
+
+/// Rolling back to this savepoint releases the locks that reading a table has taken.
+const READING: &str = "SAVEPOINT oncesink_reading";
+const END_OF_READING: &str = "ROLLBACK TO SAVEPOINT oncesink_reading; RELEASE SAVEPOINT oncesink_reading";
+
+/// Compares the tables of a sink with its topics.
+///
+/// # Errors
+/// Kafka, the database or the schema registry failed, or the sink cannot be opened.
+pub async fn verify<D: Verifiable>(store: &D::Store, request: &Request<'_>) -> Result<Report, Failure> {
+    let logs = Logs::new(&SinkSettings::for_store(request.kafka, request.sink))?;
+    let cluster = logs.monitor().cluster_id().await.map_err(|error| logs.failure(&error))?;
+    let mut tx = D::snapshot(store).await?;
+    let (mut sources, mut other_writers) = read_sources::<D>(&mut tx, request).await?;
+    let sink = open::<D>(&mut tx, request, &sources).await?;
+    let destinations = sink.mappings().destinations();
+    for source in &mut sources {
+        if destinations.iter().any(|destination| destination.topics.contains(&source.name)) {
+            let identity = format!("{}: {}", request.sink.name, sink.table(&source.name));
+            source.locate(&logs, &cluster, &identity).await?;
+        }
+    }
+    other_writers.extend(history::other_groups::<D::Store>(&mut tx, &request.sink.group).await?);
+
+    let records = Records {
+        skipped_offsets: sources.iter().flat_map(Source::histories).map(|history| history.skipped()).sum(),
+        ..Records::default()
+    };
+    let mut run = Run::<D> {
+        store,
+        request,
+        logs: &logs,
+        sink: &sink,
+        destinations: &destinations,
+        other_writers,
+        offsets_read: 0,
+        offsets_total: sources.iter().map(offsets_of).sum(),
+        sources,
+        records,
+        scratch_tables: 0,
+    };
+    let mut tables = Vec::new();
+    for group in related(&destinations) {
+        tables.extend(run.group(&mut tx, &group).await?);
+    }
+    store.rollback(tx).await;
+    tables.sort_by(|one, other| one.table.cmp(&other.table));
+    Ok(Report::new(&request.sink.name, run.records, tables, run.limits()))
+}
+
+/// Returns the topics of the sink, and the topic and the sink of the group's other stored offsets.
+async fn read_sources<D: Verifiable>(
+    tx: &mut D::Tx,
+    request: &Request<'_>,
+) -> Result<(Vec<Source>, Vec<(String, String)>), Failure> {
+    let sink = request.sink;
+    let topics = Topics::parse(&sink.topics).map_err(Failure::fatal)?;
+    let mut sources: BTreeMap<String, Source> =
+        topics.names().iter().map(|name| (name.to_string(), Source::default())).collect();
+    let mut others = Vec::new();
+    for (place, history) in history::read::<D::Store>(tx, &sink.group).await? {
+        if topics.select(&place.topic) {
+            sources.entry(place.topic.to_string()).or_default().add(place.partition, history);
+        } else if history.stored > 0 {
+            others.extend(history.sink.map(|sink| (place.topic.to_string(), sink)));
+        }
+    }
+    let policies = history::start_policies::<D::Store>(tx, &sink.group).await?;
+    for (name, source) in &mut sources {
+        source.name.clone_from(name);
+        source.judge_start(sink, topics.is_named(name), policies.get(name).map(String::as_str));
+    }
+    Ok((sources.into_values().collect(), others))
+}
+
+async fn open<D: Verifiable>(
+    tx: &mut D::Tx,
+    request: &Request<'_>,
+    sources: &[Source],
+) -> Result<TableSink<D, Keys>, Failure> {
+    let keys = request.sink.sink_config::<Keys>().map_err(|error| Failure::fatal(error.to_string()))?;
+    let topics: Vec<String> = sources.iter().map(|source| source.name.clone()).collect();
+    D::execute(tx, READING).await?;
+    let sink = TableSink::open(&keys, &topics, tx).await.map_err(|error| match error {
+        SinkError::Failed(failure) => failure,
+        SinkError::Bad(_) => Failure::fatal("the sink reported a bad record before it had read any"),
+    })?;
+    D::execute(tx, END_OF_READING).await?;
+    Ok(sink)
+}
+
+fn offsets_of(source: &Source) -> u64 {
+    source.partitions.values().flat_map(|partition| &partition.ranges).copied().map(length).sum()
+}
+
+/// Groups the tables that share a topic, so that each topic is read once. Only the scratch tables of one
+/// group exist at a time, because each of them costs locks and space.
+fn related<T>(destinations: &[Destination<T>]) -> Vec<Vec<&Destination<T>>> {
+    let mut groups: Vec<Vec<&Destination<T>>> = Vec::new();
+    for destination in destinations {
+        let shares_topic = |group: &mut Vec<&Destination<T>>| {
+            group.iter().any(|other| !other.topics.is_disjoint(&destination.topics))
+        };
+        let mut merged: Vec<_> = groups.extract_if(.., shares_topic).flatten().collect();
+        merged.push(destination);
+        groups.push(merged);
+    }
+    groups
+}
+
+struct Run<'r, D: Verifiable> {
+    store: &'r D::Store,
+    request: &'r Request<'r>,
+    logs: &'r Logs,
+    sink: &'r TableSink<D, Keys>,
+    destinations: &'r [Destination<D::Table>],
+    /// The topic and the sink of the stored offsets that are not verified here.
+    other_writers: Vec<(String, String)>,
+    sources: Vec<Source>,
+    records: Records,
+    offsets_read: u64,
+    offsets_total: u64,
+    /// The number of temporary tables so far, which makes their names unique.
+    scratch_tables: usize,
+}
+
+/// One scratch table for each table of a group.
+struct Scratch<'r, D: Verifiable> {
+    replayer: Replayer<'r, D>,
+    tables: Vec<(Arc<D::Table>, TableFacts)>,
+}
+
+impl<'r, D: Verifiable> Run<'r, D> {
+    async fn group(
+        &mut self,
+        tx: &mut D::Tx,
+        group: &[&Destination<D::Table>],
+    ) -> Result<Vec<TableReport>, Failure> {
+        let is_in_group =
+            |number: &usize| group.iter().any(|one| one.topics.contains(&self.sources[*number].name));
+        let topics: Vec<usize> = (0..self.sources.len()).filter(is_in_group).collect();
+        let depends_on_order: Vec<bool> = group.iter().map(|one| self.may_depend_on_order(one)).collect();
+
+        D::execute(tx, "SAVEPOINT oncesink_group").await?;
+        let forward = self.create(tx, group, &topics).await?;
+        let reversed = match depends_on_order.contains(&true) {
+            true => Some(self.create(tx, group, &topics).await?),
+            false => None,
+        };
+        if let Some(statement) = D::READ_ONLY {
+            D::execute(tx, statement).await?;
+        }
+        self.replay(tx, &forward.replayer, &topics, Side::Expected).await?;
+        for topic in &topics {
+            self.sources[*topic].judge_gaps(self.logs).await?;
+        }
+        let (mut reports, mut is_reversed_filled) = (Vec::new(), false);
+        for (nth, depends_on_order) in depends_on_order.into_iter().enumerate() {
+            let mut report = self.compare(tx, group, nth, &forward, None).await?;
+            if let Some(reversed) = reversed.as_ref().filter(|_| depends_on_order)
+                && report.result == Verdict::Different
+            {
+                if !std::mem::replace(&mut is_reversed_filled, true) {
+                    self.offsets_total +=
+                        topics.iter().map(|topic| offsets_of(&self.sources[*topic])).sum::<u64>();
+                    self.replay(tx, &reversed.replayer, &topics, Side::Reversed).await?;
+                }
+                report = self.compare(tx, group, nth, &forward, Some(&reversed.tables[nth].0)).await?;
+            }
+            reports.push(report);
+        }
+
+        let mut names = Vec::new();
+        for scratch in [Some(&forward), reversed.as_ref()].into_iter().flatten() {
+            names.extend(scratch.tables.iter().map(|(table, _)| table.sql()));
+            names.extend(self.request.sink.dedupe.as_ref().map(|_| scratch.replayer.ids_table.clone()));
+        }
+        let drops: Option<Vec<String>> = names.iter().map(|name| D::drop_statement(name)).collect();
+        let drops = drops.map_or("ROLLBACK TO SAVEPOINT oncesink_group".to_owned(), |drops| drops.join("; "));
+        D::execute(tx, &format!("{drops}; RELEASE SAVEPOINT oncesink_group")).await?;
+        Ok(reports)
+    }
+
+    /// Returns whether the rows of a table can depend on how the sink interleaved the partitions.
+    fn may_depend_on_order(&self, destination: &Destination<D::Table>) -> bool {
+        let sources = self.sources.iter().filter(|source| destination.topics.contains(&source.name));
+        let partitions = sources.flat_map(|source| source.partitions.values());
+        // If bad records are skipped, the first of two records that violate a unique index wins.
+        (!destination.only_inserts || self.request.sink.on_bad_record == OnBadRecord::Skip)
+            && partitions.filter(|partition| !partition.ranges.is_empty()).count() > 1
+    }
+
+    fn next_name(&mut self) -> String {
+        self.scratch_tables += 1;
+        format!("oncesink_verify_{}", self.scratch_tables)
+    }
+
+    async fn create(
+        &mut self,
+        tx: &mut D::Tx,
+        group: &[&Destination<D::Table>],
+        topics: &[usize],
+    ) -> Result<Scratch<'r, D>, Failure> {
+        let mut tables = Vec::new();
+        for destination in group {
+            let created = self.create_table(tx, destination).await;
+            let doing = format!("creating a temporary table like {}", destination.table.display());
+            let (table, facts) = created.map_err(|failure| failure.context(&doing))?;
+            tables.push((Arc::new(table), facts));
+        }
+        let ids_table = D::temporary(tx, &self.next_name());
+        if self.request.sink.dedupe.is_some() {
+            D::execute(tx, &format!("CREATE TEMPORARY TABLE {ids_table} (id varchar(32) PRIMARY KEY)"))
+                .await?;
+        }
+        let topics: Vec<_> =
+            topics.iter().map(|number| (*number, self.sources[*number].name.as_str())).collect();
+        let pairs: Vec<_> =
+            group.iter().zip(&tables).map(|(one, (table, _))| (*one, Arc::clone(table))).collect();
+        let mappings =
+            self.sink.mappings().redirected(D::DECLARER, &topics, &pairs).map_err(Failure::fatal)?;
+        let sink = TableSink::of(mappings);
+        Ok(Scratch {
+            replayer: Replayer { store: self.store, section: self.request.sink, sink, ids_table },
+            tables,
+        })
+    }
+
+    async fn create_table(
+        &mut self,
+        tx: &mut D::Tx,
+        destination: &Destination<D::Table>,
+    ) -> Result<(D::Table, TableFacts), Failure> {
+        // Records that a constraint refused are dead letters. Only if they were skipped must the scratch table
+        // refuse them again.
+        let refuses = self.request.sink.on_bad_record == OnBadRecord::Skip && !destination.only_updates;
+        let mut options = ScratchOptions {
+            name: self.next_name(),
+            real_columns: destination.table.columns().len(),
+            keys: destination.keys.iter().cloned().collect(),
+            indexes: destination.replace_keys.iter().cloned().collect(),
+            copies_unique_indexes: refuses || destination.uses_other_unique_indexes,
+            copies_checks: refuses,
+            is_partial: destination.only_updates,
+        };
+        let table = || D::DECLARER.with_record_columns(&destination.table);
+        if options.copies_unique_indexes {
+            D::execute(tx, "SAVEPOINT oncesink_create").await?;
+            if let Ok(created) = D::create(tx, table(), &options).await {
+                D::execute(tx, "RELEASE SAVEPOINT oncesink_create").await?;
+                return Ok(created);
+            }
+            // A constraint can refer to its table by name, or be invalid for a temporary table. The facts
+            // about the table then say that its constraints were not copied.
+            D::execute(tx, "ROLLBACK TO SAVEPOINT oncesink_create; RELEASE SAVEPOINT oncesink_create")
+                .await?;
+            (options.copies_unique_indexes, options.copies_checks) = (false, false);
+            options.name = self.next_name();
+        }
+        D::create(tx, table(), &options).await
+    }
+
+    /// Replays the topics one partition after another. Only the first replay is counted.
+    async fn replay(
+        &mut self,
+        tx: &mut D::Tx,
+        replayer: &Replayer<'_, D>,
+        topics: &[usize],
+        side: Side,
+    ) -> Result<(), Failure> {
+        let mut partitions: Vec<(&Source, i32)> = Vec::new();
+        for source in topics.iter().map(|topic| &self.sources[*topic]) {
+            partitions.extend(source.partitions.keys().map(|number| (source, *number)));
+        }
+        let is_first = matches!(side, Side::Expected);
+        if !is_first {
+            partitions.reverse();
+        }
+        // Rows have to exist before they can be updated.
+        partitions.sort_by_key(|(source, _)| {
+            let mappings = self.sink.mappings().all_of(&source.name).unwrap_or_default();
+            mappings.iter().all(|mapping| mapping.mode == Mode::Update)
+        });
+        let ranges = partitions.into_iter().flat_map(|(source, number)| {
+            source.partitions[&number].ranges.iter().map(move |range| (source.place(number), *range))
+        });
+        let mut pieces = self.logs.read(ranges.collect())?;
+        let (mut uncounted_records, mut uncounted_findings) = (Records::default(), Findings::default());
+        while let Some(piece) = pieces.next().await? {
+            let (place, range) = match &piece {
+                Piece::Records(part) => (part.topic_partition().clone(), part.interval()),
+                Piece::Removed(place, range) => (place.clone(), *range),
+            };
+            let source = self.sources.iter_mut().find(|source| *source.name == *place.topic);
+            let found = source.and_then(|Source { partitions, findings, .. }| {
+                Some((partitions.get_mut(&place.partition)?, findings))
+            });
+            let (partition, findings) =
+                found.ok_or_else(|| Failure::fatal(format!("{place} was read but not requested")))?;
+            match piece {
+                Piece::Removed(..) => partition.note_removed(range),
+                Piece::Records(part) => {
+                    let mut tally = match is_first {
+                        true => Tally { records: &mut self.records, findings },
+                        false => Tally { records: &mut uncounted_records, findings: &mut uncounted_findings },
+                    };
+                    let replayed = replayer.replay(tx, part, &partition.history, &mut tally).await;
+                    replayed.map_err(|failure| failure.context(&format!("replaying {place}")))?;
+                }
+            }
+            self.offsets_read += length(range);
+            (self.request.progress)(self.offsets_read, self.offsets_total);
+        }
+        Ok(())
+    }
+
+    /// Compares the n-th table of a group.
+    async fn compare(
+        &self,
+        tx: &mut D::Tx,
+        group: &[&Destination<D::Table>],
+        nth: usize,
+        forward: &Scratch<'_, D>,
+        reversed: Option<&D::Table>,
+    ) -> Result<TableReport, Failure> {
+        let (destination, (scratch, facts)) = (group[nth], &forward.tables[nth]);
+        let (real, name) = (&*destination.table, destination.table.display());
+        let usage = |table: &D::Table| forward.replayer.sink.mappings().usage(table);
+        let has_deletes = |parent: &String| {
+            let is_parent = |other: &Destination<D::Table>| other.table.display() == *parent;
+            match group.iter().position(|other| is_parent(other)) {
+                Some(position) => usage(&forward.tables[position].0).has_deletes,
+                None => self.destinations.iter().any(|other| is_parent(other) && other.may_delete),
+            }
+        };
+        let evidence = Evidence {
+            sink: self.request.sink,
+            destination,
+            facts,
+            usage: &usage(scratch),
+            other_writers: self.other_writers_of(&name),
+            cascades_from: facts.cascades_from.iter().filter(|parent| has_deletes(parent)).cloned().collect(),
+        };
+        let layout = query::layout(&evidence);
+        let mut comparison =
+            Comparison::new(&layout, &self.sources, &destination.topics, evidence.doubts(&self.sources))
+                .with_examples(self.request.examples, self.request.shows_values);
+        let mut tables = vec![(Side::Expected, &**scratch), (Side::Stored, real)];
+        if let Some(reversed) = reversed {
+            tables.push((Side::Reversed, reversed));
+            comparison.expect_reversed();
+        }
+        let failed = |failure: Failure| failure.context(&format!("comparing {name}"));
+        D::execute(tx, READING).await?;
+        let (rows, is_equal) = query::checksums::<D>(tx, [real, scratch], &layout).await.map_err(failed)?;
+        if !is_equal {
+            query::rows::<D>(tx, &tables, &mut comparison).await.map_err(failed)?;
+        }
+        D::execute(tx, END_OF_READING).await?;
+
+        let counts = comparison.counts;
+        let (examples, not_verified) = comparison.finish();
+        let mut columns: Vec<_> = layout.columns.iter().collect();
+        columns.sort_by_key(|column| column.index);
+        Ok(TableReport {
+            table: name,
+            result: Verdict::of(counts, &not_verified),
+            rows,
+            counts,
+            columns: columns.into_iter().map(|column| column.name.clone()).collect(),
+            unwritten_columns: query::unwritten_columns(real, &layout),
+            examples,
+            not_verified,
+        })
+    }
+
+    fn other_writers_of(&self, table: &str) -> Vec<String> {
+        let writers = self.other_writers.iter().filter_map(|(topic, identity)| {
+            let (sink, tables) = identity.split_once(": ")?;
+            format!(", {tables}, ")
+                .contains(&format!(", {table}, "))
+                .then(|| format!("sink {sink} from {topic}"))
+        });
+        Vec::from_iter(writers.collect::<BTreeSet<_>>())
+    }
+
+    /// Returns what could not be compared and belongs to no existing table.
+    fn limits(&self) -> Vec<Limit> {
+        let mut limits = Vec::new();
+        if self.sources.iter().all(|source| source.partitions.is_empty()) {
+            let message = format!(
+                "the consumer group {} has no stored offsets for these topics, so there are no records to \
+                 compare",
+                self.request.sink.group
+            );
+            limits.push(Limit::new("not_started", message));
+        }
+        for source in self.sources.iter().filter(|source| source.was_read()) {
+            let (topic, mappings) =
+                (&source.name, self.sink.mappings().all_of(&source.name).unwrap_or_default());
+            if mappings.iter().any(|mapping| mapping.is_statement()) {
+                let message = format!(
+                    "{topic} has a table mapping with sql. Its statement cannot be replayed without changing \
+                     your tables, so what it wrote was not compared"
+                );
+                limits.push(Limit::new("custom_sql", message));
+            }
+            for table in mappings.iter().filter_map(|mapping| mapping.absent.as_ref()) {
+                let message =
+                    format!("the sink has read {topic}, but table {} does not exist", table.display());
+                limits.push(Limit::new("no_table", message));
+            }
+        }
+        limits
+    }
+}

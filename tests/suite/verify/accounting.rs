@@ -1,0 +1,102 @@
+//! Records that the sink did not write, for a reason that is recorded or can be repeated, are not expected.
+
+use oncesink_test_support::kafka::Record;
+use serde_json::json;
+
+use super::{EQUAL, INSERT, command, load, numbered, rig, succeed, verify};
+use crate::harness::{Home, on_all};
+
+on_all!(
+    dead_letters_have_rows_only_after_a_replay,
+    skipped_bad_records_are_found_again_by_the_constraints,
+    the_start_and_every_skip_and_reset_decide_what_is_expected,
+    rows_that_a_reset_deleted_are_not_expected,
+    duplicates_are_left_out_as_the_inbox_left_them_out,
+);
+
+async fn dead_letters_have_rows_only_after_a_replay<P: Home>() {
+    let tables = "CREATE TABLE parents (n integer PRIMARY KEY); INSERT INTO parents VALUES (0);
+                  CREATE TABLE t (id integer, n integer, FOREIGN KEY (n) REFERENCES parents (n))";
+    let lines = format!("on_bad_record = 'dead-letter'\nforeign_key_wait = '0s'\n{INSERT}");
+    let rig = rig::<P>(1, tables, &lines).await;
+    let records = [numbered(0, 0, 0), numbered(0, 1, 1), numbered(0, 2, 2), Record::to(0).value("{")];
+    load(&rig, records).await;
+    assert_eq!(verify(&rig, EQUAL).await["records"]["dead_letters"], 3);
+
+    rig.schema.execute("INSERT INTO parents VALUES (1), (2)").await;
+    command(&rig, "dead-letters replay").await;
+    succeed(&rig, "dead-letters discard --reason test").await;
+    let records = &verify(&rig, EQUAL).await["records"];
+    assert_eq!((&records["replayed"], &records["dead_letters"]), (&json!(3), &json!(1)));
+
+    rig.schema
+        .execute("DELETE FROM t WHERE id = 1; DELETE FROM oncesink_dead_letters WHERE record_offset = 3")
+        .await;
+    verify(&rig, "exit 1, missing 1, rejected_records").await;
+}
+
+async fn skipped_bad_records_are_found_again_by_the_constraints<P: Home>() {
+    let table = "CREATE TABLE t (id integer PRIMARY KEY, n integer CHECK (n >= 0))";
+    let rig = rig::<P>(1, table, &format!("on_bad_record = 'skip'\n{INSERT}")).await;
+    let bad = [numbered(0, 3, 33), numbered(0, 20, -1), Record::to(0).value("{")];
+    load(&rig, (0..10).map(|id| numbered(0, id, id)).chain(bad).chain([numbered(0, 21, 1)])).await;
+    assert_eq!(verify(&rig, EQUAL).await["records"]["bad"], 3);
+    rig.schema.execute("DELETE FROM t WHERE id = 5").await;
+    verify(&rig, "exit 1, missing 1").await;
+
+    // A foreign key is not replayed, so it could have refused the record of the missing row.
+    let with_parent = "CREATE TABLE copy AS SELECT * FROM t; DROP TABLE t;
+        CREATE TABLE t (id integer PRIMARY KEY, n integer CHECK (n >= 0), parent integer,
+                        FOREIGN KEY (parent) REFERENCES t (id));
+        INSERT INTO t SELECT id, n, NULL FROM copy";
+    rig.schema.execute(with_parent).await;
+    verify(&rig, "exit 4, unverified 1, skipped_records").await;
+}
+
+async fn the_start_and_every_skip_and_reset_decide_what_is_expected<P: Home>() {
+    let rig =
+        rig::<P>(1, "CREATE TABLE t (id integer, n integer)", &format!("start = 'latest'\n{INSERT}")).await;
+    let records = |ids: std::ops::Range<i64>| ids.map(|id| numbered(0, id, 0));
+    load(&rig, records(0..5)).await;
+    rig.kafka
+        .produce(&rig.topic, records(5..8).chain([Record::to(0).value("{")]).chain(records(9..20)))
+        .await;
+    assert_eq!(command(&rig, "run --until-end").await.0, 4);
+    succeed(&rig, "skip @/0 --expect 8 --reason test").await;
+    succeed(&rig, "reset @/0 --to 15 --reason test").await;
+    rig.run_until_end().await;
+    // Retention may remove what the sink has never read.
+    rig.kafka.delete_records(&rig.topic, 0, 5).await;
+    let counted = &verify(&rig, EQUAL).await["records"];
+    assert_eq!((&counted["replayed"], &counted["skipped_offsets"]), (&json!(8), &json!(7)));
+
+    succeed(&rig, "reset @/0 --to 13 --write-again --reason test").await;
+    verify(&rig, "exit 4, unverified 5, reset").await;
+    rig.run_until_end().await;
+    rig.schema.execute("DELETE FROM t WHERE id = 13").await;
+    verify(&rig, "exit 1, missing 1, extra 5").await;
+}
+
+async fn rows_that_a_reset_deleted_are_not_expected<P: Home>() {
+    let table = "CREATE TABLE t (id integer, n integer, p integer, o bigint)";
+    let rig =
+        rig::<P>(2, table, "table = { table = 't', columns = { p = 'partition', o = 'offset' } }").await;
+    load(&rig, (0..10).map(|id| numbered((id % 2) as i32, id, id))).await;
+    succeed(&rig, "reset @ --to 2 --delete-rows --reason test").await;
+    succeed(&rig, "reset @ --to latest --reason test").await;
+    assert_eq!(verify(&rig, EQUAL).await["records"]["skipped_offsets"], 6);
+}
+
+async fn duplicates_are_left_out_as_the_inbox_left_them_out<P: Home>() {
+    let mut rig = rig::<P>(2, "CREATE TABLE t (id integer, n integer)", "").await;
+    rig.sink_lines = format!("dedupe = 'key'\n{INSERT}");
+    succeed(&rig, "migrate").await;
+    // The copy in the later partition is written first.
+    load(&rig, [numbered(1, 1, 1), numbered(1, 2, 1), numbered(1, 2, 2)]).await;
+    load(&rig, [numbered(0, 1, 0), numbered(0, 3, 0)]).await;
+    assert_eq!(verify(&rig, EQUAL).await["records"]["duplicates"], 2);
+    rig.schema.execute("DELETE FROM oncesink_seen WHERE partition_id = 0 OR record_offset = 1").await;
+    assert_eq!(verify(&rig, EQUAL).await["records"]["duplicates"], 2);
+    rig.schema.execute("DELETE FROM oncesink_seen").await;
+    verify(&rig, "exit 4, unverified 2, expired_ids").await;
+}

@@ -1,0 +1,94 @@
+//! A verification sees one snapshot while the sink runs, blocks nobody and changes nothing.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use oncesink_test_support::postgres::Schema;
+
+use super::{EQUAL, INSERT, UPSERT, command, load, numbered, rig, verify};
+use crate::harness::{Home, Mysql, PATIENCE, Place, Rig, on_all, on_pooler};
+
+on_all!(a_running_sink_is_equal_in_every_snapshot);
+on_pooler!(a_running_sink_is_equal_in_every_snapshot);
+
+async fn a_running_sink_is_equal_in_every_snapshot<P: Home>() {
+    let mut rig = Rig::<P>::of("verify_running", 2).await;
+    rig.produce(50).await;
+    let sink = rig.run();
+    rig.rows_reach(100).await;
+    let records: Vec<_> = (0..20_000).flat_map(|round| rig.records(round % 2, 1)).collect();
+    let is_done = AtomicBool::new(false);
+    let producing = async {
+        for records in records.chunks(10).take_while(|_| !is_done.load(Ordering::Relaxed)) {
+            rig.kafka.produce(&rig.topic, records.to_vec()).await;
+        }
+    };
+    let verifying = async {
+        // Each round in which the sink commits a row gives a wrong snapshot a chance to show.
+        let mut overlapping = 0;
+        for _ in 0..50 {
+            let compared = verify(&rig, EQUAL).await["tables"][0]["rows"].as_i64().unwrap();
+            overlapping += i32::from(rig.schema.count(&rig.topic).await > compared);
+            if overlapping == 3 {
+                break;
+            }
+        }
+        is_done.store(true, Ordering::Relaxed);
+        assert_eq!(overlapping, 3, "the sink did not write during the verifications");
+    };
+    tokio::join!(producing, verifying);
+    sink.terminate();
+    assert_eq!(sink.wait_exit(PATIENCE).await, 0);
+}
+
+/// The trigger writes to a sequence, which no rollback would undo.
+#[tokio::test(flavor = "multi_thread")]
+async fn no_trigger_fires_and_no_sequence_advances() {
+    let tables = format!(
+        "CREATE SEQUENCE calls; CREATE DOMAIN counted AS bigint DEFAULT nextval('calls');
+         CREATE TABLE t (id integer PRIMARY KEY, n integer, a serial, b bigint DEFAULT nextval('calls'),
+                         c counted, d integer GENERATED ALWAYS AS IDENTITY); {}",
+        Schema::after_insert("count_rows", "t", "true", "PERFORM nextval('calls');")
+    );
+    let rig = rig::<Schema>(1, &tables, UPSERT).await;
+    load(&rig, (0..5).map(|id| numbered(0, id, id))).await;
+    let sequences = "SELECT concat(sequencename, last_value) FROM pg_sequences WHERE schemaname = current_schema() ORDER BY 1";
+    let before = (rig.schema.texts(sequences).await, rig.schema.dump("t").await);
+    verify(&rig, EQUAL).await;
+    assert_eq!((rig.schema.texts(sequences).await, rig.schema.dump("t").await), before);
+}
+
+async fn with_locked_rows<P: Place>() {
+    let rig = rig::<P>(1, "CREATE TABLE t (id integer PRIMARY KEY, n integer)", UPSERT).await;
+    load(&rig, (0..5).map(|id| numbered(0, id, id))).await;
+    rig.schema.execute("UPDATE t SET n = 9 WHERE id = 1").await;
+    let mut writer = rig.schema.foreign().await;
+    P::run(&mut writer, "BEGIN; DELETE FROM t; UPDATE kafka_offsets SET last_offset = 9").await;
+    verify(&rig, "exit 1, different 1").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_row_lock_or_write_lock_is_needed() {
+    let on_sqlite = async {
+        let rig = rig::<crate::harness::Sqlite>(1, "CREATE TABLE t (id integer, n integer)", INSERT).await;
+        load(&rig, [numbered(0, 1, 1)]).await;
+        let mut writer = oncesink_test_support::database::Session::open(&rig.url).await.unwrap();
+        writer.execute("BEGIN IMMEDIATE; DELETE FROM t").await.unwrap();
+        verify(&rig, EQUAL).await;
+    };
+    tokio::join!(with_locked_rows::<Schema>(), with_locked_rows::<Mysql>(), on_sqlite);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_missing_privilege_is_named_with_its_grant() {
+    let mut rig = rig::<Mysql>(1, "CREATE TABLE t (id integer, n integer)", INSERT).await;
+    load(&rig, [numbered(0, 1, 1)]).await;
+    let database = &rig.schema.database;
+    let (url, account) = database.stranger().await;
+    let grant = |privileges: &str| format!("GRANT {privileges} ON {}.* TO {account}", database.name());
+    database.execute_as_root(&grant("SELECT, INSERT")).await;
+    rig.url = url;
+    let (code, out) = command(&rig, "verify --json").await;
+    assert!(code == 3 && out.contains("GRANT CREATE TEMPORARY TABLES ON"), "{out}");
+    database.execute_as_root(&grant("CREATE TEMPORARY TABLES")).await;
+    verify(&rig, EQUAL).await;
+}
