@@ -3,6 +3,7 @@
 //! With `--direction outbox|kafka` they are events that go to a topic: see [`events`].
 //!
 //! Exits 0 only if every row is in the table once, with `--bad` every bad order once among the dead letters, the damage was real, and both controls showed what they must.
+//! A run into a table ends with `oncesink verify`: see [`verification`].
 
 mod accounts;
 mod books;
@@ -15,11 +16,13 @@ mod instances;
 mod letters;
 mod orders;
 mod throttle;
+mod verification;
 
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 use oncesink_test_support::control;
+use oncesink_test_support::database::Database;
 use oncesink_test_support::events::usual;
 use oncesink_test_support::kafka::{KafkaCluster, KafkaOptions};
 use oncesink_test_support::mysql::MysqlServer;
@@ -28,9 +31,10 @@ use oncesink_test_support::postgres::PostgresServer;
 use crate::books::Books;
 use crate::contender::{Arena, Contender, Kind};
 use crate::damage::Damage;
-use crate::database::Server;
+use crate::database::{Server, dialect_of};
 use crate::letters::Letters;
 use crate::orders::Mode;
+use crate::verification::Verification;
 
 #[derive(Parser)]
 struct Arguments {
@@ -135,7 +139,8 @@ async fn run(arguments: &Arguments) -> ExitCode {
     if let Some(letters) = &result.letters {
         println!("dead letters: {letters}");
     }
-    let faults = faults(&naive, &unfenced, &result, orders.total_good());
+    let mut faults = faults(&naive, &unfenced, &result, orders.total_good());
+    faults.extend(verify(&arena, &result.url).await.into_iter().map(|fault| format!("verify: {fault}")));
     for fault in &faults {
         eprintln!("failed: {fault}");
     }
@@ -143,6 +148,18 @@ async fn run(arguments: &Arguments) -> ExitCode {
         println!("kept: {}", arena.server.keep().await);
     }
     if faults.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
+
+/// Verifies the table of the command, and returns what is wrong.
+async fn verify(arena: &Arena, url: &str) -> Vec<String> {
+    let empty_url = arena.server.new_place("undisturbed").await;
+    let empty = Database::connect(&empty_url).await;
+    let dialect = dialect_of(&empty);
+    empty.execute((dialect.tables)(arena.mode)).await;
+    let Arena { kafka, orders, mode, .. } = arena;
+    Verification { brokers: kafka, kind: dialect.kind, orders: *orders, mode: *mode }
+        .run(url, &empty_url)
+        .await
 }
 
 async fn run_events(direction: Direction, arguments: &Arguments) -> ExitCode {
@@ -170,6 +187,7 @@ async fn start(target: Target) -> Server {
 
 /// What came of a contender.
 struct Outcome {
+    url: String,
     damage: Damage,
     /// Rows written twice before anything was frozen.
     doubled_by_kills: i64,
@@ -188,7 +206,7 @@ async fn contend(arena: &Arena, kind: Kind) -> Outcome {
         false => None,
     };
     eprintln!("{kind}: {damage}; {books}");
-    Outcome { damage, doubled_by_kills, books, letters }
+    Outcome { url: contender.url.clone(), damage, doubled_by_kills, books, letters }
 }
 
 /// Everything that makes the run a failure, or void.

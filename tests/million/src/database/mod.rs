@@ -21,8 +21,16 @@ impl Server {
     pub(crate) async fn place(&self, kind: Kind) -> String {
         match (self, kind) {
             (Self::Postgres(server), Kind::Oncesink) => server.url().to_owned(),
-            (Self::Postgres(server), _) => server.schema(&format!("control_{kind}")).await.url().to_owned(),
-            (Self::Mysql(server), _) => mysql::place(server, kind).await,
+            (Self::Postgres(_), _) => self.new_place(&format!("control_{kind}")).await,
+            (Self::Mysql(_), _) => self.new_place(&kind.to_string()).await,
+        }
+    }
+
+    /// Creates an empty schema or database, and returns its URL.
+    pub(crate) async fn new_place(&self, name: &str) -> String {
+        match self {
+            Self::Postgres(server) => server.schema(name).await.url().to_owned(),
+            Self::Mysql(server) => mysql::place(server, name).await,
         }
     }
 

@@ -5,7 +5,6 @@ use sqlx::Executor;
 
 use super::Dialect;
 use crate::accounts;
-use crate::contender::Kind;
 use crate::orders::Mode;
 
 /// Rows are held up one in so many: there are no triggers of statements.
@@ -84,8 +83,8 @@ fn writing(ports: &[u16]) -> String {
 }
 
 /// A database for each contender, the command's too.
-pub(super) async fn place(server: &MysqlServer, kind: Kind) -> String {
-    let name = format!("million_{kind}");
+pub(super) async fn place(server: &MysqlServer, name: &str) -> String {
+    let name = format!("million_{name}");
     let mut connection = server.connection().await;
     connection.execute(&*format!("CREATE DATABASE {name}")).await.expect("making a database");
     server.within(&name)

@@ -7,6 +7,7 @@ use std::process::ExitCode;
 use crate::contender::Kind;
 use crate::file::side::Side;
 use crate::orders::{Mode, Orders};
+use crate::verification::Verification;
 
 /// Runs both sides, prints what came of it, and judges it.
 pub(crate) async fn run(brokers: &str, orders: Orders, mode: Mode, keep: bool) -> ExitCode {
@@ -26,6 +27,9 @@ pub(crate) async fn run(brokers: &str, orders: Orders, mode: Mode, keep: bool) -
     let mut faults: Vec<String> = named("result", damage.shortcomings_of_kills());
     faults.extend::<Vec<_>>(named("control naive", naive_damage.shortcomings_of_kills()));
     faults.extend::<Vec<_>>(named("result", result.faults(orders.total_good())));
+    let empty = Side::new(brokers, orders, mode, Kind::Oncesink).await;
+    let verification = Verification { brokers, kind: "sqlite", orders, mode };
+    faults.extend::<Vec<_>>(named("verify", verification.run(&once.url(), &empty.url()).await));
     if naive.missing != 0 {
         faults.push(
             "void: control naive lost rows, which its order cannot: its damage is not the one meant".into(),
