@@ -67,7 +67,13 @@ impl Load {
         entries.truncate(count);
         let part = part(&entries);
         let records: Vec<Record<'_>> = part.records().collect();
-        let wish = Wish { topic: RECORDS.name, taken: &[], ledger: Some(RECORDS.id) };
+        let wish = Wish {
+            topic: RECORDS.name,
+            taken: &[],
+            ledger: Some(RECORDS.id),
+            snake_case: false,
+            offsets: false,
+        };
         let Proposal { sql, keys, format, .. } = DRY.propose(&wish, &records).map_err(wrong)?;
         let section = format!("\n[sinks.{}.table]\n{keys}", RECORDS.name);
         let rows = with_a_row(&entries, &records, &sql, &section)?;

@@ -1,5 +1,7 @@
 //! `init --create`: our tables and the proposed ones, over the connection that the sink will have.
 
+use std::path::Path;
+
 use oncesink::config::SinkSection;
 use oncesink::mysql::Mysql;
 use oncesink::plan::capability::Target;
@@ -13,18 +15,39 @@ use crate::exit::Failed;
 use crate::operated::Operated;
 use crate::verbs::{after, answer, at, who};
 
+/// Statements that create tables.
+pub(super) struct Script<'s> {
+    sql: &'s str,
+    /// Names the statements in an error.
+    name: String,
+    /// The line to print when they have run.
+    done: String,
+}
+
+impl<'s> Script<'s> {
+    pub(super) fn of_topic(Topic { proposal, .. }: &'s Topic) -> Self {
+        let table = &proposal.table;
+        Self { sql: &proposal.sql, name: format!("CREATE TABLE {table}"), done: format!("created {table}") }
+    }
+
+    pub(super) fn of_file(path: &Path, sql: &'s str) -> Self {
+        Self { sql, name: path.display().to_string(), done: format!("ran {}", path.display()) }
+    }
+}
+
 /// A line for each thing done.
-pub(super) async fn tables(sink: &SinkSection, topics: &[Topic]) -> Result<Vec<String>, Failed> {
+pub(super) async fn tables(sink: &SinkSection, scripts: &[Script<'_>]) -> Result<Vec<String>, Failed> {
     match crate::dry::of(sink)?.target() {
         Target::Postgres => {
-            create::<Postgres>(sink, topics, false, async |tx, sql| tx.sql().execute(sql).await.map(drop))
+            create::<Postgres>(sink, scripts, false, async |tx, sql| tx.sql().execute(sql).await.map(drop))
                 .await
         }
         Target::Mysql => {
-            create::<Mysql>(sink, topics, true, async |tx, sql| tx.sql().execute(sql).await.map(drop)).await
+            create::<Mysql>(sink, scripts, true, async |tx, sql| tx.sql().execute(sql).await.map(drop)).await
         }
         Target::Sqlite => {
-            create::<Sqlite>(sink, topics, false, async |tx, sql| tx.sql().execute(sql).await.map(drop)).await
+            create::<Sqlite>(sink, scripts, false, async |tx, sql| tx.sql().execute(sql).await.map(drop))
+                .await
         }
     }
 }
@@ -32,7 +55,7 @@ pub(super) async fn tables(sink: &SinkSection, topics: &[Topic]) -> Result<Vec<S
 /// All proposed tables or none, unless each statement `commits` by itself.
 async fn create<S: Operated>(
     sink: &SinkSection,
-    topics: &[Topic],
+    scripts: &[Script<'_>],
     commits: bool,
     execute: impl AsyncFn(&mut S::Tx, &str) -> sqlx::Result<()>,
 ) -> Result<Vec<String>, Failed> {
@@ -41,15 +64,15 @@ async fn create<S: Operated>(
     let ours = done.len();
     let outcome = async {
         let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
-        for Topic { proposal, .. } in topics {
-            execute(&mut tx, &proposal.sql).await.map_err(|error| {
+        for script in scripts {
+            execute(&mut tx, script.sql).await.map_err(|error| {
                 Failure::fatal(format!(
-                    "CREATE TABLE {}: {error}. To use an existing table, or to create it yourself, run \
+                    "{}: {error}. To use an existing table, or to create it yourself, run \
                  init without --create",
-                    proposal.table
+                    script.name
                 ))
             })?;
-            done.push(format!("created {}", proposal.table));
+            done.push(script.done.clone());
         }
         if commits {
             store.rollback(tx).await;

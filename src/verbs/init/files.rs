@@ -1,8 +1,10 @@
 //! Files that are new, all or none.
 
-use std::fs::File;
+use std::fs::{File, read_to_string};
 use std::io::Write;
 use std::path::{Path, PathBuf};
+
+use oncesink::command_hints::command;
 
 use crate::exit::Failed;
 
@@ -14,6 +16,35 @@ pub(super) fn must_be_new(paths: &[&Path]) -> Result<(), Failed> {
             path.display()
         ))),
         None => Ok(()),
+    }
+}
+
+/// The files that an earlier run wrote for the user to review.
+pub(super) struct Earlier {
+    config: String,
+    pub(super) sql: String,
+}
+
+impl Earlier {
+    /// Returns `None` unless both files can be read.
+    pub(super) fn read(config: &Path, sql: &Path) -> Option<Self> {
+        Some(Self { config: read_to_string(config).ok()?, sql: read_to_string(sql).ok()? })
+    }
+
+    /// Refuses a configuration that this run would not write, because its tables may belong in another
+    /// database. Lines of comments are ignored, since their notes change with the sample.
+    pub(super) fn must_match(&self, path: &Path, config: &str) -> Result<(), Failed> {
+        let is_option = |line: &&str| !line.is_empty() && !line.starts_with('#');
+        if self.config.lines().filter(is_option).eq(config.lines().filter(is_option)) {
+            return Ok(());
+        }
+        Err(Failed::refused(format!(
+            "{} already exists, and differs from what this command would write. To keep it, run {} in the \
+             database and then {}. To start again, remove both files",
+            path.display(),
+            super::tables_beside(path).display(),
+            command("migrate")
+        )))
     }
 }
 

@@ -14,7 +14,8 @@ use oncesink::config::{Config, Environment, Known, SinkSection};
 use oncesink::plan::dry::{self, toml_string};
 use serde_json::json;
 
-use self::files::NewFiles;
+use self::create::Script;
+use self::files::{Earlier, NewFiles};
 use self::target::{PASSWORD, Target};
 use self::topics::Topic;
 use crate::exit::{Exit, Failed};
@@ -43,8 +44,16 @@ pub(crate) struct Init {
     #[arg(long, value_name = "URL")]
     registry: Option<String>,
 
+    /// Name the columns in snake case, so that the field orderId gets the column order_id
+    #[arg(long)]
+    snake_case: bool,
+
+    /// Add the columns kafka_partition and kafka_offset, which trace each row to its record
+    #[arg(long)]
+    offsets: bool,
+
     /// Also create the target tables and the offsets table. Without this flag, init does not connect to the
-    /// database
+    /// database. If the same command has already written the files, this runs the SQL file with your changes
     #[arg(long)]
     create: bool,
 }
@@ -56,7 +65,10 @@ pub(crate) fn tables_beside(config: &Path) -> PathBuf {
 
 pub(crate) fn run(init: &Init, path: &Path, known: &Known<'_>, output: Output) -> Result<Exit, Failed> {
     let sql_path = tables_beside(path);
-    files::must_be_new(&[path, &sql_path])?;
+    let earlier = if init.create { Earlier::read(path, &sql_path) } else { None };
+    if earlier.is_none() {
+        files::must_be_new(&[path, &sql_path])?;
+    }
     let target = Target::of(&init.target, known)?;
     let runtime = tokio::runtime::Runtime::new()
         .map_err(|error| Failed::preflight(format!("cannot start threads: {error}")))?;
@@ -70,29 +82,53 @@ pub(crate) fn run(init: &Init, path: &Path, known: &Known<'_>, output: Output) -
         Config::parse(&configuration(init, &target.given, topics), "the new file", &environment, known)
     };
 
-    let (mut topics, mut lines) = runtime.block_on(topics::look(&read(&[])?, &init.topics))?;
+    let (mut topics, mut lines) = runtime.block_on(topics::look(&read(&[])?, init))?;
     let config = read(&topics)?;
     topics.iter_mut().try_for_each(|topic| rehearse(&config.sinks[0], topic))?;
     let sql: Vec<&str> = topics.iter().map(|topic| topic.proposal.sql.as_str()).collect();
+    let sql = format!("{SQL_HEAD}\n{}", sql.join("\n"));
+    let text = format!("{}{}", schema::DIRECTIVE, configuration(init, &target.written, &topics));
     let mut files = NewFiles::default();
-    files.write(path, &format!("{}{}", schema::DIRECTIVE, configuration(init, &target.written, &topics)))?;
-    files.write(&sql_path, &format!("{SQL_HEAD}\n{}", sql.join("\n")))?;
+    let mut scripts: Vec<Script<'_>> = topics.iter().map(Script::of_topic).collect();
+    if let Some(earlier) = &earlier {
+        earlier.must_match(path, &text)?;
+        if earlier.sql != sql {
+            scripts = vec![Script::of_file(&sql_path, &earlier.sql)];
+        }
+    } else {
+        files.write(path, &text)?;
+        files.write(&sql_path, &sql)?;
+    }
     let created =
-        if init.create { runtime.block_on(create::tables(&config.sinks[0], &topics))? } else { Vec::new() };
+        if init.create { runtime.block_on(create::tables(&config.sinks[0], &scripts))? } else { Vec::new() };
     files.keep();
     let schema = schema::write_beside(path);
 
-    let next = next_steps(init, &target, &sql_path);
+    let (hints, next) = (hints(init, &topics), next_steps(init, &target, &sql_path));
     let (path, sql_path) = (path.display().to_string(), sql_path.display().to_string());
     let told: Vec<_> = topics.iter().map(Topic::json).collect();
-    let result = json!({ "config": path, "tables": sql_path, "topics": told, "left_out": lines, "created": created, "next": next });
+    let result = json!({ "config": path, "tables": sql_path, "topics": told, "left_out": lines, "created": created, "hints": hints, "next": next });
     lines.extend(topics.iter().map(Topic::text));
-    lines.push(format!("wrote {path} and {sql_path}"));
+    lines.extend(hints.iter().map(|hint| format!("hint: {hint}")));
+    lines.push(format!("{} {path} and {sql_path}", if earlier.is_some() { "kept" } else { "wrote" }));
     lines.extend(schema.map(|schema| format!("wrote {} for your editor", schema.display())));
     lines.extend(created);
     lines.push(format!("next: {}", next.join("\nthen: ")));
     output.print(&result, &Terminal::stdout().wrap(&lines.join("\n")))?;
     Ok(Exit::Done)
+}
+
+/// Suggests the flags that would have changed the proposal.
+fn hints(init: &Init, topics: &[Topic]) -> Vec<String> {
+    let mut proposals = topics.iter().map(|topic| &topic.proposal);
+    let camel_case = proposals.clone().find_map(|proposal| proposal.camel_case.as_deref());
+    let snake_case = camel_case.filter(|_| !init.snake_case).map(|name| {
+        format!("columns such as {} keep their capital letters; --snake-case avoids that", toml_string(name))
+    });
+    let offsets = (!init.offsets && proposals.any(|proposal| proposal.appends)).then(|| {
+        "--offsets stores the partition and offset of each record, which reset --delete-rows needs".to_owned()
+    });
+    snake_case.into_iter().chain(offsets).collect()
 }
 
 fn next_steps(init: &Init, target: &Target, sql: &Path) -> Vec<String> {
@@ -128,8 +164,8 @@ fn rehearse(sink: &SinkSection, topic: &mut Topic) -> Result<(), Failed> {
 }
 
 const SQL_HEAD: &str = "\
--- Written by `oncesink init` from a sample of the records. The types are deliberately wide.
--- Narrow them, and add NOT NULL constraints and indexes, to suit your data.
+-- Written by `oncesink init` from a sample of the records. Types that no schema gives are
+-- deliberately wide. Narrow them, and add NOT NULL constraints and indexes, to suit your data.
 ";
 
 /// Without topics it only says how Kafka and the database are reached.

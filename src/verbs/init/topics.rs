@@ -8,6 +8,7 @@ use oncesink::plan::dry::{Proposal, Wish};
 use oncesink::{Part, Record, Topics};
 use serde_json::{Value, json};
 
+use super::Init;
 use crate::exit::Failed;
 use crate::verbs::tables::SAMPLED;
 use crate::verbs::{cluster, sample};
@@ -43,7 +44,8 @@ impl Topic {
 }
 
 /// At least one topic, and a line for each that is left out. One that is named is never left out.
-pub(super) async fn look(config: &Config, asked: &[String]) -> Result<(Vec<Topic>, Vec<String>), Failed> {
+pub(super) async fn look(config: &Config, init: &Init) -> Result<(Vec<Topic>, Vec<String>), Failed> {
+    let Init { topics: ref asked, snake_case, offsets, .. } = *init;
     let (kafka, sink) = (&config.kafka, &config.sinks[0]);
     let (monitor, dry) = (cluster::monitor(kafka)?, crate::dry::of(sink)?);
     let (mut topics, mut left_out, mut taken) = (Vec::new(), Vec::new(), Vec::new());
@@ -65,7 +67,8 @@ pub(super) async fn look(config: &Config, asked: &[String]) -> Result<(Vec<Topic
                 Err("its records refer to schemas in a schema registry; add --registry URL".to_owned())
             }
             _ => {
-                let propose = || dry.propose(&Wish { topic: &name, taken: &taken, ledger: None }, &records);
+                let wish = Wish { topic: &name, taken: &taken, ledger: None, snake_case, offsets };
+                let propose = || dry.propose(&wish, &records);
                 sink.schemas
                     .answer(&records, propose)
                     .await

@@ -23,7 +23,7 @@ pub(crate) fn column(
     Column { name, postgres, mysql, values, is_verbatim: false }
 }
 
-/// Returns a column that only Postgres has. Its values are literals, and are compared as Postgres prints them.
+/// Returns a column that only Postgres has. Its values are written and compared as text.
 pub(crate) fn postgres_only(name: &'static str, postgres: &'static str, values: &[&str]) -> Column {
     Column { is_verbatim: true, ..column(name, postgres, "", values) }
 }

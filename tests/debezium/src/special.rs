@@ -1,5 +1,5 @@
-//! Columns of the types that only Postgres has: the remaining built-in types, arrays, and the types of hstore,
-//! isn, ltree, pgvector and PostGIS.
+//! Columns of the types that only Postgres has: the remaining built-in types, arrays, and the types of
+//! hstore, isn, ltree, pgvector and PostGIS.
 //!
 //! Debezium does not send arrays of `xml`, `money`, `name`, `point`, `interval` or `varbit`.
 

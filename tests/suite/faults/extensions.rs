@@ -1,4 +1,4 @@
-//! The errors of PostGIS, TimescaleDB and Citus, imitated by functions on a plain Postgres.
+//! The errors of PostGIS, TimescaleDB and Citus, imitated on a plain Postgres.
 
 use oncesink_test_support::kafka::Record;
 
@@ -13,6 +13,21 @@ async fn a_value_that_an_extension_rejects_with_an_internal_error_is_a_dead_lett
         END $$";
     let sql = "INSERT INTO t VALUES (:id, geometry(:v))";
     assert!(one_bad_value(setup, sql, "POINT(1 2)", "POINT(1 SECRET)").await.contains("XX000"));
+}
+
+/// The server reports a malformed `tsquery` as a syntax error, and quotes it.
+#[tokio::test(flavor = "multi_thread")]
+async fn values_that_the_server_cannot_parse_are_dead_letters_at_once() {
+    let mut rig = Rig::new("unparsable", 1).await;
+    rig.sink_lines = "on_bad_record = 'dead-letter'\ntable = { table = 'searches' }".into();
+    rig.schema.execute("CREATE TABLE searches (q tsquery)").await;
+    let record =
+        |n| Record::to(0).value(if n % 150 == 0 { r#"{"q":"SECRET SECRET"}"# } else { r#"{"q":"a"}"# });
+    rig.kafka.produce(&rig.topic, (0..300).map(record)).await;
+    let (code, log) = command(&rig, &["run", "--until-end"]).await;
+    assert!(code == 0 && !log.contains("SECRET") && !log.contains("trying again"), "{log}");
+    assert_eq!(rig.schema.count("searches").await, 298);
+    assert_eq!(dead_letters(&rig).await, ["0 server_data", "150 server_data"]);
 }
 
 /// The COPY of Citus passes the errors of its workers on without their code.

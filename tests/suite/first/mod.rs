@@ -4,6 +4,7 @@ mod demo;
 mod init;
 mod mapping;
 mod payloads;
+pub(crate) mod same_table;
 
 use std::fs;
 use std::path::Path;

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::Folder;
 use super::mapping::configuration;
+use super::same_table::statements;
 use crate::harness::{Home, on_all};
 use crate::payloads::case::{self, Case, Sent};
 
@@ -45,6 +46,14 @@ async fn init_has_a_table_for_every_format<H: Home>() {
     for line in said.lines().filter(|line| line.contains("-> table")) {
         assert_eq!(line.contains("-debezium-"), line.contains(": change events"), "{line}");
     }
+    let previewed = statements(&folder.says("oncesink preview --ddl", 0, "").await);
+    assert_eq!(previewed.len(), said.matches("-> table").count());
+    let differing: Vec<_> = statements(&folder.read("oncesink.sql"))
+        .into_iter()
+        .zip(previewed)
+        .filter(|(one, other)| one != other)
+        .collect();
+    assert_eq!(differing, [], "init and preview --ddl differ");
     folder.says("oncesink check", 0, "").await;
     folder.says("oncesink run --until-end", 0, "").await;
     // What no table could take: broken JSON, truncates, and updates that lack a value and their row.

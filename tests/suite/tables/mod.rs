@@ -2,6 +2,7 @@
 
 mod crowd;
 mod dropped;
+mod limits;
 mod names;
 mod refusals;
 mod registered;

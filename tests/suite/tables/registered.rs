@@ -6,6 +6,7 @@ use oncesink_test_support::registry::{Front, Registry};
 use oncesink_test_support::{Servers, unique};
 
 use crate::first::Folder;
+use crate::first::same_table::statements;
 use crate::harness::{Home, on_all};
 use crate::payloads::case;
 
@@ -38,6 +39,8 @@ async fn init_and_create_have_a_table_for_every_schema<H: Home>() {
     let said =
         folder.says(&format!("{init} --registry {}", Front::of(Registry::shared().await).url()), 0, "").await;
     assert_eq!(said.matches("-> table").count(), topics.len(), "{said}");
+    let previewed = folder.says("oncesink preview --ddl", 0, "").await;
+    assert_eq!(statements(&previewed), statements(&folder.read("oncesink.sql")));
     folder.says("oncesink run --until-end", 0, "").await;
 
     let file = folder.read("oncesink.toml");

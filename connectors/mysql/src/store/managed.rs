@@ -2,15 +2,23 @@
 
 use async_trait::async_trait;
 use oncesink_engine::tables::Alteration;
-use oncesink_engine::{Class, Failure};
+use oncesink_engine::{Class, Failure, FailureCause};
 use oncesink_sql::offsets::managed::Alters;
 use oncesink_sql::offsets::table_id;
+use oncesink_sql::plan::capability::Target;
+use oncesink_sql::plan::dry::{self, FEWER_COLUMNS};
 use sqlx::{Executor, Row};
 
 use super::classify;
 use super::names::literal;
 use super::own_transaction::OwnTransaction;
+use super::row_size::Server;
 use super::tables::DIALECT;
+
+// Error numbers of the server.
+const ROW_TOO_LARGE: u16 = 1118;
+const ACCESS_DENIED: u16 = 1142;
+const NO_SUCH_TABLE: u16 = 1146;
 
 #[async_trait]
 impl Alters for OwnTransaction {
@@ -30,9 +38,10 @@ impl Alters for OwnTransaction {
 
     /// The server looks at the rights for a CREATE TABLE when it prepares one; at those for an ALTER TABLE only when it runs.
     async fn forbids(&mut self, alteration: &Alteration) -> Result<Option<String>, Failure> {
-        match self.sql().prepare(&alteration.sql).await.map_err(Failure::from) {
+        match self.sql().prepare(&alteration.sql).await.map(drop).map_err(Failure::from) {
             Err(failure) if (DIALECT.may_not_create)(&failure) => Ok(Some(failure.message)),
-            prepared => prepared.map(|_| None),
+            Err(failure) => Err(failure),
+            Ok(()) => self.too_wide(alteration).await,
         }
     }
 
@@ -50,5 +59,42 @@ impl Alters for OwnTransaction {
         let created: Option<String> = row.try_get_unchecked(0)?;
         let columns: Option<String> = row.try_get_unchecked(1)?;
         Ok(created.map(|created| table_id(&created, &columns.unwrap_or_default())))
+    }
+
+    fn advice(failure: &Failure) -> Option<&'static str> {
+        failure.has_cause(FailureCause::ErrorNumber(ROW_TOO_LARGE)).then_some(FEWER_COLUMNS)
+    }
+}
+
+impl OwnTransaction {
+    /// Returns the reason and the fix if the server would refuse the table because of its row size.
+    async fn too_wide(&mut self, alteration: &Alteration) -> Result<Option<String>, Failure> {
+        let settings = "SELECT CAST(@@innodb_strict_mode AS SIGNED), CAST(@@innodb_page_size AS SIGNED), \
+            CAST(VERSION() LIKE '%MariaDB%' AS SIGNED)";
+        let row = self.sql().fetch_one(settings).await?;
+        let number = |nth: usize| row.try_get_unchecked::<i64, _>(nth);
+        if number(0)? == 0 {
+            return Ok(None);
+        }
+        let server = Server {
+            page_size: usize::try_from(number(1)?).unwrap_or(usize::MAX),
+            is_mariadb: number(2)? != 0,
+        };
+        let mut sql = String::new();
+        if !alteration.creates {
+            match self.sql().fetch_one(&*format!("SHOW CREATE TABLE {}", alteration.quoted)).await {
+                Ok(row) => sql = row.try_get_unchecked::<String, _>(1)? + ";",
+                // An earlier statement creates the table, or the account may not see all of its columns.
+                Err(error) if matches!(classify::number(&error), Some(NO_SUCH_TABLE | ACCESS_DENIED)) => {
+                    return Ok(None);
+                }
+                Err(error) => return Err(error.into()),
+            }
+        }
+        let tables = dry::tables(&(sql + &alteration.sql), "", Target::Mysql).unwrap_or_default();
+        let excess = tables.first().and_then(|table| server.excess(table, alteration.creates));
+        Ok(excess.map(|(size, limit)| {
+            format!("a row could take {size} bytes, and InnoDB needs fewer than {limit}; {FEWER_COLUMNS}")
+        }))
     }
 }

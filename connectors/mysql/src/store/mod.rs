@@ -20,6 +20,7 @@ pub use session::{Session, SessionId};
 
 mod outbox;
 mod own_transaction;
+mod row_size;
 
 mod sql;
 pub use sql::Sql;

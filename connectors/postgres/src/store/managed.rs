@@ -15,6 +15,13 @@ const MAY_NOT_CREATE: &str = "
       FROM (SELECT (parse_ident($1))[1] AS name) s LEFT JOIN pg_catalog.pg_namespace n ON n.nspname::text = s.name
      WHERE n.oid IS NULL OR NOT has_schema_privilege(n.oid, 'CREATE')";
 
+/// A table has a row type of the same name. The server renames an array type that is in its way.
+const TYPE_IN_THE_WAY: &str = "
+    SELECT format('a type named %I already exists; choose another name with table = \"...\"', t.typname)
+      FROM pg_catalog.pg_type t JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace
+     WHERE n.nspname = (parse_ident($1))[1]::name AND t.typname = (parse_ident($1))[2]::name
+       AND t.typrelid = 0 AND t.typinput <> 'pg_catalog.array_in'::regproc";
+
 const MAY_NOT_ADD: &str = "
     SELECT format('only its owner %s can add a column, and role %I is no member of it', c.relowner::regrole, current_user)
       FROM pg_catalog.pg_class c
@@ -36,8 +43,15 @@ impl Alters for OwnTransaction {
     }
 
     async fn forbids(&mut self, alteration: &Alteration) -> Result<Option<String>, Failure> {
-        let question = if alteration.creates { MAY_NOT_CREATE } else { MAY_NOT_ADD };
-        Ok(ask::query_scalar(question).bind(&alteration.quoted).fetch_optional(self.sql()).await?)
+        let questions =
+            if alteration.creates { &[MAY_NOT_CREATE, TYPE_IN_THE_WAY][..] } else { &[MAY_NOT_ADD] };
+        for question in questions {
+            let why = ask::query_scalar(question).bind(&alteration.quoted).fetch_optional(self.sql()).await?;
+            if why.is_some() {
+                return Ok(why);
+            }
+        }
+        Ok(None)
     }
 
     async fn table_id(&mut self, table: &str) -> Result<Option<String>, Failure> {

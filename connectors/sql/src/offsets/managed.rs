@@ -38,6 +38,11 @@ pub trait Alters: SqlTransaction {
     async fn forbid_hidden_rows(&mut self) -> Result<(), Failure> {
         Ok(())
     }
+
+    /// Returns the fix for a statement that failed, if the database's message does not name one.
+    fn advice(_failure: &Failure) -> Option<&'static str> {
+        None
+    }
 }
 
 /// The [`Tables`] of a store.
@@ -71,7 +76,11 @@ impl<S: SqlStore<Transaction: Alters>> Tables for SqlTables<'_, S> {
         {
             return self.0.finish(transaction).await;
         }
-        transaction.script(&alteration.sql).await?;
+        transaction.script(&alteration.sql).await.map_err(|mut failure| {
+            let advice = S::Transaction::advice(&failure);
+            failure.message.extend(advice.map(|advice| format!("; {advice}")));
+            failure
+        })?;
         self.0.finish(transaction).await?;
         tracing::info!("ran {}", alteration.line());
         Ok(())

@@ -19,6 +19,7 @@ pub use self::effects::Effect;
 pub use self::propose::{Proposal, Wish, toml_string};
 use super::capability::Target;
 use super::keys::Way;
+pub use super::make::limits::FEWER_COLUMNS;
 use super::{Keys, Mappings, Section, Table, TableKeys, TableName, Taker};
 use crate::statement::Statement;
 

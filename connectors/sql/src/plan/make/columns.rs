@@ -22,8 +22,8 @@ const COLUMNS_MAX: usize = 2000;
 /// Bytes, far beyond what anybody means as a name.
 const NAME_MAX: usize = 1000;
 
-/// Tells the type of values that have no schema.
-pub(super) type ByValue<'s> = &'s dyn Fn(&[Node<'_>]) -> Type;
+/// Chooses the type for sampled values. The flag says that they are a column's values in change events.
+pub(super) type ByValue<'s> = &'s dyn Fn(&[Node<'_>], bool) -> Typed;
 
 /// A type, and whether it is an array of that.
 type Typed = (Type, bool);
@@ -256,7 +256,8 @@ impl<'s> Given<'s> {
         let below = |root: &Node<'s>| match &root.schema {
             Some(top) => {
                 let schema = path.iter().try_fold(top, |schema, name| schema.kind.field(name))?;
-                Some(Node { raw: "null", schema: Some(Arc::clone(schema)) })
+                let raw = self.by_value.and_then(|_| json::below(root.raw, path)).unwrap_or("null");
+                Some(Node { raw, schema: Some(Arc::clone(schema)) })
             }
             None => root.below(path),
         };
@@ -265,11 +266,13 @@ impl<'s> Given<'s> {
 
     /// `is_of_source`: in a change event they are a column's, and not what the event says of itself.
     fn typed(&self, nodes: &[Node<'s>], is_of_source: bool) -> Option<Typed> {
-        let Some(schema) = nodes.iter().rev().find_map(|node| node.schema.as_ref()) else {
-            return self.by_value.filter(|_| !nodes.is_empty()).map(|by_value| (by_value(nodes), false));
-        };
-        let of = Type::of(schema.element().unwrap_or(schema), self.section.is_debezium && is_of_source);
-        Some((of, schema.element().is_some() && of != Type::Json))
+        let is_debezium = self.section.is_debezium && is_of_source;
+        match self.by_value {
+            Some(by_value) => (!nodes.is_empty()).then(|| by_value(nodes, is_debezium)),
+            None => {
+                Some(Type::of_column(nodes.iter().rev().find_map(|node| node.schema.as_ref())?, is_debezium))
+            }
+        }
     }
 
     /// The fields of objects in the order in which they first come: all that their schemas have, whatever they carry.
@@ -284,11 +287,11 @@ impl<'s> Given<'s> {
         };
         for object in objects {
             if let Some(schema) = &object.schema {
-                schema
-                    .fields()
-                    .unwrap_or_default()
-                    .iter()
-                    .for_each(|(name, of)| add(name, "null", Some(Arc::clone(of))));
+                let members = self.by_value.and_then(|_| json::fields(object.raw).ok());
+                let members: HashMap<_, _> = members.into_iter().flatten().collect();
+                for (name, of) in schema.fields().unwrap_or_default() {
+                    add(name, members.get(name.as_str()).copied().unwrap_or("null"), Some(Arc::clone(of)));
+                }
             } else if self.by_value.is_some() {
                 json::fields(object.raw)
                     .unwrap_or_default()

@@ -5,6 +5,7 @@
 
 mod absent;
 mod columns;
+pub(super) mod limits;
 mod room;
 mod sample;
 pub(super) mod sql;
@@ -113,14 +114,9 @@ impl<T: Table> Mappings<T> {
             }
         };
         let alteration = Alteration { table, quoted, creates: mapping.absent.is_some(), sql };
-        let mut names = mapping.absent.iter().flat_map(|name| name.schema.iter().chain([&name.table]));
-        if let Some(why) = names.find_map(|name| sql::too_long(name, target)) {
-            return Err(alteration.refused(why + "; choose another name with table = \"...\""));
-        }
-        if let Some(why) = layout.columns.iter().find_map(|column| sql::too_long(&column.name, target)) {
-            return Err(alteration.refused(
-                why + "; choose another column name, and map it with columns.<column> = \"row.<field>\"",
-            ));
+        let existing: Vec<&str> = mapping.table.columns().iter().map(|column| column.name.as_str()).collect();
+        if let Some(why) = limits::refusal(&layout, mapping.absent.as_ref(), &existing, target) {
+            return Err(alteration.refused(why));
         }
         let next = self.with(&Arc::new(result), declarer).map_err(|why| alteration.refused(why))?;
         Ok((alteration, next))

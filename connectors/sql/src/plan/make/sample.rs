@@ -2,7 +2,7 @@
 
 use oncesink_engine::Record;
 
-use super::{given, sql};
+use super::{given, limits};
 use crate::format::arena::Arena;
 use crate::format::document::Node;
 use crate::plan::dry::Declarer;
@@ -52,7 +52,7 @@ impl<T: Table> Declarer<T> {
         records: &[Record<'_>],
     ) -> Result<Option<String>, String> {
         let arena = Arena::default();
-        let by_value = |values: &[Node<'_>]| self.type_of(values, mapping.section.is_debezium);
+        let by_value = |values: &[Node<'_>], is_debezium| self.type_of(values, is_debezium);
         let (mut walker, mut given, mut bad) = (Walker::new(topic, &arena), given(mapping), None);
         given.by_value = Some(&by_value);
         for record in records {
@@ -71,11 +71,9 @@ impl<T: Table> Declarer<T> {
             return bad.map_or(Ok(None), |bad| Err(format!("no sampled record has a row; {bad}")));
         }
         let layout = given.table()?;
-        let names = layout.columns.iter().map(|column| &column.name).chain([&name.table]);
-        let mut text: String = names
-            .filter_map(|name| sql::too_long(name, self.target))
-            .map(|why| format!("-- Choose another name: {why}.\n"))
-            .collect();
+        let refusal = limits::refusal(&layout, Some(name), &[], self.target);
+        let mut text: String =
+            refusal.iter().map(|why| format!("-- This statement will not work: {why}.\n")).collect();
         text.extend(given.rows.iter().any(|row| row.schema.is_none()).then_some(SAMPLED));
         Ok(Some(text + &layout.create(name, self.target)))
     }

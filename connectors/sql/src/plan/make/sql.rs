@@ -1,8 +1,6 @@
 //! CREATE TABLE and ALTER TABLE for some columns.
 //!
-//! Invariant: a name is quoted, whatever it holds; one that the database would cut or refuse is told before anything runs.
-
-use oncesink_engine::names;
+//! Invariant: a name is quoted, whatever it holds.
 
 use super::types::{KEY_CHARACTERS, Type};
 use crate::plan::capability::Target;
@@ -11,50 +9,39 @@ use crate::plan::{TableName, quote};
 
 /// A column that is to be.
 #[derive(Clone, Debug)]
-pub(super) struct NewColumn {
-    pub(super) name: String,
-    pub(super) of: Type,
+pub(in crate::plan) struct NewColumn {
+    pub(in crate::plan) name: String,
+    pub(in crate::plan) of: Type,
     /// An array of that type, where the database has arrays.
-    pub(super) is_array: bool,
+    pub(in crate::plan) is_array: bool,
 }
 
 /// A new table, or the new columns of one.
 #[derive(Debug, Default)]
-pub(super) struct Layout {
-    pub(super) columns: Vec<NewColumn>,
+pub(in crate::plan) struct Layout {
+    pub(in crate::plan) columns: Vec<NewColumn>,
     /// So many of the first are the key.
-    pub(super) key: usize,
+    pub(in crate::plan) key: usize,
     /// Several rows have one key.
-    pub(super) is_shared: bool,
+    pub(in crate::plan) is_shared: bool,
 }
 
-pub(in crate::plan) fn identifier(name: &str, target: Target) -> String {
+fn identifier(name: &str, target: Target) -> String {
     if target == Target::Mysql { format!("`{}`", name.replace('`', "``")) } else { quote::identifier(name) }
 }
 
 /// What stands behind the columns of a CREATE TABLE.
-pub(in crate::plan) fn ending(target: Target) -> &'static str {
+fn ending(target: Target) -> &'static str {
     if target == Target::Mysql { ") ENGINE = InnoDB CHARACTER SET utf8mb4;\n" } else { ");\n" }
 }
 
-/// What to tell of a name that the database would cut or refuse.
-pub(super) fn too_long(name: &str, target: Target) -> Option<String> {
-    let why = match target {
-        Target::Postgres if name.len() > 63 => "is longer than 63 bytes",
-        Target::Mysql if name.chars().count() > 64 => "is longer than 64 characters",
-        _ => return None,
-    };
-    Some(format!("the name {} {why}", names::field(name)))
-}
-
 impl Layout {
-    fn type_name(&self, nth: usize, target: Target) -> String {
+    pub(super) fn type_name(&self, nth: usize, target: Target) -> String {
         let NewColumn { of, is_array, .. } = self.columns[nth];
-        match (is_array, target) {
-            (true, Target::Postgres) => of.name(target) + "[]",
-            (true, _) => Type::Json.name(target),
-            _ if nth < self.key => of.name_in_key(target, (KEY_CHARACTERS / self.key).min(255)),
-            _ => of.name(target),
+        if nth < self.key && !is_array {
+            of.name_in_key(target, (KEY_CHARACTERS / self.key).min(255))
+        } else {
+            of.column_name(is_array, target)
         }
     }
 
@@ -63,6 +50,16 @@ impl Layout {
     }
 
     pub(super) fn create(&self, name: &TableName, target: Target) -> String {
+        self.create_with_comments(name, target, &[])
+    }
+
+    /// Like [`Self::create`], with a comment after some of the columns.
+    pub(in crate::plan) fn create_with_comments(
+        &self,
+        name: &TableName,
+        target: Target,
+        comments: &[Option<&str>],
+    ) -> String {
         let parts = name.schema.iter().filter(|_| target != Target::Sqlite).chain([&name.table]);
         let table = parts.map(|part| identifier(part, target)).collect::<Vec<_>>().join(".");
         let line = |nth| {
@@ -83,7 +80,13 @@ impl Layout {
                 index = format!("CREATE INDEX {name} ON {table} ({key});\n");
             }
         }
-        format!("CREATE TABLE {table} (\n    {}\n{}{index}", lines.join(",\n    "), ending(target))
+        let mut sql = format!("CREATE TABLE {table} (\n");
+        for (nth, line) in lines.iter().enumerate() {
+            let comma = if nth + 1 < lines.len() { "," } else { "" };
+            let comment = comments.get(nth).copied().flatten().map(|text| format!("  -- {text}"));
+            sql += &format!("    {line}{comma}{}\n", comment.unwrap_or_default());
+        }
+        sql + ending(target) + &index
     }
 
     /// `table` is quoted.

@@ -43,6 +43,21 @@ pub(in crate::plan) enum Type {
 }
 
 impl Type {
+    /// Returns the type of the column for a field with this schema, and whether it is an array of that type.
+    pub(in crate::plan) fn of_column(schema: &Schema, is_debezium: bool) -> (Self, bool) {
+        let of = Self::of(schema.element().map_or(schema, |element| &**element), is_debezium);
+        (of, schema.element().is_some() && of != Self::Json)
+    }
+
+    /// Returns the name of this type, or of the type that holds an array of it.
+    pub(in crate::plan) fn column_name(self, is_array: bool, target: Target) -> String {
+        match (is_array, target) {
+            (false, _) => self.name(target),
+            (true, Target::Postgres) => self.name(target) + "[]",
+            (true, _) => Self::Json.name(target),
+        }
+    }
+
     /// Of a value with this schema; an array is a document here.
     pub(in crate::plan) fn of(schema: &Schema, is_debezium: bool) -> Self {
         use schema::Type as Of;

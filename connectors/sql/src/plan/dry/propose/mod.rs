@@ -2,6 +2,7 @@
 //!
 //! Invariant: every field that was seen has a place, and what else of a record is not written is said in a note. Must not: quote a value.
 
+mod hints;
 mod names;
 mod sample;
 mod types;
@@ -11,15 +12,16 @@ use oncesink_engine::Record;
 use self::names::Names;
 pub use self::names::toml_string;
 use self::sample::{Field, Sample, fields};
+use self::types::Choice;
 use super::Declarer;
 use crate::format::arena::Arena;
 use crate::format::document::Envelopes;
 use crate::format::key::Key;
 use crate::format::schema::Kind;
-use crate::plan::Table;
 use crate::plan::convert::Writer;
-use crate::plan::make::sql::ending;
-use crate::plan::make::types::{KEY_CHARACTERS, Type};
+use crate::plan::make::sql::{Layout, NewColumn};
+use crate::plan::make::types::Type;
+use crate::plan::{Table, TableName, snake_case};
 
 /// An object with more fields, or deeper down, stays one document: its names are likely to be data.
 const FIELDS_MAX: usize = 20;
@@ -36,6 +38,10 @@ pub struct Wish<'w> {
     pub taken: &'w [String],
     /// A column of this name takes the record's key, and the table has no key of its own.
     pub ledger: Option<&'w str>,
+    /// Names the columns in snake case.
+    pub snake_case: bool,
+    /// Adds columns for the partition and the offset of each record.
+    pub offsets: bool,
 }
 
 /// A table with its section.
@@ -51,11 +57,16 @@ pub struct Proposal {
     pub format: &'static str,
     /// What a person has to decide, or should know; a line each.
     pub notes: Vec<String>,
+    /// The first column whose name is in camel case.
+    pub camel_case: Option<String>,
+    /// Whether each record adds rows, instead of changing the row of its key.
+    pub appends: bool,
 }
 
 struct Column {
     name: String,
     of: Type,
+    is_array: bool,
     remark: Option<String>,
     /// Where it is not the field of its name.
     from: Option<String>,
@@ -67,8 +78,11 @@ struct Draft<'d, 'b, T> {
     declarer: &'d Declarer<T>,
     sample: &'d Sample<'b>,
     names: Names,
+    is_snake_case: bool,
     columns: Vec<Column>,
     primary: Vec<String>,
+    /// The column for fields that have none of their own.
+    rest: Option<String>,
     keys: Vec<String>,
     notes: Vec<String>,
 }
@@ -80,7 +94,7 @@ pub(super) fn propose<T: Table>(
 ) -> Result<Proposal, String> {
     let arena = Arena::default();
     let sample = Sample::of(records, &arena)?;
-    let mut draft = Draft::new(declarer, &sample);
+    let mut draft = Draft::new(declarer, &sample, wish.snake_case);
     if let Some(name) = wish.ledger {
         draft.beside(name, Type::Text, Some("key"), false);
     }
@@ -88,7 +102,7 @@ pub(super) fn propose<T: Table>(
         (false, _) => draft.plain(),
         (true, Some(_)) => draft.history(),
         (true, None) => draft.copy().unwrap_or_else(|why| {
-            draft = Draft::new(declarer, &sample);
+            draft = Draft::new(declarer, &sample, wish.snake_case);
             draft.notes.push(format!("each change event becomes a row of its own, since {why}"));
             draft.history()
         }),
@@ -96,20 +110,35 @@ pub(super) fn propose<T: Table>(
     if wish.ledger.is_none() {
         draft.beside_the_value(records);
     }
+    if wish.offsets {
+        draft.beside("kafka_partition", Type::Int32, Some("partition"), false);
+        draft.beside("kafka_offset", Type::Integer, Some("offset"), false);
+    }
     let stem = wish.topic.rsplit('.').next().filter(|_| sample.is_debezium).unwrap_or(wish.topic);
     let table = names::table(stem, wish.taken);
-    Ok(Proposal { sql: draft.sql(&table), keys: draft.section(&table), table, format, notes: draft.notes })
+    let mut names = draft.columns.iter().map(|column| &column.name);
+    Ok(Proposal {
+        camel_case: names.find(|name| hints::is_camel_case(name)).cloned(),
+        appends: draft.primary.is_empty(),
+        sql: draft.sql(&table),
+        keys: draft.section(&table),
+        table,
+        format,
+        notes: draft.notes,
+    })
 }
 
 impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
-    fn new(declarer: &'d Declarer<T>, sample: &'d Sample<'b>) -> Self {
+    fn new(declarer: &'d Declarer<T>, sample: &'d Sample<'b>, is_snake_case: bool) -> Self {
         let names = Names::of_columns(declarer.target);
         Self {
             declarer,
             sample,
             names,
+            is_snake_case,
             columns: Vec::new(),
             primary: Vec::new(),
+            rest: None,
             keys: Vec::new(),
             notes: Vec::new(),
         }
@@ -148,14 +177,14 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
                 .find(|field| field.path == part.path)
                 .ok_or("their key has a field that their rows do not")?;
             field.values.extend(part.values);
-            self.primary.extend(part.path);
+            self.primary.push(self.spelled(&part.path[0]));
         }
         self.key("format = \"debezium\"", "upserts and deletes, by the table's primary key");
         self.place(fields);
         let can_be_key = |name: &String| {
             self.columns
                 .iter()
-                .any(|column| column.name == *name && column.from.is_none() && column.of < Type::Json)
+                .any(|column| column.name == *name && column.from.is_none() && column.can_be_key())
         };
         if self.primary.iter().all(can_be_key) {
             Ok("change events")
@@ -182,20 +211,45 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
         let Sample { is_debezium, has_envelopes, ref rows, .. } = *self.sample;
         let writer = if is_debezium { Writer::Debezium(None) } else { Writer::Anybody };
         let root = if is_debezium { "row" } else { "value" };
+        let is_flattened = is_debezium && !self.sample.is_whole();
         let mut left = fields.len();
         fields.truncate(COLUMNS_MAX);
-        let kept: Vec<bool> =
-            fields.iter().map(|field| field.path.len() == 1 && self.names.keep(&field.path[0])).collect();
-        for (field, is_kept) in fields.iter().zip(kept) {
+        if self.is_snake_case {
+            self.key("names = \"snake-case\"", "the field orderId goes to the column order_id");
+        }
+        let wanted: Vec<String> = fields.iter().map(|field| self.spelled(&field.path.join("_"))).collect();
+        // Fields with the same name in snake case would go to one column, so each is mapped explicitly.
+        let is_shared = |name: &String| {
+            let same =
+                fields.iter().zip(&wanted).filter(|(field, other)| field.path.len() == 1 && *other == name);
+            same.count() > 1
+        };
+        let kept: Vec<bool> = fields
+            .iter()
+            .zip(&wanted)
+            .map(|(field, name)| field.path.len() == 1 && !is_shared(name) && self.names.keep(name))
+            .collect();
+        for ((field, wanted), is_kept) in fields.iter().zip(wanted).zip(kept) {
             let (name, from) = match names::place(root, &field.path) {
-                _ if is_kept => (field.path[0].clone(), None),
+                // `create` leaves out the metadata of a flattened event unless it is mapped.
+                from if is_kept && is_flattened && wanted.starts_with("__") => (wanted, from),
+                _ if is_kept => (wanted, None),
                 None => continue,
-                from => (self.names.like(&field.path.join("_")), from),
+                from => (self.names.like(&wanted), from),
             };
-            let (of, remark) = types::choose(self.declarer, field, writer);
+            let Choice { of, is_array, remark } = types::choose(self.declarer, field, writer);
+            let is_bare_number = of == Type::Integer && remark.is_none() && !is_debezium;
+            if let Some(unit) = hints::epoch_unit(field).filter(|_| is_bare_number) {
+                self.notes.push(format!(
+                    "column {} stores numbers that look like times. To store them as times, change its type \
+                     to {} and set as = \"{unit}\" for it in columns",
+                    names::toml_key(&name),
+                    Type::Instant.name(self.declarer.target)
+                ));
+            }
             // Or `check` would take a rare place for a misspelt one.
             let optional = from.is_some() && field.present().count() < rows.len();
-            self.columns.push(Column { name, of, remark, from, optional });
+            self.columns.push(Column { name, of, is_array, remark, from, optional });
             left -= 1;
         }
         if is_debezium && rows.iter().any(|row| row.schema.is_none()) {
@@ -218,9 +272,15 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
             "fields that exceed the column limit, or that no field path can address, are stored in the JSON \
              column {rest}: {left} so far"
         ));
+        self.rest = Some(rest);
         if has_envelopes && !is_debezium {
             self.key("rows = \"value\"", "unwraps the envelope");
         }
+    }
+
+    /// Returns the name that the column for a field would ideally have.
+    fn spelled(&self, field: &str) -> String {
+        if self.is_snake_case { snake_case(field) } else { field.to_owned() }
     }
 
     fn beside_the_value(&mut self, records: &[Record<'_>]) {
@@ -236,7 +296,20 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
             let is_struct = |key: &Key<'_>| {
                 key.members().is_some() && key.at(&[]).is_some_and(|node| node.schema.is_some())
             };
-            match read.map(|keys| if keys.iter().any(is_struct) { Type::JsonText } else { Type::Text }) {
+            let type_of = |keys: Vec<Key<'_>>| {
+                let values: Vec<_> = keys.iter().filter_map(|key| key.at(&[])).collect();
+                if keys.iter().any(is_struct) {
+                    Type::JsonText
+                } else if values.iter().all(|node| node.schema.is_none()) {
+                    Type::Text
+                } else {
+                    match types::choose(self.declarer, &Field { path: Vec::new(), values }, Writer::Anybody) {
+                        Choice { of, is_array: false, .. } => of,
+                        _ => Type::JsonText,
+                    }
+                }
+            };
+            match read.map(type_of) {
                 Some(of) => drop(self.beside("kafka_key", of, Some("key"), false)),
                 None => self.notes.push(
                     "the record keys are not text, and are not written; columns.<column> = { from = \
@@ -258,6 +331,7 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
         self.columns.push(Column {
             name: name.clone(),
             of,
+            is_array: false,
             remark: None,
             from: from.map(ToOwned::to_owned),
             optional,
@@ -274,28 +348,35 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
         format!("table = {}\n{}{columns}", toml_string(table), self.keys.concat())
     }
 
+    /// Returns the statement that `create` and `preview --ddl` produce for this mapping, with comments.
     fn sql(&self, table: &str) -> String {
-        let target = self.declarer.target;
-        let mut sql = format!("CREATE TABLE {} (\n", names::sql(table, target));
-        for (nth, Column { name, of, remark, .. }) in (1..).zip(&self.columns) {
-            let of = if self.primary.contains(name) {
-                of.name_in_key(target, KEY_CHARACTERS / self.primary.len())
-            } else {
-                of.name(target)
-            };
-            let comma = if nth < self.columns.len() || !self.primary.is_empty() { "," } else { "" };
-            let remark = remark.as_ref().map(|remark| format!("  -- {remark}")).unwrap_or_default();
-            sql += &format!("    {} {of}{comma}{remark}\n", names::sql(name, target));
-        }
-        if !self.primary.is_empty() {
-            let key: Vec<String> = self.primary.iter().map(|name| names::sql(name, target)).collect();
-            sql += &format!("    PRIMARY KEY ({})\n", key.join(", "));
-        }
-        sql + ending(target)
+        let mut columns: Vec<&Column> = self.columns.iter().collect();
+        columns.sort_by_key(|column| {
+            let in_key = self.primary.iter().position(|name| *name == column.name).unwrap_or(usize::MAX);
+            (
+                in_key,
+                self.rest.as_ref() == Some(&column.name),
+                column.from.as_ref().map(|_| column.name.clone()),
+            )
+        });
+        let new = |column: &&Column| NewColumn {
+            name: column.name.clone(),
+            of: column.of,
+            is_array: column.is_array,
+        };
+        let layout =
+            Layout { columns: columns.iter().map(new).collect(), key: self.primary.len(), is_shared: false };
+        let comments: Vec<_> = columns.iter().map(|column| column.remark.as_deref()).collect();
+        let name = TableName { schema: None, table: table.to_owned() };
+        layout.create_with_comments(&name, self.declarer.target, &comments)
     }
 }
 
 impl Column {
+    fn can_be_key(&self) -> bool {
+        !self.is_array && !matches!(self.of, Type::Json | Type::JsonText)
+    }
+
     /// None where its name says it all.
     fn line(&self) -> Option<String> {
         let more = [(self.of == Type::JsonText, "as = \"json-text\""), (self.optional, "optional = true")];

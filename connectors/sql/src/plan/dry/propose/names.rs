@@ -7,7 +7,7 @@ use std::collections::HashSet;
 use crate::format::json;
 use crate::plan::Path;
 use crate::plan::capability::Target;
-pub(super) use crate::plan::make::sql::identifier as sql;
+use crate::plan::make::limits::system_columns;
 
 /// Of Postgres, which has the shortest.
 const BYTES_MAX: usize = 63;
@@ -18,11 +18,8 @@ pub(super) struct Names(HashSet<String>);
 impl Names {
     /// With the columns that the database keeps for itself.
     pub(super) fn of_columns(target: Target) -> Self {
-        Self::without(match target {
-            Target::Postgres => &["tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"][..],
-            Target::Mysql => &["db_row_id", "db_trx_id", "db_roll_ptr", "fts_doc_id"],
-            Target::Sqlite => &["rowid"],
-        })
+        // SQLite allows a column named rowid, but it would hide the row's own id.
+        Self::without(if target == Target::Sqlite { &["rowid"] } else { system_columns(target) })
     }
 
     fn without(taken: &[impl AsRef<str>]) -> Self {

@@ -1,6 +1,7 @@
 //! The rows in some records, read as a sink would read them, and what else the records have.
 
 use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
 
 use oncesink_engine::Record;
 
@@ -147,17 +148,29 @@ impl<'b> Field<'b> {
     }
 }
 
-/// The fields of some objects, in the order in which they first come.
+/// Returns the fields of some objects in the order in which they first appear. The fields of a schema are
+/// included even if no object has a value for them.
 pub(super) fn fields<'b>(objects: &[Node<'b>]) -> Vec<Field<'b>> {
-    let (mut fields, mut places) = (Vec::new(), HashMap::new());
+    let (mut fields, mut places) = (Vec::<Field<'b>>::new(), HashMap::<String, usize>::new());
+    let mut add = |name: &str, raw, schema| {
+        let at = places.get(name).copied().unwrap_or(fields.len());
+        if at == fields.len() {
+            places.insert(name.to_owned(), at);
+            fields.push(Field { path: vec![name.to_owned()], values: Vec::new() });
+        }
+        fields[at].values.push(Node { raw, schema });
+    };
+    let mut last_schema = None;
     for object in objects {
+        let schema = object.schema.as_ref();
+        if last_schema != schema.map(Arc::as_ptr) {
+            last_schema = schema.map(Arc::as_ptr);
+            for (name, of) in schema.and_then(|schema| schema.fields()).unwrap_or_default() {
+                add(name, "null", Some(Arc::clone(of)));
+            }
+        }
         for (name, raw) in json::fields(object.raw).unwrap_or_default() {
-            let schema = object.schema.as_ref().and_then(|schema| schema.kind.field(&name)).cloned();
-            let at = *places.entry(name).or_insert_with_key(|name| {
-                fields.push(Field { path: vec![name.to_string()], values: Vec::new() });
-                fields.len() - 1
-            });
-            fields[at].values.push(Node { raw, schema });
+            add(&name, raw, schema.and_then(|schema| schema.kind.field(&name)).cloned());
         }
     }
     fields

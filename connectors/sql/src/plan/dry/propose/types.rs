@@ -1,6 +1,8 @@
-//! The type of a column, from the values that were seen.
+//! Chooses the type of a column from a sample, for both `init` and `preview --ddl`.
 //!
-//! Invariant: it keeps each of them whole. No float stands for a number that no schema calls one, and no string becomes a number.
+//! Invariant: a field gets the type that `create` gives it, unless its schemas disagree or a sampled value
+//! does not fit. Otherwise the type holds each value whole. A number becomes a float only if a schema says
+//! so, and a string never becomes a number.
 
 use super::sample::Field;
 use crate::format::document::Node;
@@ -13,13 +15,22 @@ use crate::plan::make::types::Type;
 use crate::plan::{Cell, Table};
 use crate::value::{self, Form, Unit};
 
+/// The type that is proposed for a column.
+pub(super) struct Choice {
+    pub(super) of: Type,
+    pub(super) is_array: bool,
+    /// A comment for the reader of the statement.
+    pub(super) remark: Option<String>,
+}
+
 impl<T: Table> Declarer<T> {
-    /// For a section that is written already, and has no `as` for it.
-    pub(in crate::plan) fn type_of(&self, values: &[Node<'_>], is_debezium: bool) -> Type {
+    /// Chooses a type for a mapping that already exists, so it cannot rely on an `as` that it lacks.
+    pub(in crate::plan) fn type_of(&self, values: &[Node<'_>], is_debezium: bool) -> (Type, bool) {
         let writer = if is_debezium { Writer::Debezium(None) } else { Writer::Anybody };
-        match choose(self, &Field { path: Vec::new(), values: values.to_vec() }, writer).0 {
-            Type::JsonText => Type::Json,
-            of => of,
+        let field = Field { path: Vec::new(), values: values.to_vec() };
+        match choose(self, &field, writer) {
+            Choice { of: Type::JsonText, .. } => declared(&field, writer).unwrap_or((Type::Json, false)),
+            Choice { of, is_array, .. } => (of, is_array),
         }
     }
 }
@@ -46,8 +57,45 @@ impl Type {
     }
 }
 
-/// The type, and what whoever reads the table should know of it.
-pub(super) fn choose<T: Table>(
+/// Returns the type that `create` chooses for the field, if every value has a schema and they all agree.
+fn declared(field: &Field<'_>, writer: Writer<'_, '_>) -> Option<(Type, bool)> {
+    let schemas = field.values.iter().filter_map(|node| node.schema.as_deref());
+    let mut types = schemas.map(|schema| Type::of_column(schema, !matches!(writer, Writer::Anybody)));
+    let first = types.next()?;
+    (types.all(|other| other == first) && field.present().all(|node| node.schema.is_some())).then_some(first)
+}
+
+pub(super) fn choose<T: Table>(declarer: &Declarer<T>, field: &Field<'_>, writer: Writer<'_, '_>) -> Choice {
+    let target = declarer.target;
+    let Some((of, is_array)) = declared(field, writer) else {
+        let (of, remark) = widen(declarer, field, writer);
+        return Choice { of, is_array: false, remark };
+    };
+    let name = of.column_name(is_array, target);
+    if !takes_all(declarer, &name, field, writer) {
+        let remark = Some(format!("{name} cannot hold every sampled value"));
+        return Choice { of: widen(declarer, field, writer).0, is_array: false, remark };
+    }
+    let remark = if field.values.iter().any(counts_nanoseconds) {
+        Some("nanoseconds are truncated to microseconds".to_owned())
+    } else {
+        (of == Type::Instant && target == Target::Mysql).then(|| "UTC".to_owned())
+    };
+    Choice { of, is_array, remark }
+}
+
+fn counts_nanoseconds(node: &Node<'_>) -> bool {
+    use Unit::Nanoseconds;
+    node.schema.as_ref().is_some_and(|schema| {
+        matches!(
+            schema.kind,
+            Kind::TimeOfDay(Nanoseconds) | Kind::Wall(Nanoseconds) | Kind::Instant(Nanoseconds)
+        )
+    })
+}
+
+/// Returns a type with room to spare that holds every sampled value, and a comment on it.
+fn widen<T: Table>(
     declarer: &Declarer<T>,
     field: &Field<'_>,
     writer: Writer<'_, '_>,
@@ -59,7 +107,7 @@ pub(super) fn choose<T: Table>(
     let Some(wanted) = told.chain(seen).reduce(both) else {
         return (Type::Text, Some("null in every record that was read".to_owned()));
     };
-    let fits = |candidate: &Type| takes_all(declarer, *candidate, field, writer);
+    let fits = |candidate: &Type| takes_all(declarer, &candidate.name(target), field, writer);
     let chosen = wanted.wider(target).iter().copied().find(fits).unwrap_or(Type::JsonText);
     let remark = match chosen {
         Type::JsonText => Some("JSON, stored unchanged".to_owned()),
@@ -137,11 +185,11 @@ fn time(raw: &str) -> Option<Type> {
 
 fn takes_all<T: Table>(
     declarer: &Declarer<T>,
-    candidate: Type,
+    type_name: &str,
     field: &Field<'_>,
     writer: Writer<'_, '_>,
 ) -> bool {
-    let table = declarer.of_one_column(&candidate.name(declarer.target));
+    let table = declarer.of_one_column(type_name);
     let converter = Converter::new(&table, 0, Form::default(), None);
     field.present().all(|node| match converter.cell(node, writer) {
         RowCell::NonFinite(value) => table.non_finite(0, value).is_some(),
