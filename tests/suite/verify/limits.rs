@@ -1,10 +1,12 @@
 //! What cannot be compared is named and is never equal, and the rest is still checked.
 
+use oncesink_test_support::Servers;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
+use oncesink_test_support::process::Launch;
 
 use super::{EQUAL, INSERT, UPSERT, load, numbered, rig, succeed, tombstone, verify};
-use crate::harness::{Home, Mysql, Sqlite, on_all};
+use crate::harness::{Home, Mysql, PATIENCE, Sqlite, on_all};
 
 on_all!(retention_leaves_only_the_older_rows_unverified, custom_sql_is_never_run_and_never_equal);
 
@@ -121,4 +123,27 @@ async fn cascading_deletes_and_omitted_values_are_not_taken_for_differences() {
     let record = |id: &str, fields: &str| Record::to(0).key(id).value(format!(r#"{{"id":{id}{fields}}}"#));
     load(&rig, [record("1", ""), record("2", r#","n":null"#), numbered(0, 3, 3), tombstone(0, 3)]).await;
     verify(&rig, "exit 4, unverified 2, null_or_default, cascade").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_skipped_record_that_one_table_refused_is_not_missing_from_another() {
+    let tables =
+        "CREATE TABLE t (id integer PRIMARY KEY, n integer REFERENCES t); CREATE TABLE u (id integer)";
+    let lines = "on_bad_record = 'skip'\nforeign_key_wait = '0s'\ntable = [{ table = 't' }, { table = 'u' }]";
+    let rig = rig::<Sqlite>(1, tables, lines).await;
+    load(&rig, [numbered(0, 1, 1), numbered(0, 2, 9)]).await;
+    verify(&rig, "exit 4, unverified 2, skipped_records, skipped_records").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sink_that_writes_to_kafka_is_not_called_equal() {
+    let brokers = Servers::shared().await.kafka().bootstrap();
+    let sink = "[sinks.copy]\ntopics = ['a']\ntarget = { kind = 'kafka', topic = 'b' }";
+    let file = format!("[kafka]\nbrokers = '{brokers}'\n{sink}");
+    let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &file);
+    let (code, lines) = launch.arg("verify").run(PATIENCE).await;
+    assert!(
+        code == 4 && lines[0].text.contains("not verified: its target has kind = \"kafka\""),
+        "{lines:?}"
+    );
 }

@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use oncesink_test_support::postgres::Schema;
+use oncesink_test_support::proxy::{Action, Point, Proxy};
 
 use super::{EQUAL, INSERT, UPSERT, command, load, numbered, rig, verify};
 use crate::harness::{Home, Mysql, PATIENCE, Place, Rig, on_all, on_pooler};
@@ -55,6 +56,28 @@ async fn no_trigger_fires_and_no_sequence_advances() {
     let before = (rig.schema.texts(sequences).await, rig.schema.dump("t").await);
     verify(&rig, EQUAL).await;
     assert_eq!((rig.schema.texts(sequences).await, rig.schema.dump("t").await), before);
+}
+
+async fn held_in_the_replay<P: Place>() {
+    let mut rig = rig::<P>(2, "CREATE TABLE t (id integer PRIMARY KEY, n integer DEFAULT 0)", UPSERT).await;
+    load(&rig, (0..5).map(|id| numbered(0, id, id))).await;
+    let proxy = Proxy::start(&rig.url);
+    proxy.arm(Point::Statement("RELEASE SAVEPOINT oncesink_batch".into()), Action::Hold);
+    let url = std::mem::replace(&mut rig.url, proxy.url().to_owned());
+    let verification = rig.command(&["verify"]).start();
+    rig.url = url;
+    proxy.wait_for(|seen| seen.held > 0).await;
+
+    rig.schema.execute("ALTER TABLE t ADD COLUMN added integer").await;
+    load(&rig, [numbered(0, 1, 9), numbered(1, 7, 7)]).await;
+    proxy.release();
+    assert_eq!(verification.wait_exit(PATIENCE).await, 0, "{}", verification.text());
+    assert!(verification.text().contains("equal (5 records replayed)"), "{}", verification.text());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_table_can_be_altered_and_written_during_the_replay() {
+    tokio::join!(held_in_the_replay::<Schema>(), held_in_the_replay::<Mysql>());
 }
 
 async fn with_locked_rows<P: Place>() {

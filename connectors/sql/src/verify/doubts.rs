@@ -78,6 +78,9 @@ pub(super) struct Evidence<'e, T> {
     pub(super) other_writers: Vec<String>,
     /// Tables from which the sink has deleted rows, and whose deletes cascade to this table.
     pub(super) cascades_from: Vec<String>,
+    /// Whether the database can refuse one of its records in a way that the replay does not repeat. A record
+    /// that another table or a custom statement refuses has no row in this table either.
+    pub(super) may_refuse_records: bool,
 }
 
 impl<T: Table> Evidence<'_, T> {
@@ -246,7 +249,7 @@ impl<T: Table> Evidence<'_, T> {
             let message = format!("deletes from {parents} cascade to this table, which was not replayed");
             doubts.push(Doubt::possible("cascade", message, Coverage::REFUSED_ROWS));
         }
-        let refuses = facts.has_other_constraints || facts.has_other_unique_indexes;
+        let refuses = self.may_refuse_records;
         if self.skips_bad_records() && (refuses || destination.only_updates) {
             let message = "on_bad_record = \"skip\" keeps no trace of the records that the database refused, \
                            and not every reason to refuse one could be replayed. Use on_bad_record = \

@@ -353,7 +353,22 @@ impl<'r, D: Verifiable> Run<'r, D> {
                 None => self.destinations.iter().any(|other| is_parent(other) && other.may_delete),
             }
         };
+        let has_statement = |topic: &String| {
+            self.sink
+                .mappings()
+                .all_of(topic)
+                .unwrap_or_default()
+                .iter()
+                .any(|mapping| mapping.is_statement())
+        };
+        let may_refuse = |(other, (_, facts)): (&&Destination<D::Table>, &(_, TableFacts))| {
+            let needs_rows = other.only_updates && !std::ptr::eq(*other, destination);
+            (needs_rows || facts.has_other_constraints || facts.has_other_unique_indexes)
+                && !other.topics.is_disjoint(&destination.topics)
+        };
         let evidence = Evidence {
+            may_refuse_records: destination.topics.iter().any(has_statement)
+                || group.iter().zip(&forward.tables).any(may_refuse),
             sink: self.request.sink,
             destination,
             facts,

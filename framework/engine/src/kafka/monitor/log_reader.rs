@@ -32,7 +32,7 @@ pub(crate) struct LogReader {
 impl Monitor {
     /// The group's name is shown to brokers that check it; the group is not joined.
     pub(crate) fn log_reader(&self, group: &str, place: &TopicPartition) -> Result<LogReader, ClientError> {
-        self.log_reader_with(group, place, ("isolation.level", "read_committed"))
+        self.log_reader_with(group, place, &[])
     }
 
     /// Returns a reader of committed records that fetches further ahead, for reading whole topics.
@@ -41,7 +41,12 @@ impl Monitor {
         group: &str,
         place: &TopicPartition,
     ) -> Result<LogReader, ClientError> {
-        self.log_reader_with(group, place, ("queued.max.messages.kbytes", "8192"))
+        // The next partition is fetched only after the broker has answered the empty fetch at the end of this one.
+        self.log_reader_with(
+            group,
+            place,
+            &[("queued.max.messages.kbytes", "8192"), ("fetch.wait.max.ms", "5")],
+        )
     }
 
     /// Returns a reader that also receives the records of aborted and open transactions.
@@ -50,22 +55,21 @@ impl Monitor {
         group: &str,
         place: &TopicPartition,
     ) -> Result<LogReader, ClientError> {
-        self.log_reader_with(group, place, ("isolation.level", "read_uncommitted"))
+        self.log_reader_with(group, place, &[("isolation.level", "read_uncommitted")])
     }
 
     fn log_reader_with(
         &self,
         group: &str,
         place: &TopicPartition,
-        (key, value): (&str, &str),
+        overrides: &[(&str, &str)],
     ) -> Result<LogReader, ClientError> {
         let mut config = config(&locked(&self.0.properties));
         // By default a queue that was full is left alone for a second.
         config.set("group.id", group).set("fetch.queue.backoff.ms", "5");
-        for (key, value) in READING {
-            config.set(key, value);
+        for (key, value) in READING.iter().chain(overrides) {
+            config.set(*key, *value);
         }
-        config.set(key, value);
         Ok(LogReader { client: Arc::new(client_of(&config)?), place: place.clone() })
     }
 }
