@@ -81,7 +81,7 @@ impl Statement {
                          by_name = true to bind unmapped parameters to the fields of the same name"
                     ));
                 }
-                Some((Some(Reading::Epoch(Unit::Days)), _)) => Class::Date,
+                Some((Some(Reading::Epoch(Unit::Days)), _) | (_, Some(Conversion::Date))) => Class::Date,
                 Some((Some(Reading::Epoch(_)), _) | (_, Some(Conversion::Time))) => Class::Instant,
                 Some((Some(Reading::Base64 | Reading::Hex | Reading::Utf8), _)) => Class::Bytes,
                 _ => Class::Untyped,

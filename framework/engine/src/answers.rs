@@ -22,6 +22,10 @@ pub struct Account {
     pub unmet: Vec<String>,
     /// What to tell where the file asks for tables after a schema, and none of the records has one.
     pub without_schema: Option<String>,
+    /// Whether the values of some column can be read in two ways, which only a sample can tell apart.
+    pub has_ambiguous_columns: bool,
+    /// The columns whose sampled values are probably misread, each with a warning that gives the fix.
+    pub misread: Vec<(String, String)>,
 }
 
 /// In how many records a place is there.
@@ -57,6 +61,7 @@ impl Account {
             })
             .collect();
         remarks.extend(self.without_schema.clone().map(|text| ("schema".to_owned(), text)));
+        remarks.extend(self.misread.iter().cloned());
         if !self.unmet.is_empty() {
             let sections = names::list(self.unmet.iter().map(String::as_str));
             remarks.push((

@@ -131,6 +131,7 @@ impl plan::Table for Table {
             Some(Kind::Time(digits) | Kind::Datetime(digits) | Kind::Timestamp { digits, .. }) => {
                 detail.digits = *digits
             }
+            Some(Kind::Bits(length)) => detail.bits = (*length).into(),
             kind => detail.is_single = matches!(kind, Some(Kind::Float { .. })),
         }
         detail

@@ -40,7 +40,7 @@ pub(crate) fn encode(kind: &Kind, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>
         Kind::Json { native } => document::document(raw, *native, out)?,
         Kind::Binary(_) | Kind::Bytes(_) => text::bytes(kind, &value::bytes(raw, form)?, out)?,
         Kind::Date => time::date(value::date(raw, form)?, out)?,
-        Kind::Time(digits) => time::time_of_day(value::time_of_day(raw, *digits, form)?, *digits, out),
+        Kind::Time(digits) => time::time(raw, *digits, form, out)?,
         Kind::Datetime(digits) => time::datetime(value::wall(raw, *digits, form)?, *digits, out)?,
         Kind::Timestamp { digits, late } => {
             time::timestamp(value::instant(raw, *digits, form)?, *digits, *late, out)?;

@@ -65,10 +65,10 @@ pub(super) fn bits(raw: &str, bits: u8) -> Result<u64, Fault> {
     Ok(text.bytes().fold(0, |value, byte| value << 1 | u64::from(byte - b'0')))
 }
 
-/// 1901 to 2155. (MySQL would make 2070 of 70 and keep 0 as a year of its own.)
+/// 1901 to 2155, or 0 for the year 0000. MySQL would turn a two-digit year such as 70 into 1970.
 pub(super) fn year(raw: &str) -> Result<i64, Fault> {
     let year = value::integer::<i64>(&value::number(raw)?)?;
-    if (1901..=2155).contains(&year) { Ok(year) } else { Err(out_of_range()) }
+    if year == 0 || (1901..=2155).contains(&year) { Ok(year) } else { Err(out_of_range()) }
 }
 
 /// A number within the bounds in one form: no zeros that say nothing, no sign of zero.

@@ -2,15 +2,47 @@
 
 use oncesink_engine::Reason;
 pub(super) use oncesink_sql::value::time_text::time_of_day;
-use oncesink_sql::value::{Fault, time_text};
+use oncesink_sql::value::{self, Fault, Form, time_text};
 
 const MICROS: i64 = 1_000_000;
+const HOUR: i64 = 3600 * MICROS;
 /// `1970-01-01 00:00:01`: the second before is MySQL's zero timestamp.
 const TIMESTAMP_MIN: i64 = MICROS;
 /// Behind `2038-01-19 03:14:07.999999`.
 const TIMESTAMP_BEYOND: i64 = (1 << 31) * MICROS;
 /// Behind `2106-02-07 06:28:15.999999`, the last one of MariaDB from 11.5 on.
 const LATE_BEYOND: i64 = (1 << 32) * MICROS;
+
+/// `838:59:59`, the longest `time` in either direction.
+const TIME_MAX: i64 = (839 * 3600 - 1) * MICROS;
+
+/// Appends a time of day, or a string such as `-838:59:59` from the rest of the type's range.
+pub(super) fn time(raw: &str, digits: u8, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
+    let micros = match value::time_of_day(raw, digits, form) {
+        Ok(micros) => micros,
+        Err(fault) => value::cut(long_time(raw).ok_or(fault)?, digits),
+    };
+    if micros.abs() > TIME_MAX {
+        return Err(out_of_range());
+    }
+    out.extend((micros < 0).then_some(b'-'));
+    let (hundreds, rest) = (micros.abs() / (100 * HOUR), micros.abs() % (100 * HOUR));
+    out.extend((hundreds > 0).then_some(b'0' + hundreds as u8));
+    time_of_day(rest, digits, out);
+    Ok(())
+}
+
+/// Reads a time with an optional minus sign and two or three digits of hours, and returns microseconds.
+fn long_time(raw: &str) -> Option<i64> {
+    let (sign, text) =
+        raw.strip_prefix("\"-").map(|text| (-1, text)).or(raw.strip_prefix('"').map(|text| (1, text)))?;
+    let (hours, rest) = text.split_once(':')?;
+    if !(2..=3).contains(&hours.len()) || !hours.bytes().all(|digit| digit.is_ascii_digit()) {
+        return None;
+    }
+    let rest = value::time_of_day(&format!("\"00:{rest}"), 6, &Form::default()).ok()?;
+    Some(sign * (hours.parse::<i64>().ok()? * HOUR + rest))
+}
 
 /// `2026-11-30`
 pub(super) fn date(days: i64, out: &mut Vec<u8>) -> Result<(), Fault> {
@@ -37,8 +69,6 @@ fn out_of_range() -> Fault {
 
 #[cfg(test)]
 mod tests {
-    use oncesink_sql::value;
-
     use super::*;
 
     #[test]

@@ -4,10 +4,11 @@
 //! Invariant: each element is read exactly as a column of its type reads a value; null is NULL. Must not: fill up or flatten what is not rectangular.
 
 use oncesink_engine::Reason;
+use oncesink_sql::plan::NonFinite;
 use oncesink_sql::value::{Fault, Form, Reading, is_null, wrong_type};
 use serde_json::value::RawValue;
 
-use super::scalar;
+use super::{non_finite, scalar};
 use crate::catalog::Kind;
 
 /// As many dimensions as an array may have (MAXDIM).
@@ -106,6 +107,11 @@ impl Writer<'_> {
         if is_null(raw) {
             self.nulls = true;
             self.out.extend_from_slice(&(-1_i32).to_be_bytes());
+            return Ok(());
+        }
+        if let Some(bytes) = NonFinite::from_element(raw).and_then(|value| non_finite(self.kind, value)) {
+            self.out.extend_from_slice(&(bytes.len() as i32).to_be_bytes());
+            self.out.extend_from_slice(&bytes);
             return Ok(());
         }
         let start = self.out.len();

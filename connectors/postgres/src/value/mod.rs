@@ -180,6 +180,9 @@ pub(crate) fn detail(sort: &Type) -> Detail {
         detail.is_sent_as_text = parsed.delimiter.is_none()
             && matches!(parsed.syntax, Syntax::Xml | Syntax::Ltree | Syntax::Money(_));
     }
+    if let Kind::Bit(Some(length)) = sort.kind {
+        detail.bits = length;
+    }
     detail
 }
 

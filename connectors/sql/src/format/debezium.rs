@@ -117,10 +117,28 @@ fn is_other(members: &Members<'_>, key: Option<&Key<'_>>) -> bool {
         || (members.len() == 1 && has(&["ts_ms"]) && of_server())
 }
 
-/// Whether an event is of MySQL or MariaDB; none where it does not say.
-pub(crate) fn is_of_mysql(value: &Document<'_>) -> Option<bool> {
-    let connector = value.at(&["source".to_owned(), "connector".to_owned()]).ok()??;
-    Some(matches!(connector.raw, "\"mysql\"" | "\"mariadb\""))
+/// The database that an event comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Connector {
+    Postgres,
+    /// MySQL or MariaDB.
+    Mysql,
+    SqlServer,
+    Other,
+}
+
+/// Returns the connector that an event names. A flattened event names it only if `add.fields` says so.
+pub(crate) fn connector(value: &Document<'_>) -> Option<Connector> {
+    let at = |path: &[&str]| value.at(&Vec::from_iter(path.iter().map(|name| (*name).to_owned()))).ok()?;
+    let name = at(&["source", "connector"])
+        .or_else(|| at(&["__source_connector"]))
+        .or_else(|| at(&["__connector"]))?;
+    Some(match name.raw {
+        "\"postgresql\"" => Connector::Postgres,
+        "\"mysql\"" | "\"mariadb\"" => Connector::Mysql,
+        "\"sqlserver\"" => Connector::SqlServer,
+        _ => Connector::Other,
+    })
 }
 
 /// Whether this stands for a large value that an update did not change, in any of the forms that the column's type gives it.

@@ -7,6 +7,7 @@ use oncesink_engine::Reason;
 use serde_json::Value;
 
 use super::json::Refusal;
+use super::structured;
 use crate::value::Unit;
 
 /// Values are read by recursion along their schema, so this bounds stack and time.
@@ -148,7 +149,9 @@ impl Schema {
     }
 
     pub(crate) fn named(self, name: Option<&str>) -> Self {
-        Self { name: name.map(ToOwned::to_owned), ..self }
+        // A structured time stays a struct, so that field paths and JSON columns can use its fields.
+        let of = name.filter(|_| self.fields().is_some()).and_then(structured::type_of).unwrap_or(self.of);
+        Self { name: name.map(ToOwned::to_owned), of, ..self }
     }
 
     pub(crate) fn structure(fields: Vec<(String, Arc<Self>)>) -> Self {

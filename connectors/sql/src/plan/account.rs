@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use oncesink_engine::config::nearest;
 use oncesink_engine::{Account, Met, Reason, Record, names};
 
+use super::ambiguous::{self, Readings};
 use super::column::Table;
 use super::encode::Mappings;
 use super::keys::Place;
@@ -32,6 +33,7 @@ struct Seen<'r> {
     rows: Vec<Root<'r>>,
     keys: Vec<Root<'r>>,
     headers: Vec<Root<'r>>,
+    readings: Readings,
 }
 
 impl<T: Table> Mappings<T> {
@@ -71,10 +73,11 @@ impl<T: Table> Mappings<T> {
                 Ok(())
             });
         }
-        let mut places = Vec::new();
+        let (mut places, mut misread) = (Vec::new(), Vec::new());
         for (mapping, seen) in
             topic.sections.iter().zip(&seen).filter_map(|(section, seen)| Some((section.mapping()?, seen)))
         {
+            misread.extend(seen.readings.warnings(mapping));
             let rows = mapping.section.rows.iter().filter(|path| !path.is_empty());
             places
                 .extend(rows.map(|path| seen.met(mapping, "", &[Place::Record(Path::Value(path.clone()))])));
@@ -95,6 +98,9 @@ impl<T: Table> Mappings<T> {
         let mut account = Account::new(places, left);
         account.fields = Some((known.values().filter(|is_known| **is_known).count(), known.len()));
         account.has_conditions = topic.mappings().any(|mapping| !mapping.section.when.is_empty());
+        account.has_ambiguous_columns =
+            topic.mappings().any(|mapping| ambiguous::columns(mapping).next().is_some());
+        account.misread = misread;
         account.unmet = unmet.collect();
         account.without_schema = topic.without_schema(records);
         Some(account)
@@ -104,6 +110,7 @@ impl<T: Table> Mappings<T> {
 impl<'r> Seen<'r> {
     fn note<T: Table>(&mut self, step: &Step<'_, 'r, T>) {
         let input = step.input;
+        self.readings.note(step);
         self.rows.extend(step.row.filter(|_| step.action == Action::Write).map(|row| Root::Json(row.raw)));
         if step.element > Some(0) || matches!(step.action, Action::Clear | Action::Truncate) {
             return;

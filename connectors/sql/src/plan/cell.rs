@@ -68,6 +68,11 @@ impl<'b> RowCell<'b> {
     }
 }
 
+/// The fault of infinity or NaN in a column that cannot hold it.
+pub(super) fn no_non_finite() -> Fault {
+    Fault::new(Reason::OutOfRange, "infinity or NaN (set non_finite = \"null\" to write NULL instead)")
+}
+
 /// Appends a value that is not null.
 #[inline(always)]
 pub(super) fn encode_cell<T: Table>(
@@ -113,7 +118,7 @@ fn encode_any<T: Table>(
             // A sum would never be a number again.
             let encoded =
                 mapping.table.non_finite(index, *value).filter(|_| !mapping.merge.sums.contains(&index));
-            out.extend(encoded.ok_or_else(|| unfit(&Fault::new(Reason::OutOfRange, "infinity or NaN")))?);
+            out.extend(encoded.ok_or_else(|| unfit(&no_non_finite()))?);
             return Ok(());
         }
     };

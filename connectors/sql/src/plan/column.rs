@@ -87,6 +87,8 @@ pub struct Detail {
     pub is_parsed: bool,
     /// Debezium never sends values of this parsed type as encoded text.
     pub is_sent_as_text: bool,
+    /// The length of a bit string of fixed length.
+    pub bits: u32,
 }
 
 /// A time or a number that JSON has no word for, and a schema or a change event does.
@@ -98,6 +100,24 @@ pub enum NonFinite {
     MinusInfinity,
     /// Not a number.
     NaN,
+}
+
+impl NonFinite {
+    /// Returns the JSON that stands for this value in an array on its way to [`Table::encode`].
+    #[doc(hidden)]
+    pub const fn as_element(self) -> &'static str {
+        match self {
+            Self::Infinity => r#"{"non_finite":"Infinity"}"#,
+            Self::MinusInfinity => r#"{"non_finite":"-Infinity"}"#,
+            Self::NaN => r#"{"non_finite":"NaN"}"#,
+        }
+    }
+
+    /// Reverses [`NonFinite::as_element`].
+    #[doc(hidden)]
+    pub fn from_element(raw: &str) -> Option<Self> {
+        [Self::Infinity, Self::MinusInfinity, Self::NaN].into_iter().find(|value| value.as_element() == raw)
+    }
 }
 
 /// A table that a connector has read from its catalog.

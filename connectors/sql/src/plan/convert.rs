@@ -2,24 +2,24 @@
 //!
 //! Invariant: connectors see JSON and a [`Form`], as for any record, so that every check of theirs holds here too. What can be read in two ways is a fault.
 
+mod times;
+
 use std::borrow::Cow;
 
 use oncesink_engine::Reason;
 
 use super::capability::{Class, Target};
-use super::cell::RowCell;
+use super::cell::{RowCell, no_non_finite};
 use super::column::{Detail, NonFinite, Table, Takes};
 use super::keys::{Conversion, Times};
+use crate::format::debezium::{self, Connector};
 use crate::format::document::{Document, Node};
+use crate::format::json;
 use crate::format::schema::{Kind, Schema, Type};
-use crate::format::{debezium, json};
-use crate::value::{self, DAY, Decimal, Fault, Form, Reading, Unit, unscaled};
+use crate::value::{self, Decimal, Fault, Form, Reading, Unit, iso, unscaled};
 
-/// What Postgres' driver for Java has for times without an end. As microseconds they would be days that Postgres can hold. Newer versions of Debezium
-/// write the ends of 64 bits instead.
-const INFINITY: &str = "9223372036825200000";
-const MINUS_INFINITY: &str = "-9223372036832400000";
-const DATE: usize = "2026-11-30".len();
+/// A string of this many lowercase hexadecimal digits is base64 of random bytes with a probability of 2^-64.
+const HEX_DIGITS_CERTAIN: usize = 32;
 
 /// How the values of one column are read.
 #[derive(Clone, Debug)]
@@ -32,6 +32,12 @@ pub(super) struct Converter {
     times: Option<Times>,
     /// What stands behind an instant that is written as text. MySQL reads no `Z`, and our sessions there are in UTC.
     utc: &'static str,
+    /// Whether a time column takes MySQL's range of -838:59:59 to 838:59:59.
+    has_long_times: bool,
+    /// For a column of times with an offset, the statement that changes it to take times without one.
+    without_offset: Option<String>,
+    /// `non_finite = "null"`.
+    pub(super) nulls_non_finite: bool,
 }
 
 /// Who wrote a value.
@@ -40,6 +46,20 @@ pub(super) enum Writer<'w, 'b> {
     Anybody,
     /// Debezium, for a column of its source; with the event, where there is one.
     Debezium(Option<&'w Document<'b>>),
+}
+
+impl Writer<'_, '_> {
+    fn is_debezium(self) -> bool {
+        matches!(self, Self::Debezium(_))
+    }
+
+    /// The database that the change event comes from, if it names one.
+    pub(super) fn connector(self) -> Option<Connector> {
+        match self {
+            Self::Debezium(event) => event.and_then(debezium::connector),
+            Self::Anybody => None,
+        }
+    }
 }
 
 type Converted<'b> = Result<RowCell<'b>, Fault>;
@@ -54,11 +74,17 @@ impl Converter {
             _ => Class::Untyped,
         });
         let utc = if class == Class::Untyped && table.target() == Some(Target::Mysql) { "" } else { "Z" };
-        Self { class, detail, form, conversion: None, times, utc }
+        let has_long_times = table.target() == Some(Target::Mysql);
+        let without_offset = (class == Class::TimeWithOffset).then(|| {
+            let name = table.quoted(&table.columns()[column].name);
+            let brackets = if detail.element.is_some() { "[]" } else { "" };
+            format!("ALTER TABLE {} ALTER COLUMN {name} TYPE time{brackets}", table.sql())
+        });
+        Self { class, detail, form, times, utc, has_long_times, without_offset, ..Self::of_documents(false) }
     }
 
     /// For the parts of a document.
-    fn of_documents() -> Self {
+    fn of_documents(nulls_non_finite: bool) -> Self {
         Self {
             class: Class::Json,
             detail: Detail::default(),
@@ -66,6 +92,9 @@ impl Converter {
             conversion: None,
             times: None,
             utc: "Z",
+            has_long_times: false,
+            without_offset: None,
+            nulls_non_finite,
         }
     }
 
@@ -77,9 +106,13 @@ impl Converter {
         matches!(self.class, Class::WallTime | Class::Instant | Class::Date)
     }
 
+    pub(super) fn is_time(&self) -> bool {
+        self.is_moment() || self.class == Class::TimeOfDay
+    }
+
     /// Whether the file leaves plain JSON as it is.
     pub(super) fn is_idle(&self) -> bool {
-        self.conversion.is_none() && self.times.is_none()
+        self.conversion.is_none() && self.times.is_none() && self.without_offset.is_none()
     }
 
     pub(super) fn cell<'b>(&self, node: &Node<'b>, writer: Writer<'_, '_>) -> RowCell<'b> {
@@ -96,7 +129,7 @@ impl Converter {
             return RowCell::json(raw);
         }
         let converted = match self.form.reading {
-            Some(Reading::JsonText) => document(raw, schema).map(RowCell::json),
+            Some(Reading::JsonText) => self.part(raw, schema).map(RowCell::json),
             _ if self.detail.is_parsed => self.parsed(raw, schema, writer),
             _ if self.detail.element.is_some() && raw.starts_with('[') => self.array(raw, schema, writer),
             _ => self.one(raw, schema, writer),
@@ -121,50 +154,78 @@ impl Converter {
                     read.0
                 }
                 RowCell::Null => "null".into(),
-                _ => return Err(Fault::new(Reason::OutOfRange, "an array with infinity or NaN")),
+                RowCell::NonFinite(value) => value.as_element().into(),
+                RowCell::Unfit(fault) => return Err(*fault),
+                RowCell::Bytes(_) => return Err(value::wrong_type(raw)),
             });
         }
         Ok(RowCell::read(format!("[{}]", texts.join(",")), form))
     }
 
     fn one<'b>(&self, raw: &'b str, schema: Option<&Schema>, writer: Writer<'_, '_>) -> Converted<'b> {
-        let is_debezium = matches!(writer, Writer::Debezium(_));
+        let is_no_number = raw.starts_with('"') && schema.is_some_and(|schema| is_no_number(raw, schema));
+        let cell = match self.non_finite(raw, schema).filter(|_| writer.is_debezium() || schema.is_some()) {
+            _ if value::is_null(raw) => RowCell::Null,
+            _ if is_no_number && self.nulls_non_finite => RowCell::Null,
+            Some(value) => self.not_finite(value),
+            None if is_no_number => return Err(no_non_finite()),
+            None => match self.special_time(raw, schema, writer) {
+                Some(cell) => cell?,
+                None => self.ordinary(raw, schema, writer)?,
+            },
+        };
+        self.day_only(cell)
+    }
+
+    fn ordinary<'b>(&self, raw: &'b str, schema: Option<&Schema>, writer: Writer<'_, '_>) -> Converted<'b> {
+        let is_debezium = writer.is_debezium();
         let is_string = raw.starts_with('"');
-        if value::is_null(raw) {
-            return Ok(RowCell::Null);
-        }
-        if is_string && self.class != Class::Float && schema.is_some_and(|schema| is_no_number(raw, schema)) {
-            return Err(Fault::new(Reason::OutOfRange, "infinity or NaN"));
-        }
-        if let Some(value) = self.non_finite(raw).filter(|_| is_debezium || schema.is_some()) {
-            return Ok(RowCell::NonFinite(value));
-        }
         match (self.conversion, schema.map(|schema| &schema.kind)) {
             (Some(Conversion::Decimal(scale)), None | Some(Kind::Plain | Kind::Bytes)) => {
                 self.typed(raw, &Kind::Decimal(scale))
             }
             (Some(Conversion::Number), None | Some(Kind::Plain)) => digits(raw),
+            (Some(Conversion::Unsigned), None | Some(Kind::Plain)) => match raw.parse::<i64>() {
+                Ok(signed) => Ok(RowCell::json(signed.cast_unsigned().to_string())),
+                Err(_) => digits(raw),
+            },
             _ if self.form.reading.is_some() => Ok(RowCell::json(raw)),
             // With time.precision.mode=connect a wall time is written as if it were UTC.
             (_, Some(Kind::Instant(unit))) if is_debezium => self.typed(raw, &Kind::Wall(*unit)),
             (_, None | Some(Kind::Plain)) => match (self.class, raw) {
-                (Class::Date, _) if is_debezium && is_count(raw) => self.typed(raw, &Kind::Day),
-                (Class::Date | Class::WallTime | Class::Instant | Class::TimeOfDay, _) if is_count(raw) => {
-                    self.counted(raw, writer)
-                }
+                _ if self.is_time() && is_count(raw) => self.counted(raw, writer),
                 _ if !is_debezium => Ok(RowCell::json(raw)),
                 (Class::Boolean, "0" | "1") => Ok(RowCell::json(if raw == "1" { "true" } else { "false" })),
                 (Class::Bits, "true" | "false") => {
                     Ok(RowCell::json(if raw == "true" { "\"1\"" } else { "\"0\"" }))
                 }
+                // The binary log stores a year as an offset from 1900, and the year 0000 as 0.
+                (_, "1900") if self.class == Class::Year || schema.is_some_and(|of| of.of == Type::Year) => {
+                    Ok(RowCell::json("0"))
+                }
+                (Class::Unsigned, _) if raw.starts_with('-') => Err(Fault::new(
+                    Reason::OutOfRange,
+                    "a negative number (set as = \"unsigned\" if the source's column is a bigint unsigned)",
+                )),
                 (Class::Json, _) if is_string => self.typed(raw, &Kind::Json),
                 (Class::Float, _) if self.detail.is_single && is_single(raw) => {
                     self.typed(raw, &Kind::Float32)
                 }
                 _ if schema.is_some() => Ok(RowCell::json(raw)),
+                (Class::Bytes, _) if is_certainly_hex(raw) => Err(Fault::new(
+                    Reason::WrongType,
+                    "a string of hexadecimal digits (set as = \"hex\" if the source has \
+                     binary.handling.mode=hex, and as = \"base64\" otherwise)",
+                )),
                 (Class::Bytes, _) => self.typed(raw, &Kind::Bytes),
+                (Class::Bits, _) if is_string && !self.is_bit_string(raw) => {
+                    self.typed(raw, &Kind::Bits(self.detail.bits as usize))
+                }
                 (Class::Interval, _) if is_count(raw) => self.typed(raw, &Kind::Duration(Unit::Microseconds)),
                 _ if self.is_number() && raw.starts_with('{') => self.typed(raw, &Kind::VariableDecimal),
+                (Class::Text, _) if raw.starts_with('{') => {
+                    Ok(variable(raw).map_or(RowCell::json(raw), RowCell::json))
+                }
                 _ if self.is_number() && is_string => no_base64(raw),
                 _ => Ok(RowCell::json(raw)),
             },
@@ -172,64 +233,37 @@ impl Converter {
         }
     }
 
-    fn non_finite(&self, raw: &str) -> Option<NonFinite> {
-        let is_number = matches!(self.class, Class::Float | Class::Decimal);
+    /// Whether a string consists of the digits 0 and 1, and has a length that the column accepts.
+    fn is_bit_string(&self, raw: &str) -> bool {
+        let digits = raw.trim_matches('"');
+        digits.bytes().all(|digit| matches!(digit, b'0' | b'1'))
+            && (self.detail.is_varying || digits.len() == self.detail.bits as usize)
+    }
+
+    /// Recognizes the words for infinity and NaN in a numeric column.
+    fn non_finite(&self, raw: &str, schema: Option<&Schema>) -> Option<NonFinite> {
+        let is_word = || {
+            self.conversion == Some(Conversion::Number)
+                || schema.is_some_and(|schema| matches!(schema.kind, Kind::Plain | Kind::Float32))
+        };
         match raw {
-            "\"infinity\"" | INFINITY | "9223372036854775807" if self.is_moment() => {
-                Some(NonFinite::Infinity)
-            }
-            "\"-infinity\"" | MINUS_INFINITY | "-9223372036854775808" if self.is_moment() => {
-                Some(NonFinite::MinusInfinity)
-            }
+            _ if !matches!(self.class, Class::Float | Class::Decimal) => None,
             // For a decimal it is base64 as well.
-            "\"Infinity\"" if self.class == Class::Float => Some(NonFinite::Infinity),
-            "\"POSITIVE_INFINITY\"" if is_number => Some(NonFinite::Infinity),
-            "\"-Infinity\"" | "\"NEGATIVE_INFINITY\"" if is_number => Some(NonFinite::MinusInfinity),
-            "\"NaN\"" | "\"NAN\"" if is_number => Some(NonFinite::NaN),
+            "\"Infinity\"" if self.class == Class::Float || is_word() => Some(NonFinite::Infinity),
+            "\"POSITIVE_INFINITY\"" => Some(NonFinite::Infinity),
+            "\"-Infinity\"" | "\"NEGATIVE_INFINITY\"" => Some(NonFinite::MinusInfinity),
+            "\"NaN\"" | "\"NAN\"" => Some(NonFinite::NaN),
             _ => None,
         }
     }
 
-    /// A number for a time column, of which only `times` can say what it counts.
-    fn counted<'b>(&self, raw: &'b str, writer: Writer<'_, '_>) -> Converted<'b> {
-        let unknown = |what| Err(Fault::new(Reason::WrongType, what));
-        let unit = match (self.times, writer) {
-            (Some(Times::EpochS), _) => Unit::Seconds,
-            (Some(Times::EpochMs), _) => Unit::Milliseconds,
-            (Some(Times::EpochUs), _) => Unit::Microseconds,
-            (Some(Times::EpochNs), _) => Unit::Nanoseconds,
-            (_, Writer::Anybody) => return Ok(RowCell::json(raw)),
-            (None, _) => {
-                return unknown(
-                    "a number (its unit is unknown without a schema; set times = \"adaptive\" if the \
-                     columns have the source's types, or a unit such as \"epoch-us\")",
-                );
-            }
-            _ if self.detail.digits > 3 => Unit::Microseconds,
-            _ if self.class != Class::TimeOfDay => Unit::Milliseconds,
-            (_, Writer::Debezium(event)) => match event.and_then(debezium::is_of_mysql) {
-                Some(true) => Unit::Microseconds,
-                Some(false) => Unit::Milliseconds,
-                None => {
-                    return unknown(
-                        "a number (its unit depends on the source database, which the record does not name; \
-                         set as = \"epoch-ms\" or \"epoch-us\")",
-                    );
-                }
-            },
-        };
-        match (self.class, writer) {
-            (Class::TimeOfDay, _) => self.typed(raw, &Kind::TimeOfDay(unit)),
-            (_, Writer::Debezium(_)) => self.typed(raw, &Kind::Wall(unit)),
-            (_, Writer::Anybody) => self.typed(raw, &Kind::Instant(unit)),
-        }
+    fn not_finite(&self, value: NonFinite) -> RowCell<'static> {
+        if self.nulls_non_finite { RowCell::Null } else { RowCell::NonFinite(value) }
     }
 
     fn typed<'b>(&self, raw: &'b str, kind: &Kind) -> Converted<'b> {
         let read = |reading, zone| RowCell::read(raw, Form { reading: Some(reading), zone });
         let text = |text: &str| RowCell::json(json::string(text));
-        let written =
-            |micros| value::written(micros, 6).ok_or(Fault::new(Reason::OutOfRange, "a time out of range"));
         Ok(match (kind, self.class) {
             (Kind::Decimal(scale), _) if raw.starts_with('"') => {
                 RowCell::json(unscaled::decimal(raw, *scale)?)
@@ -247,7 +281,8 @@ impl Converter {
                 if self.detail.is_varying || *length > LENGTH_MAX {
                     return Err(Fault::new(
                         Reason::Inexact,
-                        "a bit string whose length the source does not specify",
+                        "a bit string whose length the source does not specify (use a numeric column, \
+                         which stores it as a number)",
                     ));
                 }
                 text(&format!("{:0length$b}", unscaled::bits(raw)?))
@@ -257,8 +292,8 @@ impl Converter {
             _ if self.is_number() => RowCell::json(raw),
             (Kind::Day, Class::Date) => read(Reading::Epoch(Unit::Days), None),
             (Kind::Day, _) => {
-                let midnight = written(value::integer::<i64>(&value::number(raw)?)?.saturating_mul(DAY))?;
-                text(if self.is_moment() { &midnight } else { &midnight[..DATE] })
+                let date = iso::date(value::integer(&value::number(raw)?)?);
+                text(&if self.is_moment() { date + "T00:00:00" } else { date })
             }
             (Kind::TimeOfDay(unit), Class::TimeOfDay) | (Kind::Wall(unit), Class::WallTime | Class::Date) => {
                 read(Reading::Epoch(*unit), None)
@@ -268,13 +303,13 @@ impl Converter {
             }
             (Kind::TimeOfDay(unit), _) => {
                 let form = Form { reading: Some(Reading::Epoch(*unit)), zone: None };
-                text(&written(value::time_of_day(raw, 6, &form)?)?[DATE + 1..])
+                text(&iso::time(value::time_of_day(raw, 6, &form)?))
             }
-            (Kind::Wall(unit), _) => text(&written(value::micros(raw, *unit)?)?),
+            (Kind::Wall(unit), _) => text(&iso::timestamp(value::micros(raw, *unit)?)),
             (Kind::Instant(unit), _) if self.is_moment() => {
                 read(Reading::Epoch(*unit), self.form.zone.clone())
             }
-            (Kind::Instant(unit), _) => text(&(written(value::micros(raw, *unit)?)? + self.utc)),
+            (Kind::Instant(unit), _) => text(&(iso::timestamp(value::micros(raw, *unit)?) + self.utc)),
             (Kind::Unzoned, _) => text(value::text(raw)?.trim_end_matches('Z')),
             (Kind::Json, Class::Json) => match value::text(raw)? {
                 // The document `null` is no NULL.
@@ -282,11 +317,34 @@ impl Converter {
                 _ => return Err(Fault::new(Reason::InvalidJson, "a string that is not a JSON document")),
             },
             (Kind::Struct(_) | Kind::Array(_) | Kind::Map(..), Class::Json) => {
-                RowCell::json(compound(raw, kind)?)
+                RowCell::json(compound(self, raw, kind)?)
             }
             _ => RowCell::json(raw),
         })
     }
+
+    /// Converts a value that becomes a part of a JSON document in this column.
+    fn part<'b>(&self, raw: &'b str, schema: Option<&Schema>) -> Result<Cow<'b, str>, Fault> {
+        match Self::of_documents(self.nulls_non_finite).one(raw, schema, Writer::Anybody)? {
+            RowCell::Json(text) => Ok(text),
+            RowCell::Null => Ok("null".into()),
+            _ => Ok(raw.into()),
+        }
+    }
+}
+
+/// Whether a string consists of pairs of hexadecimal digits.
+pub(super) fn is_hex(raw: &str) -> bool {
+    let digits = raw.strip_prefix('"').and_then(|raw| raw.strip_suffix('"'));
+    digits.is_some_and(|digits| digits.len() % 2 == 0 && digits.bytes().all(|byte| byte.is_ascii_hexdigit()))
+}
+
+/// Debezium writes hexadecimal digits in lower case, and pads base64 to a multiple of four characters.
+fn is_certainly_hex(raw: &str) -> bool {
+    let digits = raw.len().saturating_sub(2);
+    (digits >= HEX_DIGITS_CERTAIN || !digits.is_multiple_of(4))
+        && is_hex(raw)
+        && !raw.bytes().any(|byte| byte.is_ascii_uppercase())
 }
 
 /// Whether a float is one of those that come as strings. Text and documents would take it for one.
@@ -330,13 +388,13 @@ fn no_base64(raw: &str) -> Converted<'_> {
     let text = value::text(raw)?;
     let is_base64 = text.len() % 4 == 0
         && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+/=".contains(&byte));
-    match (is_base64, Decimal::parse(&text)) {
+    match (is_base64, Decimal::parse(&text).is_some() || text == "Infinity") {
         (false, _) => Ok(RowCell::json(raw)),
-        (true, Some(_)) => Err(Fault::new(
+        (true, true) => Err(Fault::new(
             Reason::WrongType,
             "a string that could be a number or base64 (set as = \"number\" or as = \"decimal:<scale>\")",
         )),
-        (true, None) => Err(Fault::new(
+        (true, false) => Err(Fault::new(
             Reason::NotANumber,
             "base64 without a schema (set as = \"decimal:<scale>\", with the scale of the source's column)",
         )),
@@ -357,10 +415,7 @@ fn variable(raw: &str) -> Result<String, Fault> {
 
 /// A value as it stands in a document, where it is read without its schema.
 pub(crate) fn document<'b>(raw: &'b str, schema: Option<&Schema>) -> Result<Cow<'b, str>, Fault> {
-    match Converter::of_documents().one(raw, schema, Writer::Anybody)? {
-        RowCell::Json(text) => Ok(text),
-        _ => Ok(raw.into()),
-    }
+    Converter::of_documents(false).part(raw, schema)
 }
 
 /// Key and value of a map's entry: a pair, or with JSON Schema an object.
@@ -373,13 +428,13 @@ fn entry(raw: &str) -> Result<Vec<&str>, json::Refusal> {
     }
 }
 
-fn compound(raw: &str, kind: &Kind) -> Result<String, Fault> {
-    let field = |name: &str, raw, schema| Ok(format!("{}:{}", json::string(name), document(raw, schema)?));
+fn compound(column: &Converter, raw: &str, kind: &Kind) -> Result<String, Fault> {
+    let field = |name: &str, raw, schema| Ok(format!("{}:{}", json::string(name), column.part(raw, schema)?));
     let parts: Result<Vec<String>, Fault> = match kind {
         Kind::Array(element) => json::elements(raw)
             .map_err(malformed)?
             .into_iter()
-            .map(|raw| Ok(document(raw, Some(element))?.into_owned()))
+            .map(|raw| Ok(column.part(raw, Some(element))?.into_owned()))
             .collect(),
         Kind::Map(keys, values) if raw.starts_with('[') => {
             let pair = |raw| match entry(raw).map_err(malformed)?[..] {

@@ -139,7 +139,10 @@ impl<T: Table> Mapping<T> {
         let zone = config.zone.as_deref().map(Zone::find).transpose()?;
         let columns = table.columns().len();
         let converter = |column| {
-            Converter::new(&*table, column, Form { reading: None, zone: zone.clone() }, section.times)
+            let form = Form { reading: None, zone: zone.clone() };
+            let mut converter = Converter::new(&*table, column, form, section.times);
+            converter.nulls_non_finite = section.nulls_non_finite;
+            converter
         };
         let mut mapping = Self {
             mode: config.mode,

@@ -62,6 +62,7 @@ pub mod quote;
 pub use encode::{Mappings, Planned, Target, missing_rows, none_unmatched};
 pub use oncesink_engine::{Account, Met, Origin, Outlook, Preview};
 mod account;
+mod ambiguous;
 #[doc(hidden)]
 pub mod dry;
 mod make;

@@ -11,7 +11,7 @@ use super::mapping::Tombstones;
 use super::records::Records;
 use super::topic::Action;
 use crate::format::arena::Arena;
-use crate::value;
+use crate::value::{self, iso};
 
 impl<T: Table> Mappings<T> {
     /// What a record would become: each column that it carries, with the value as JSON; none for a record that is skipped, the first of several rows.
@@ -110,16 +110,15 @@ fn shown(cell: &RowCell<'_>, converter: &Converter) -> String {
         RowCell::NonFinite(value) => format!("\"{value:?}\""),
         RowCell::Read(read) => {
             let (raw, form) = &**read;
-            let written = |micros: Result<i64, _>, part: std::ops::Range<usize>| {
-                Some(value::written(micros.ok()?, 6)?[part].to_owned())
-            };
             let time = match converter.class {
-                Class::Instant => written(value::instant(raw, 6, form), 0..26).map(|text| text + "Z"),
-                Class::WallTime => written(value::wall(raw, 6, form), 0..26),
-                Class::Date => {
-                    written(value::date(raw, form).map(|days| days.saturating_mul(value::DAY)), 0..10)
+                Class::Instant => {
+                    value::instant(raw, 6, form).ok().map(|micros| iso::timestamp(micros) + "Z")
                 }
-                Class::TimeOfDay => written(value::time_of_day(raw, 6, form), 11..26),
+                Class::WallTime => value::wall(raw, 6, form).ok().map(iso::timestamp),
+                Class::Date => {
+                    value::date(raw, form).ok().and_then(|days| days.try_into().ok()).map(iso::date)
+                }
+                Class::TimeOfDay => value::time_of_day(raw, 6, form).ok().map(iso::time),
                 _ => None,
             };
             time.map_or_else(|| raw.to_string(), |time| format!("\"{time}\""))

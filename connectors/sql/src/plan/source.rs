@@ -196,6 +196,8 @@ impl<T: Table> Mapping<T> {
             (Some(reading), _) if !column.takes.allows(reading) => return unsuited(reading.name()),
             (Some(reading @ Reading::Epoch(Unit::Days)), _) if has_hours => return unsuited(reading.name()),
             (_, Some(Conversion::Time)) if column.takes != Takes::Time => return unsuited("time"),
+            (_, Some(Conversion::Date)) if converter.class != Class::Date => return unsuited("date"),
+            (_, Some(Conversion::Unsigned)) if !takes_numbers => return unsuited("unsigned"),
             (_, Some(Conversion::Number)) if !takes_numbers => return unsuited("number"),
             (_, Some(Conversion::Decimal(scale))) if !takes_numbers => {
                 return unsuited(&format!("decimal:{scale}"));

@@ -46,7 +46,6 @@ impl Converter {
         let (Ok(text), None) = (value::text(raw), self.form.reading) else { return string() };
         let bare = || self.cell(&Node { raw: text.trim_ascii(), schema: None }, Writer::Anybody).into_owned();
         let is = |words: [&str; 3]| words.iter().any(|word| word.eq_ignore_ascii_case(&text));
-        let is_time = self.is_moment() || self.class == Class::TimeOfDay;
         match self.class {
             _ if self.class == Class::Json || self.detail.element.is_some() => match json::is_value(&text) {
                 true => bare(),
@@ -55,7 +54,11 @@ impl Converter {
             Class::Boolean if is(["true", "t", "1"]) => RowCell::json("true"),
             Class::Boolean if is(["false", "f", "0"]) => RowCell::json("false"),
             // A count, whose unit `times` tells.
-            _ if is_time && !self.is_idle() && Decimal::parse(&text).is_some() && json::is_value(&text) => {
+            _ if self.is_time()
+                && !self.is_idle()
+                && Decimal::parse(&text).is_some()
+                && json::is_value(&text) =>
+            {
                 bare()
             }
             _ => string(),

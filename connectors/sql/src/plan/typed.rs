@@ -5,11 +5,9 @@
 use super::capability::Class;
 use super::convert::Converter;
 use crate::format::decoder::Value;
+use crate::format::markers;
 use crate::format::schema::Kind;
 use crate::value::{DAY, Scaled, Unit};
-
-/// Counts from here on may stand for infinity.
-const FINITE_BEYOND: u64 = 9_223_372_036_825_200_000;
 
 /// A value whose type a schema or its JSON tells, on its way into a column: see [`Table::encode_typed`](super::Table::encode_typed).
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -96,7 +94,9 @@ impl Meaning {
             (&Value::Decimal(whole, scale), Self::Plain | Self::Decimal(_)) => {
                 take(Typed::Decimal(Scaled::new(whole, scale)?))
             }
-            (&Value::Int(days), Self::Day) => take(Typed::Day(i32::try_from(days).ok()?.into())),
+            (&Value::Int(days), Self::Day) if markers::day(days).is_none() => {
+                take(Typed::Day(i32::try_from(days).ok()?.into()))
+            }
             (&Value::Int(count), Self::TimeOfDay(unit)) => {
                 take(Typed::TimeOfDay(micros(count, unit).filter(|micros| (0..DAY).contains(micros))?))
             }
@@ -120,7 +120,7 @@ fn signed(bytes: &[u8]) -> Option<i64> {
 #[inline]
 fn micros(count: i64, unit: Unit) -> Option<i64> {
     match unit {
-        _ if count.unsigned_abs() >= FINITE_BEYOND => None,
+        _ if markers::timestamp(count, unit).is_some() => None,
         Unit::Milliseconds => count.checked_mul(1000),
         Unit::Microseconds => Some(count),
         Unit::Nanoseconds => Some(count.div_euclid(1000)),

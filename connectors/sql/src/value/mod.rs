@@ -12,6 +12,7 @@ pub(crate) use float::shortest;
 pub use float::{double, real};
 mod integer;
 pub use integer::integer;
+pub(crate) mod iso;
 mod scaled;
 pub use scaled::Scaled;
 mod string;

@@ -3,7 +3,6 @@
 //! Invariant: an instant is only made of a time whose zone is known, from the text or from the key `zone`, or of a number whose unit is named. A wall time that
 //! two instants share is the earlier one; a wall time that the zone's clocks skip is a fault. Digits of a second beyond the column's are cut towards the past.
 
-use jiff::civil::DateTime;
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone, TimeZoneDatabase};
 use oncesink_engine::Reason;
 
@@ -43,32 +42,41 @@ impl Zone {
         })
     }
 
-    /// The instant of a wall time; none when the clocks skip it.
-    fn instant(&self, wall: &Wall) -> Option<i64> {
-        let local = wall.micros_since_epoch();
-        let minutes = wall.second / 60;
-        let civil = DateTime::new(
-            wall.year,
-            wall.month,
-            wall.day,
-            (minutes / 60) as i8,
-            (minutes % 60) as i8,
-            (wall.second % 60) as i8,
-            0,
-        );
-        let offset = match self.0.to_ambiguous_timestamp(civil.ok()?).offset() {
+    /// The offset in seconds east of Greenwich, if it is the same on every day.
+    pub(crate) fn fixed_offset(&self) -> Option<i32> {
+        self.0.to_fixed_offset().ok().map(Offset::seconds)
+    }
+
+    /// The instant at which this zone's clocks show a wall time. Both are microseconds since 1970-01-01.
+    fn instant(&self, local: i64) -> Result<i64, Fault> {
+        let civil = Offset::UTC.to_datetime(with_same_rules(local)?);
+        let offset = match self.0.to_ambiguous_timestamp(civil).offset() {
             AmbiguousOffset::Unambiguous { offset } => offset,
             AmbiguousOffset::Fold { before, .. } => before,
-            AmbiguousOffset::Gap { .. } => return None,
+            AmbiguousOffset::Gap { .. } => return Err(skipped()),
         };
-        Some(local - i64::from(offset.seconds()) * MICROS)
+        shifted(local, -offset.seconds())
     }
 
     /// The wall time, in microseconds since 1970-01-01, that this zone's clocks show at an instant.
-    fn wall(&self, instant: i64) -> Option<i64> {
-        let timestamp = jiff::Timestamp::from_second(instant.div_euclid(MICROS)).ok()?;
-        Some(instant + i64::from(self.0.to_offset(timestamp).seconds()) * MICROS)
+    fn wall(&self, instant: i64) -> Result<i64, Fault> {
+        shifted(instant, self.0.to_offset(with_same_rules(instant)?).seconds())
     }
+}
+
+/// Returns a time within the range of `jiff`, which ends on 9999-12-30, at which every zone has the same
+/// offset as at `micros`. The calendar, weekdays included, repeats every 400 years.
+fn with_same_rules(micros: i64) -> Result<jiff::Timestamp, Fault> {
+    const CYCLE: i64 = 146_097 * 86_400;
+    // The year 8370. No zone changes its rules this far from 1970, in either direction.
+    const FAR: i64 = 16 * CYCLE;
+    let second = micros.div_euclid(MICROS);
+    let second = if second.abs() > FAR { second.signum() * FAR + second % CYCLE } else { second };
+    jiff::Timestamp::from_second(second).map_err(|_| out_of_range())
+}
+
+fn shifted(micros: i64, seconds: i32) -> Result<i64, Fault> {
+    micros.checked_add(i64::from(seconds) * MICROS).ok_or_else(out_of_range)
 }
 
 /// An instant, in microseconds since 1970-01-01T00:00:00Z, with this many digits of a second.
@@ -80,9 +88,10 @@ pub fn instant(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
         return Ok(cut(epoch::micros(raw, unit)?, digits));
     }
     let wall = parse(raw)?;
+    let local = wall.micros_since_epoch().ok_or_else(out_of_range)?;
     let instant = match (wall.offset, &form.zone) {
-        (Some(offset), _) => wall.micros_since_epoch() - i64::from(offset) * MICROS,
-        (None, Some(zone)) => zone.instant(&wall).ok_or(skipped())?,
+        (Some(offset), _) => shifted(local, -offset)?,
+        (None, Some(zone)) => zone.instant(local)?,
         (None, None) => {
             return Err(Fault::new(Reason::NotATime, "a time without a zone (set the option zone)"));
         }
@@ -100,15 +109,15 @@ pub fn wall(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
         Some(unit) => epoch::micros(raw, unit)?,
         None => {
             let wall = parse(raw)?;
-            let local = wall.micros_since_epoch();
+            let local = wall.micros_since_epoch().ok_or_else(out_of_range)?;
             match wall.offset {
                 None => return Ok(cut(local, digits)),
-                Some(offset) => local - i64::from(offset) * MICROS,
+                Some(offset) => shifted(local, -offset)?,
             }
         }
     };
     let wall = match &form.zone {
-        Some(zone) => zone.wall(instant).ok_or_else(not_a_time)?,
+        Some(zone) => zone.wall(instant)?,
         None => instant,
     };
     Ok(cut(wall, digits))
@@ -138,19 +147,22 @@ pub fn date(raw: &str, form: &Form) -> Result<i64, Fault> {
     };
     let wall = wall(raw, 6, form)?;
     if wall.rem_euclid(DAY) != 0 {
-        return Err(Fault::new(reason, "a time other than midnight"));
+        return Err(Fault::new(
+            reason,
+            "a time other than midnight (set as = \"date\" to keep only its day)",
+        ));
     }
     Ok(wall.div_euclid(DAY))
 }
 
-/// A time of day, in microseconds since midnight, with this many digits of a second.
+/// A time of day up to 24:00:00, in microseconds since midnight, with this many digits of a second.
 ///
 /// # Errors
 /// No time of day; a number without a unit, or one that is no time of a day.
 pub fn time_of_day(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
     if let Some(unit) = epoch_of(raw, form)? {
         let micros = epoch::micros(raw, unit)?;
-        if !(0..DAY).contains(&micros) {
+        if !(0..=DAY).contains(&micros) {
             return Err(Fault::new(Reason::OutOfRange, "a number that is not a time of day"));
         }
         return Ok(cut(micros, digits));
@@ -236,6 +248,10 @@ fn not_a_time() -> Fault {
     Fault::new(Reason::NotATime, "a string that is not a time of the form 2026-11-30T23:59:59Z")
 }
 
+fn out_of_range() -> Fault {
+    Fault::new(Reason::OutOfRange, "a time out of range")
+}
+
 fn skipped() -> Fault {
     Fault::new(Reason::NotATime, "a local time that does not exist in the time zone")
 }
@@ -302,10 +318,33 @@ mod reports {
             assert!(instant(&text(written), 6, &Form::default()).is_err(), "{written}");
         }
         assert!(
-            ["12", "1200", "24:00", "12:00Z"]
-                .iter()
-                .all(|t| time_of_day(&text(t), 6, &Form::default()).is_err())
+            ["12", "1200", "24:01", "24:00:00.000001", "12:00Z"].iter().all(|t| time_of_day(
+                &text(t),
+                6,
+                &Form::default()
+            )
+            .is_err())
         );
+    }
+
+    #[test]
+    fn a_zone_applies_at_both_ends_of_the_calendar() {
+        for (zone, instant_text, local) in [
+            ("UTC", "9999-12-31T00:00:00Z", "9999-12-31T00:00:00"),
+            ("Europe/Berlin", "9999-12-31T22:59:59Z", "9999-12-31T23:59:59"),
+            ("Europe/Berlin", "9999-07-01T10:00:00Z", "9999-07-01T12:00:00"),
+            ("Europe/Berlin", "+12026-07-01T10:00:00Z", "+12026-07-01T12:00:00"),
+            ("America/New_York", "+10000-01-01T04:00:00Z", "9999-12-31T23:00:00"),
+            ("Europe/Berlin", "+0000-12-31T23:06:32Z", "0001-01-01T00:00:00"),
+            ("Europe/Berlin", "-20000-07-01T00:00:00+00:53:28", "-20000-07-01T00:00:00"),
+        ] {
+            let (form, plain) = (Form { zone: Zone::find(zone).ok(), ..Form::default() }, Form::default());
+            let (at, shown) = (text(instant_text), text(local));
+            assert_eq!(wall(&at, 6, &form).unwrap(), wall(&shown, 6, &plain).unwrap(), "{zone} {at}");
+            assert_eq!(instant(&shown, 6, &form).unwrap(), instant(&at, 6, &plain).unwrap(), "{zone} {at}");
+        }
+        let overflow = instant(&text("+9999999-01-01T00:00:00Z"), 6, &Form::default());
+        assert_eq!(overflow.map_err(|fault| fault.reason), Err(Reason::OutOfRange));
     }
 
     #[test]

@@ -8,7 +8,10 @@ const MICROS: i64 = 1_000_000;
 
 /// `2026-11-30`; none outside of the years 1 to 9999.
 pub fn date(days: i64, out: &mut Vec<u8>) -> Option<()> {
-    let (year, month, day) = civil(days)?;
+    let (year, month, day) = civil(i32::try_from(days).ok()?);
+    if !(1..=9999).contains(&year) {
+        return None;
+    }
     padded(year, 4, out);
     out.push(b'-');
     padded(month, 2, out);
@@ -40,23 +43,19 @@ pub fn date_and_time(micros: i64, between: u8, digits: u8, out: &mut Vec<u8>) ->
     Some(())
 }
 
-/// Year, month and day of a number of days since 1970-01-01; none outside of the years 1 to 9999.
-fn civil(days: i64) -> Option<(i64, i64, i64)> {
+/// Year, month and day of a number of days since 1970-01-01.
+pub(super) fn civil(days: i32) -> (i64, i64, i64) {
     const MARCH_0000_TO_1970: i64 = 719_468;
     const DAYS_OF_400_YEARS: i64 = 146_097;
-    if !(-1_000_000..=3_000_000).contains(&days) {
-        return None;
-    }
     // A year that begins in March has its leap day at the end, and its months then follow a line of slope 153/5.
-    let days = days + MARCH_0000_TO_1970;
+    let days = i64::from(days) + MARCH_0000_TO_1970;
     let (era, day) = (days.div_euclid(DAYS_OF_400_YEARS), days.rem_euclid(DAYS_OF_400_YEARS));
     let year = (day - day / 1_460 + day / 36_524 - day / 146_096) / 365;
     let day = day - (365 * year + year / 4 - year / 100);
     let month = (5 * day + 2) / 153;
     let date = day - (153 * month + 2) / 5 + 1;
     let (month, next) = if month < 10 { (month + 3, 0) } else { (month - 9, 1) };
-    let year = era * 400 + year + next;
-    (1..=9999).contains(&year).then_some((year, month, date))
+    (era * 400 + year + next, month, date)
 }
 
 fn padded(number: i64, width: usize, out: &mut Vec<u8>) {

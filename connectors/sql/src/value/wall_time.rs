@@ -1,14 +1,16 @@
 //! Dates and times as ISO 8601 and the databases write them, read without a conversion: seconds and the minutes of an offset may be left out where they are zero, an
 //! hour's minutes never.
 //!
-//! Invariant: only times that exist are read: no month zero, no 30 February, no 24:00, no leap second, which no column could give back. Digits of a second
-//! beyond the sixth are cut, as documented.
+//! Invariant: only times that exist are read: no month zero, no 30 February and no leap second. 24:00:00 is
+//! a time of day, but not a part of a timestamp. Digits of a second beyond the sixth are cut, as documented.
+
+const SECONDS_OF_DAY: i32 = 86_400;
 
 /// What a text says about a time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Wall {
-    /// 1 to 9999.
-    pub(super) year: i16,
+    /// As in ISO 8601, where 0 is the year 1 BC.
+    pub(super) year: i32,
     /// 1 to 12.
     pub(super) month: i8,
     /// 1 to 31.
@@ -25,18 +27,18 @@ impl Wall {
     /// Reads `YYYY-MM-DDThh:mm[:ss[.digits]][Z|+hh:mm|+hhmm|+hh]`; a blank may stand for the `T`, and `-` for the `+`.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let bytes = text.as_bytes();
-        let (year, month, day) = date(bytes.get(..10)?)?;
-        let [b'T' | b't' | b' ', time @ ..] = bytes.get(10..)? else {
-            return None;
-        };
-        let (second, micros, rest) = time_of_day(time)?;
+        let is_separator = |byte: &u8| matches!(byte, b'T' | b't' | b' ');
+        let length = 10 + bytes.get(10..)?.iter().position(is_separator)?;
+        let (year, month, day) = date(bytes.get(..length)?)?;
+        let (second, micros, rest) =
+            time_of_day(bytes.get(length + 1..)?).filter(|(second, ..)| *second < SECONDS_OF_DAY)?;
         Some(Self { year, month, day, second, micros, offset: offset(rest)? })
     }
 
-    /// Microseconds since 1970-01-01 of this wall time, without its offset.
-    pub(super) fn micros_since_epoch(&self) -> i64 {
+    /// Microseconds since 1970-01-01 of this wall time, without its offset. Returns `None` on overflow.
+    pub(super) fn micros_since_epoch(&self) -> Option<i64> {
         let days = days_since_epoch(self.year, self.month, self.day);
-        (days * 86_400 + i64::from(self.second)) * 1_000_000 + self.micros
+        (days * 86_400 + i64::from(self.second)).checked_mul(1_000_000)?.checked_add(self.micros)
     }
 }
 
@@ -53,25 +55,33 @@ pub(super) fn time_of_day(bytes: &[u8]) -> Option<(i32, i64, &[u8])> {
         }
         _ => (0, 0, rest),
     };
-    let exists = hour <= 23 && minute <= 59 && second <= 59;
+    let exists =
+        (hour <= 23 && minute <= 59 && second <= 59) || (hour, minute, second, micros) == (24, 0, 0, 0);
     exists.then_some((hour * 3600 + minute * 60 + second, micros, rest))
 }
 
-/// Reads `YYYY-MM-DD`, years 0001 to 9999.
-pub(super) fn date(bytes: &[u8]) -> Option<(i16, i8, i8)> {
-    let [y1, y2, y3, y4, b'-', m1, m2, b'-', d1, d2] = bytes else {
+/// Reads `YYYY-MM-DD`. A year outside 0001 to 9999 needs a sign, and can have up to seven digits.
+pub(super) fn date(bytes: &[u8]) -> Option<(i32, i8, i8)> {
+    let [year @ .., b'-', m1, m2, b'-', d1, d2] = bytes else {
         return None;
     };
-    let year = two(*y1, *y2)? * 100 + two(*y3, *y4)?;
+    let year = match year {
+        [sign @ (b'+' | b'-'), digits @ ..] if (4..=7).contains(&digits.len()) => {
+            let add = |year, digit: &u8| Some(year * 10 + two(b'0', *digit)?);
+            digits.iter().try_fold(0, add)? * if *sign == b'-' { -1 } else { 1 }
+        }
+        [y1, y2, y3, y4] => Some(two(*y1, *y2)? * 100 + two(*y3, *y4)?).filter(|year| *year > 0)?,
+        _ => return None,
+    };
     let (month, day) = (two(*m1, *m2)?, two(*d1, *d2)?);
-    if year == 0 || !(1..=12).contains(&month) || day == 0 || day > days_in_month(year, month) {
+    if !(1..=12).contains(&month) || day == 0 || day > days_in_month(year, month) {
         return None;
     }
-    Some((year as i16, month as i8, day as i8))
+    Some((year, month as i8, day as i8))
 }
 
 /// Days since 1970-01-01 in the Gregorian calendar: whole years of 365 days, a leap day for every one of the rule that has passed, whole months.
-pub(super) fn days_since_epoch(year: i16, month: i8, day: i8) -> i64 {
+pub(super) fn days_since_epoch(year: i32, month: i8, day: i8) -> i64 {
     // A year that begins in March has its leap day at the end, and its months then follow a line of slope 153/5.
     let (year, month, day) = (i64::from(year), i64::from(month), i64::from(day));
     let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
@@ -109,8 +119,13 @@ fn fraction(bytes: &[u8]) -> Option<(i64, &[u8])> {
     Some((micros, rest))
 }
 
-/// Reads what may end a time: nothing, `Z`, or hours, with minutes behind them or without.
+/// Reads what may end a time: nothing, `Z`, or an offset in hours with optional minutes and seconds.
 pub(super) fn offset(bytes: &[u8]) -> Option<Option<i32>> {
+    // The local mean times that preceded standard time zones have seconds.
+    let (bytes, extra) = match bytes {
+        [_, _, _, b':', _, _, b':', s1, s2] => (bytes.get(..6)?, two(*s1, *s2)?),
+        _ => (bytes, 0),
+    };
     let (sign, hours, minutes) = match bytes {
         [] => return Some(None),
         [b'Z' | b'z'] => return Some(Some(0)),
@@ -120,7 +135,7 @@ pub(super) fn offset(bytes: &[u8]) -> Option<Option<i32>> {
         }
         _ => return None,
     };
-    let seconds = hours * 3600 + minutes * 60;
-    let exists = hours <= 23 && minutes <= 59;
+    let seconds = hours * 3600 + minutes * 60 + extra;
+    let exists = hours <= 23 && minutes <= 59 && extra <= 59;
     exists.then_some(Some(if *sign == b'-' { -seconds } else { seconds }))
 }

@@ -40,9 +40,9 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
     // One lost reply must not skip the check. More retries would delay the start during an outage.
     let mut may_retry = true;
     for (topic, count) in partitions {
-        let names_places = sink
-            .account(topic, &[])
-            .is_some_and(|account| !account.places.is_empty() || account.has_conditions);
+        let names_places = sink.account(topic, &[]).is_some_and(|account| {
+            !account.places.is_empty() || account.has_conditions || account.has_ambiguous_columns
+        });
         if !names_places && settings.on_bad_record == OnBadRecord::Stop && sink.managed(topic).is_empty() {
             continue;
         }

@@ -14,7 +14,7 @@ async fn what_would_be_altered_or_guessed_is_bad() {
     let table: &[(&str, &str, Reason)] = &[
         ("by", r#""hush""#, WrongType),
         ("by", "1", WrongType),
-        ("ti", r#""24:00:00""#, NotATime),
+        ("ti", r#""24:00:01""#, NotATime),
         ("ti", r#""12""#, NotATime),
         ("ti", "1", WrongType),
         ("tz", r#""12:00:00""#, NotATime),

@@ -10,7 +10,7 @@ use crate::plan::convert::Converter;
 use crate::plan::records::Records;
 use crate::plan::topic::Action;
 use crate::plan::{Mapping, Mappings, Mode, Table, Takes};
-use crate::value::{self, Form, Reading};
+use crate::value::{self, Form, Reading, iso};
 
 /// One thing that a record does.
 #[derive(Debug)]
@@ -111,10 +111,8 @@ fn hexadecimal(bytes: &[u8]) -> String {
 
 /// None where the value says it as it stands.
 fn understood(raw: &str, form: &Form, converter: &Converter) -> Option<String> {
-    const DATE: usize = "2026-11-30".len();
     let digits = converter.detail.digits;
-    let written =
-        |micros| Some(value::written(micros, 6)?.trim_end_matches('0').trim_end_matches('.').to_owned());
+    let trimmed = |time: String| time.trim_end_matches('0').trim_end_matches('.').to_owned();
     let text = match converter.class {
         _ if value::is_null(raw) => return None,
         _ if form.reading == Some(Reading::JsonText) => raw.to_owned(),
@@ -123,10 +121,10 @@ fn understood(raw: &str, form: &Form, converter: &Converter) -> Option<String> {
         }
         Class::Bytes => return Some(hexadecimal(&value::bytes(raw, form).ok()?)),
         Class::Text | Class::FoldedText if !raw.starts_with(['"', '[']) => raw.to_owned(),
-        Class::Instant => written(value::instant(raw, digits, form).ok()?)? + "Z",
-        Class::WallTime => written(value::wall(raw, digits, form).ok()?)?,
-        Class::Date => written(value::date(raw, form).ok()?.saturating_mul(value::DAY))?[..DATE].to_owned(),
-        Class::TimeOfDay => written(value::time_of_day(raw, digits, form).ok()?)?[DATE + 1..].to_owned(),
+        Class::Instant => trimmed(iso::timestamp(value::instant(raw, digits, form).ok()?)) + "Z",
+        Class::WallTime => trimmed(iso::timestamp(value::wall(raw, digits, form).ok()?)),
+        Class::Date => iso::date(value::date(raw, form).ok()?.try_into().ok()?),
+        Class::TimeOfDay => trimmed(iso::time(value::time_of_day(raw, digits, form).ok()?)),
         _ => return None,
     };
     Some(json::string(&text))

@@ -36,6 +36,10 @@ pub(crate) enum Conversion {
     Number,
     /// A string is a time: for parameters, where the database does not tell their types.
     Time,
+    /// Only the day of a timestamp is kept.
+    Date,
+    /// A negative 64-bit integer is an unsigned one that overflowed.
+    Unsigned,
 }
 
 impl ColumnKeys {
@@ -50,6 +54,8 @@ impl ColumnKeys {
             "big-endian" => Some(Conversion::BigEndian),
             "number" => Some(Conversion::Number),
             "time" => Some(Conversion::Time),
+            "date" => Some(Conversion::Date),
+            "unsigned" => Some(Conversion::Unsigned),
             _ => name.strip_prefix("decimal:").and_then(|scale| scale.parse().ok()).map(Conversion::Decimal),
         };
         if self.reading.is_some() || self.conversion.is_some() {
@@ -60,6 +66,8 @@ impl ColumnKeys {
             "decimal:<scale>",
             "number",
             "time",
+            "date",
+            "unsigned",
         ]);
         let names: Vec<String> = names.map(|name| format!("{name:?}")).collect();
         Err(format!("unknown as = {name:?}; expected one of: {}", names.join(", ")))

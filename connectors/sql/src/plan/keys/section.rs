@@ -37,6 +37,8 @@ pub struct Section {
     pub(crate) soft: Option<Located<String>>,
     pub(crate) truncate: Option<Truncate>,
     pub(crate) times: Option<Times>,
+    /// `non_finite = "null"`.
+    pub(crate) nulls_non_finite: bool,
     pub(crate) newer: Option<Located<String>>,
     pub(crate) sql: Option<Located<String>>,
     /// An UPDATE of `sql` may find no row.
@@ -84,6 +86,14 @@ pub(crate) enum Times {
     EpochNs,
     /// By the column's digits of a second, as Debezium chooses.
     Adaptive,
+}
+
+/// The values of `non_finite`.
+#[derive(Clone, Copy, PartialEq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum NonFiniteAs {
+    Keep,
+    Null,
 }
 
 #[derive(PartialEq, Deserialize)]
@@ -168,6 +178,7 @@ struct Written {
     when: When,
     truncate: Option<Truncate>,
     times: Option<Times>,
+    non_finite: Option<NonFiniteAs>,
     newer: Option<Located<String>>,
     sql: Option<Located<String>>,
     missing_row: Option<MissingRow>,
@@ -404,6 +415,7 @@ impl TryFrom<Written> for Section {
             soft,
             truncate,
             times,
+            nulls_non_finite: written.non_finite == Some(NonFiniteAs::Null),
             newer,
             sql,
             may_miss,
@@ -475,6 +487,7 @@ impl Section {
             !self.when.is_empty(),
             self.soft.is_some(),
             self.times.is_some(),
+            self.nulls_non_finite,
             self.newer.is_some(),
             self.sql.is_some(),
             self.way == Way::Skip,
@@ -511,8 +524,8 @@ impl TryFrom<Section> for TableConfig {
         let columns = columns.collect::<Result<_, Self::Error>>()?;
         if !section.is_plain() || section.naming != Naming::Exact || !section.ignored_key_fields.is_empty() {
             return Err("this connector does not support format, rows, when, times, newer, sql, create, \
-                 names, ignore_key_fields, unknown_fields = \"add\", soft deletes or mode = \"skip\"; they \
-                 need a connector that is opened with plan::Keys");
+                 names, ignore_key_fields, non_finite, unknown_fields = \"add\", soft deletes or \
+                 mode = \"skip\"; they need a connector that is opened with plan::Keys");
         }
         Ok(Self { columns, ..section.config })
     }

@@ -213,12 +213,13 @@ impl<'s> Given<'s> {
         };
         let of = match (keys.reading, keys.conversion, found.map(|(of, _)| of)) {
             (Some(Reading::JsonText), ..) => return Some((Type::JsonText, false)),
-            (Some(Reading::Epoch(Unit::Days)), ..) => Type::Date,
+            (Some(Reading::Epoch(Unit::Days)), ..) | (_, Some(Conversion::Date), _) => Type::Date,
             (Some(Reading::Epoch(_)), _, Some(of @ (Type::Time | Type::Wall))) => of,
             (Some(Reading::Epoch(_)), ..) | (_, Some(Conversion::Time), _) => Type::Instant,
             (Some(Reading::Base64 | Reading::Hex | Reading::Utf8), ..) => Type::Bytes,
             (_, Some(Conversion::BigEndian), _) => Type::Integer,
             (_, Some(Conversion::Decimal(scale)), _) => Type::Scaled(None, scale),
+            (_, Some(Conversion::Unsigned), _) => Type::Uint64,
             (_, Some(Conversion::Number), _) => Type::AnyDecimal,
             // A sum outgrows its parts.
             (.., Some(Type::Int16 | Type::Int32 | Type::Uint32)) if keys.add => Type::Integer,

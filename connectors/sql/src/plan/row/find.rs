@@ -133,7 +133,9 @@ impl<'b> RowReader<'b> {
             Source::Topic => Some(RowCell::json(json::string(record.topic()))),
             Source::Partition => Some(RowCell::json(record.partition().to_string())),
             Source::Offset => Some(RowCell::json(record.offset().to_string())),
-            Source::Timestamp => timestamp(),
+            Source::Timestamp => {
+                timestamp().map(|time| converter.day_only(time).unwrap_or_else(RowCell::unfit))
+            }
             Source::Constant(raw) => Some(own(raw.clone())),
             Source::Gone => Some(match (column.takes, self.is_deleted(step)?) {
                 (Takes::Time, true) => timestamp().ok_or((
