@@ -12,6 +12,7 @@ mod capabilities;
 mod cases;
 mod command;
 mod dead_letters;
+mod debezium_types;
 mod demo;
 mod deploy;
 mod documents;

@@ -4,7 +4,7 @@ use oncesink::plan::Keys;
 use oncesink::postgres::{Postgres as Store, PostgresConfig};
 use oncesink::sqlx::{Executor, Row, ValueRef};
 use oncesink_test_support::Servers;
-use oncesink_test_support::postgres::Schema;
+use oncesink_test_support::postgres::{Postgres as Server, Schema};
 
 use super::case::Database;
 use super::world::World;
@@ -14,20 +14,27 @@ pub(crate) struct Postgres {
     store: Store,
 }
 
+impl Postgres {
+    /// Like [`World::new`], on this server.
+    pub(crate) async fn on(server: &Server, stem: &str, ddl: &[&str]) -> Self {
+        let schema = server.schema(stem).await;
+        for sql in ddl {
+            schema.execute(&sql.replace("{schema}", schema.name())).await;
+        }
+        // No value may depend on the default time zone of a server or a role.
+        let url = format!("{}%20-c%20TimeZone%3DAsia%2FTokyo", schema.url());
+        let store = Store::new(PostgresConfig::new(url), "behaviour").unwrap();
+        Self { schema, store }
+    }
+}
+
 impl World for Postgres {
     const DATABASE: Database = Database::Postgres;
     type Store = Store;
     type Sink = oncesink_postgres::TableSink<Keys>;
 
     async fn new(stem: &str, ddl: &[&str]) -> Self {
-        let schema = Servers::shared().await.postgres().schema(stem).await;
-        for sql in ddl {
-            schema.execute(&sql.replace("{schema}", schema.name())).await;
-        }
-        // Whatever zone a server or a role has by default: no value may depend on it.
-        let url = format!("{}%20-c%20TimeZone%3DAsia%2FTokyo", schema.url());
-        let store = Store::new(PostgresConfig::new(url), "behaviour").unwrap();
-        Self { schema, store }
+        Self::on(Servers::shared().await.postgres(), stem, ddl).await
     }
 
     fn store(&self) -> &Store {

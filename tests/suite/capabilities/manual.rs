@@ -179,7 +179,7 @@ fn column_types(text: &mut String) {
 }
 
 /// Compares a page with its generated text, after writing it if `ONCESINK_WRITE_MANUAL` is set.
-fn assert_current(page: &str, text: &str) {
+pub(crate) fn assert_current(page: &str, text: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(page);
     if std::env::var_os("ONCESINK_WRITE_MANUAL").is_some() {
         std::fs::write(&path, text).expect("writing the page");
@@ -189,7 +189,7 @@ fn assert_current(page: &str, text: &str) {
     assert!(
         text == stored,
         "{page} is out of date, first at {difference:?}. To update it, run: \
-         ONCESINK_WRITE_MANUAL=1 scripts/test capabilities::manual"
+         ONCESINK_WRITE_MANUAL=1 scripts/test ::manual::"
     );
 }
 

@@ -1,7 +1,7 @@
 //! The table of what holds on which database, tried cell by cell on the databases themselves, and the manual that is written from it.
 
 mod keys;
-mod manual;
+pub(crate) mod manual;
 mod sample;
 mod trial;
 mod types;

@@ -46,12 +46,12 @@ fn long_time(raw: &str) -> Option<i64> {
 
 /// `2026-11-30`
 pub(super) fn date(days: i64, out: &mut Vec<u8>) -> Result<(), Fault> {
-    time_text::date(days, out).ok_or_else(out_of_range)
+    time_text::date(days, out).ok_or_else(outside_calendar)
 }
 
 /// `2026-11-30 23:59:59.123456`
 pub(super) fn datetime(micros: i64, digits: u8, out: &mut Vec<u8>) -> Result<(), Fault> {
-    time_text::date_and_time(micros, b' ', digits, out).ok_or_else(out_of_range)
+    time_text::date_and_time(micros, b' ', digits, out).ok_or_else(outside_calendar)
 }
 
 /// The same of an instant, in UTC, which is the zone of every session.
@@ -61,6 +61,10 @@ pub(super) fn timestamp(micros: i64, digits: u8, late: bool, out: &mut Vec<u8>) 
         return Err(out_of_range());
     }
     datetime(micros, digits, out)
+}
+
+fn outside_calendar() -> Fault {
+    Fault::new(Reason::OutOfRange, "a time outside the years 1 to 9999 (use a text column)")
 }
 
 fn out_of_range() -> Fault {

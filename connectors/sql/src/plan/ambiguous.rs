@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use super::capability::Class;
 use super::column::Table;
 use super::convert::{Converter, Writer, is_hex};
+use super::keys::Times;
 use super::mapping::Mapping;
 use super::source::Source;
 use super::topic::{Action, Step};
@@ -40,7 +41,7 @@ pub(super) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (u
             && converter.form.reading.is_none()
             && converter.conversion.is_none()
             && (matches!(converter.class, Class::Bytes | Class::Decimal)
-                || (converter.is_time() && mapping.section.times.is_some()))
+                || (converter.is_time() && converter.times.is_some()))
     })
 }
 
@@ -173,6 +174,12 @@ fn judge(converter: &Converter, node: &Node<'_>, writer: Writer<'_, '_>) -> Opti
     };
     if is_within(used, &possible) {
         return Some(None);
+    }
+    // With times = "adaptive", a number that is too large is judged when its record is written.
+    if converter.times == Some(Times::Adaptive)
+        && !value::micros(raw, used).is_ok_and(|micros| (-tiny..=tiny).contains(&micros))
+    {
+        return None;
     }
     let plausible = UNITS.into_iter().find(|unit| is_within(*unit, &usual));
     Some(plausible.map(|plausible| Suspicion::Unit(used, plausible)))

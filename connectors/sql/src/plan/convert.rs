@@ -29,7 +29,7 @@ pub(super) struct Converter {
     pub(super) detail: Detail,
     pub(super) form: Form,
     pub(super) conversion: Option<Conversion>,
-    times: Option<Times>,
+    pub(super) times: Option<Times>,
     /// What stands behind an instant that is written as text. MySQL reads no `Z`, and our sessions there are in UTC.
     utc: &'static str,
     /// Whether a time column takes MySQL's range of -838:59:59 to 838:59:59.

@@ -31,5 +31,5 @@ pub(super) fn instant(micros: i64, digits: u8, out: &mut Vec<u8>) -> Result<(), 
 }
 
 fn out_of_range() -> Fault {
-    Fault::new(Reason::OutOfRange, "a time out of range")
+    Fault::new(Reason::OutOfRange, "a time outside the years 1 to 9999 (use a text column)")
 }

@@ -28,6 +28,10 @@ fn number(count: i64, unit: Unit) -> RowCell<'static> {
     RowCell::read(count.to_string(), Form { reading: Some(Reading::Epoch(unit)), zone: None })
 }
 
+fn shorter_units(unit: Unit) -> impl Iterator<Item = Unit> {
+    UNITS.into_iter().skip_while(move |other| *other != unit).skip(1)
+}
+
 impl Converter {
     /// Converts a value that must not be read as an ordinary time. Returns `None` for all other values.
     pub(super) fn special_time(
@@ -266,40 +270,38 @@ impl Converter {
         if let Some(cell) = self.special_number(raw, &kind, false, writer) {
             return cell;
         }
-        let is_guessed = self.times == Some(Times::Adaptive) && unit != Unit::Days;
-        match self.shorter_unit(raw, unit, writer).filter(|_| is_guessed) {
-            Some(shorter) => Err(Fault::new(
-                Reason::OutOfRange,
-                format!(
-                    "a number that is out of range in the unit {:?}, which times = \"adaptive\" derives \
-                     from the column (set as = {:?} if that is the source's unit)",
-                    Reading::Epoch(unit).name(),
-                    Reading::Epoch(shorter).name(),
-                ),
-            )),
-            None => self.typed(raw, &kind),
+        if self.times != Some(Times::Adaptive) || !self.has_shorter_unit(raw, unit, writer) {
+            return self.typed(raw, &kind);
         }
+        let shorter: Vec<String> =
+            shorter_units(unit).map(|unit| format!("as = {:?}", Reading::Epoch(unit).name())).collect();
+        let what = format!(
+            "a number that is out of range in the unit {:?}, which times = \"adaptive\" derives from the \
+             column (set the source's unit with {})",
+            Reading::Epoch(unit).name(),
+            shorter.join(" or "),
+        );
+        Err(Fault::new(Reason::OutOfRange, what))
     }
 
-    /// Returns the unit that a number probably has, if it is too large to be in `unit`.
-    fn shorter_unit(&self, raw: &str, unit: Unit, writer: Writer<'_, '_>) -> Option<Unit> {
+    /// Whether a number is too large for `unit`, and makes sense in a shorter one.
+    fn has_shorter_unit(&self, raw: &str, unit: Unit, writer: Writer<'_, '_>) -> bool {
         let is_within = |unit, range: std::ops::Range<i64>| {
             value::micros(raw, unit).is_ok_and(|micros| range.contains(&micros))
         };
         let usual = if self.is_moment() { YEAR_1..YEAR_10000 } else { 0..DAY + 1 };
-        if is_within(unit, usual.clone()) {
-            return None;
+        if unit == Unit::Days || is_within(unit, usual.clone()) {
+            return false;
         }
-        let mut shorter = UNITS.into_iter().skip_while(|other| *other != unit).skip(1);
-        match writer.connector().filter(|_| self.is_moment()) {
+        match writer.connector() {
             // Postgres does have these years, so only a reading between 1980 and 2060 counts against them.
-            Some(Connector::Postgres) if is_within(unit, JULIAN_DAY_0..i64::MAX) => {
-                shorter.find(|other| is_within(*other, 10 * YEAR..90 * YEAR))
+            Some(Connector::Postgres) if self.is_moment() && is_within(unit, JULIAN_DAY_0..i64::MAX) => {
+                shorter_units(unit).any(|other| is_within(other, 10 * YEAR..90 * YEAR))
             }
             None | Some(Connector::Other) if self.is_moment() && is_within(unit, JULIAN_DAY_0..YEAR_1) => {
-                None
+                false
             }
-            _ => shorter.find(|other| is_within(*other, usual.clone())),
+            _ => shorter_units(unit).any(|other| is_within(other, usual.clone())),
         }
     }
 
