@@ -113,6 +113,26 @@ async fn a_time_without_an_offset_takes_a_fixed_zone_or_names_the_statement() {
 }
 
 #[tokio::test]
+async fn an_interval_column_holds_any_mysql_time() {
+    let world: Postgres = world("at interval").await;
+    let structured = r#"{"years":0,"months":0,"days":0,"hours":-838,"minutes":-59,"seconds":-59,"nanos":0}"#;
+    for (times, value) in
+        [("adaptive", "-3020399000000"), ("epoch-ns", "-3020399000000000"), ("adaptive", structured)]
+    {
+        let event = format!(r#"{{"op":"c","source":{{"connector":"mysql"}},"after":{{"at":{value}}}}}"#);
+        let row = put(&world, &format!("format = 'debezium'\ntimes = {times:?}"), &event, "at").await;
+        assert_eq!(row.as_deref(), Ok("-838:59:59"), "{value}");
+    }
+}
+
+#[tokio::test]
+async fn mysql_holds_the_year_0_and_long_times() {
+    let world: Mysql = world("born year, at time(1)").await;
+    let row = put(&world, "", r#"{"id":1,"born":0,"at":"-100:00:00.25"}"#, "born, at").await;
+    assert_eq!(row.as_deref(), Ok("0000|-100:00:00.3"));
+}
+
+#[tokio::test]
 async fn a_nanosecond_count_from_an_integer_column_is_not_taken_for_an_overflow() {
     let world: Sqlite = world("at timestamp").await;
     let event = r#"{"op":"c","source":{"connector":"mysql"},"after":{"id":1,"at":1796026500123456784}}"#;

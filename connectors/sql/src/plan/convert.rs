@@ -221,7 +221,7 @@ impl Converter {
                 (Class::Bits, _) if is_string && !self.is_bit_string(raw) => {
                     self.typed(raw, &Kind::Bits(self.detail.bits as usize))
                 }
-                (Class::Interval, _) if is_count(raw) => self.typed(raw, &Kind::Duration(Unit::Microseconds)),
+                (Class::Interval, _) if is_count(raw) => self.interval(raw, writer),
                 _ if self.is_number() && raw.starts_with('{') => self.typed(raw, &Kind::VariableDecimal),
                 (Class::Text, _) if raw.starts_with('{') => {
                     Ok(variable(raw).map_or(RowCell::json(raw), RowCell::json))

@@ -19,6 +19,8 @@ use crate::value::{self, DAY, Fault, Form, Reading, Unit, iso};
 
 /// 4713 BC, where the calendars of Postgres and Oracle begin.
 const JULIAN_DAY_0: i64 = -2_440_588 * DAY;
+/// A MySQL `time` is shorter than 839 hours, in either direction.
+const MYSQL_TIME_LIMIT: u64 = 839 * 3_600_000_000;
 
 fn string(text: &str) -> RowCell<'static> {
     RowCell::json(json::string(text))
@@ -101,7 +103,9 @@ impl Converter {
             Kind::Wall(unit) | Kind::Instant(unit) => markers::timestamp(count()?, unit),
             Kind::TimeOfDay(unit) if writer.is_debezium() && self.class != Class::Interval => {
                 let micros = value::micros(raw, unit).ok().filter(|micros| !(0..=DAY).contains(micros))?;
-                let is_of_mysql = unit == Unit::Microseconds && writer.connector() == Some(Connector::Mysql);
+                let is_of_mysql = matches!(unit, Unit::Microseconds | Unit::Nanoseconds)
+                    && micros.unsigned_abs() < MYSQL_TIME_LIMIT
+                    && writer.connector() == Some(Connector::Mysql);
                 return (is_declared || is_of_mysql).then(|| self.time_since_midnight(micros));
             }
             _ => None,
@@ -146,6 +150,14 @@ impl Converter {
             return Err(Fault::new(Reason::OutOfRange, what));
         }
         Ok(string(&iso::time(micros)))
+    }
+
+    /// Converts a number without a schema for an interval column.
+    pub(super) fn interval<'b>(&self, raw: &'b str, writer: Writer<'_, '_>) -> Converted<'b> {
+        // Intervals are always microseconds, but MySQL's time follows time.precision.mode.
+        let is_of_mysql = || writer.connector() == Some(Connector::Mysql);
+        let is_nanos = self.times == Some(Times::EpochNs) && is_of_mysql();
+        self.typed(raw, &Kind::Duration(if is_nanos { Unit::Nanoseconds } else { Unit::Microseconds }))
     }
 
     fn special_string(&self, raw: &str, schema: Option<&Schema>) -> Option<Converted<'static>> {
@@ -242,7 +254,7 @@ impl Converter {
             (None, _) => {
                 return unknown(
                     "a number (its unit is unknown without a schema; set times = \"adaptive\" if the \
-                     columns have the source's types, or a unit such as \"epoch-us\")",
+                     columns have the source's types, or the unit: \"epoch-ms\", \"epoch-us\" or \"epoch-ns\")",
                 );
             }
             _ if self.detail.digits > 3 => Unit::Microseconds,
