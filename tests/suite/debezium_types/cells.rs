@@ -199,14 +199,7 @@ pub(super) fn batch<'v>(records: impl IntoIterator<Item = (usize, &'v str)>) -> 
     let mut is_empty = true;
     for (offset, (id, value)) in (0..).zip(records) {
         let key = format!(r#"{{"id":{id}}}"#);
-        slice.push(
-            offset,
-            Some(0),
-            Some(1_796_081_400_000),
-            Some(key.as_bytes()),
-            Some(value.as_bytes()),
-            [],
-        );
+        slice.push(offset, Some(1_796_081_400_000), None, Some(key.as_bytes()), Some(value.as_bytes()), []);
         is_empty = false;
     }
     Batch::new(if is_empty { Vec::new() } else { vec![Part::whole(Arc::new(slice.build()))] })
