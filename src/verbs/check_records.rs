@@ -141,7 +141,10 @@ pub(super) async fn mapping(context: &Context, sink: &SinkSection, topic: &str) 
     let is_doubtful = !bad.is_empty() || at_the_end.is_some();
     let further = stops.into_iter().chain(at_the_end).collect();
     let said = [remarks, schemas, vec![said], further, statements].concat().join("; ");
-    Some(Finding::new("mapping", place, if is_wrong { Err(said) } else { Ok(said) }).warning_if(is_doubtful || !previewed.account.misread.is_empty()))
+    Some(
+        Finding::new("mapping", place, if is_wrong { Err(said) } else { Ok(said) })
+            .warning_if(is_doubtful || !previewed.account.misread.is_empty()),
+    )
 }
 
 /// Describes the bad records among the newest ones. They show that a producer has changed what it writes.

@@ -17,6 +17,7 @@ use super::topic::{Action, Step};
 use crate::format::debezium::{Connector, is_unavailable};
 use crate::format::document::Node;
 use crate::format::json;
+use crate::format::key::Key;
 use crate::format::markers::{self, UNITS, YEAR, YEAR_1, YEAR_10000};
 use crate::format::schema::{Kind, Type};
 use crate::value::{self, DAY, Reading, Unit};
@@ -56,7 +57,7 @@ impl Readings {
         if let Some(row) = step.row {
             for (name, raw) in json::fields(row.raw).unwrap_or_default() {
                 let schema = row.schema.as_ref().and_then(|schema| schema.kind.field(&name)).cloned();
-                if let Some(slot) = mapping.slot(&name).and_then(|slot| slots.get_mut(slot)) {
+                if let Some(slot) = mapping.slot_for(&name).and_then(|slot| slots.get_mut(slot)) {
                     *slot = Some(Node { raw, schema });
                 }
             }
@@ -138,7 +139,12 @@ fn find<'b, T: Table>(
             step.input.value?.at(path).ok()?
         }
         Source::Key(path) if !path.is_empty() => key?.at(path),
-        Source::KeyColumn { .. } => key?.at(std::slice::from_ref(&step.mapping.table.columns()[column].name)),
+        Source::KeyColumn { .. } => match key? {
+            Key::Object(object) => {
+                object.field(step.mapping.member_for_key(column, object.members().ok()?).ok()??).ok()?
+            }
+            key => key.at(&[]),
+        },
         _ => None,
     }
 }
