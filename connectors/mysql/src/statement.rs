@@ -5,6 +5,7 @@
 
 use std::fmt::Write;
 
+use oncesink_sql::plan::text_version::{self, Dialect};
 use oncesink_sql::plan::{Merge, Mode, Takes};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Column as _, Row};
@@ -31,7 +32,7 @@ pub(crate) fn insert(
     if mode == Mode::Insert {
         return sql;
     }
-    let changed: Vec<usize> = match mode {
+    let mut changed: Vec<usize> = match mode {
         Mode::InsertIgnore => Vec::new(),
         _ => columns.iter().copied().filter(|column| !key.contains(column)).collect(),
     };
@@ -48,12 +49,22 @@ pub(crate) fn insert(
         return sql;
     }
     // Columns are set one after the other. Once the version is, it is equal to the new one, and the condition holds as before.
-    let condition = merge
-        .version_among(columns)
-        .map(|version| not_older(table, version, &format!("VALUES({})", name(table, version))));
+    let version = merge.version_among(columns);
+    let condition = |column: usize| {
+        let version = version?;
+        let stored = name(table, version);
+        let new = format!("VALUES({stored})");
+        // Texts are expensive to compare. The other columns only check whether the version has been set.
+        Some(if column != version && is_text(table, version) {
+            format!("CAST({stored} AS BINARY) = CAST({new} AS BINARY)")
+        } else {
+            not_older(table, version, &new)
+        })
+    };
+    changed.sort_by_key(|column| Some(*column) != version.filter(|version| is_text(table, *version)));
     let set = changed.iter().map(|column| {
         let name = name(table, *column);
-        match &condition {
+        match condition(*column) {
             _ if merge.sums.contains(column) => format!("{name} = COALESCE({name}, 0) + VALUES({name})"),
             // Within IF, bits would become the text of their number.
             Some(condition) if matches!(table.kind(*column), Some(Kind::Bits(_))) => {
@@ -136,18 +147,33 @@ fn name(table: &Table, column: usize) -> String {
 
 /// The row with a key, unless it has a newer version.
 fn meant(table: &Table, key: &[usize], version: Option<usize>) -> String {
-    let condition =
-        version.map(|version| format!(" AND {}", not_older(table, version, &place(table, version))));
+    let condition = version.map(|version| {
+        if is_text(table, version) {
+            // The comparison needs the parameter more than once.
+            format!(
+                " AND (SELECT {} FROM (SELECT ? AS v) AS oncesink_new)",
+                not_older(table, version, "oncesink_new.v")
+            )
+        } else {
+            format!(" AND {}", not_older(table, version, &place(table, version)))
+        }
+    });
     same_key(table, key) + &condition.unwrap_or_default()
 }
 
 /// Whether this version is not older than the row's.
 fn not_older(table: &Table, column: usize, new: &str) -> String {
-    let compared = |value: &str| match table.kind(column) {
-        Some(Kind::Text(_)) => format!("CAST(CONVERT({value} USING utf8mb4) AS BINARY)"),
-        _ => value.to_owned(),
+    let stored = name(table, column);
+    let is_older = if is_text(table, column) {
+        text_version::greater_in_sql(Dialect::Mysql, &format!("{}.{stored}", table.sql()), new)
+    } else {
+        format!("{stored} > {new}")
     };
-    format!("({} > {}) IS NOT TRUE", compared(&name(table, column)), compared(new))
+    format!("({is_older}) IS NOT TRUE")
+}
+
+pub(crate) fn is_text(table: &Table, column: usize) -> bool {
+    matches!(table.kind(column), Some(Kind::Text(_)))
 }
 
 fn same_key(table: &Table, key: &[usize]) -> String {

@@ -146,8 +146,10 @@ impl Writer<'_> {
         let version = self.work.changes.merge().version;
         let text = |rows| statement::delete(table, key, version, rows);
         let key: &[usize] = &key.iter().copied().chain(version).collect::<Vec<_>>();
-        let mut most = ROWS[0];
-        if chosen.len() > 1 {
+        // The condition on a text version is too long to repeat for hundreds of rows.
+        let mut most =
+            if version.is_some_and(|version| statement::is_text(table, version)) { 1 } else { ROWS[0] };
+        if most > 1 && chosen.len() > 1 {
             let rows = self.rows_of_next(chosen, 0, key, most)?;
             let explain = statement::explain(&text(rows));
             let arguments = self.arguments(chosen, key, 0..rows, VERB)?;

@@ -107,6 +107,9 @@ fn assignment(table: &Table, merge: &Merge, column: usize, row: &str, new: &str)
     format!("{name} = CASE WHEN {fits} THEN {exact} ELSE abs({}) END", i64::MIN)
 }
 
+/// The collation that orders versions in text columns. Every session registers it.
+pub(crate) const VERSION_COLLATION: &str = "oncesink_version";
+
 /// Whether a new version is not older than that of this row.
 fn not_older(table: &Table, column: usize, row: &str, new: &str) -> String {
     let compared = |value: &str| match table.kind(column) {
@@ -114,8 +117,10 @@ fn not_older(table: &Table, column: usize, row: &str, new: &str) -> String {
         Some(Kind::Timestamp(_) | Kind::TimestampTz(_)) => format!("rtrim(replace({value}, ' ', 'T'), 'Z')"),
         _ => value.to_owned(),
     };
+    let collation =
+        if matches!(table.kind(column), Some(Kind::Text(_))) { VERSION_COLLATION } else { "BINARY" };
     format!(
-        "({} COLLATE BINARY > {}) IS NOT 1",
+        "({} COLLATE {collation} > {}) IS NOT 1",
         compared(&format!("{row}.{}", name(table, column))),
         compared(new)
     )

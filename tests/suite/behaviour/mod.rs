@@ -71,6 +71,7 @@ macro_rules! cases {
 }
 
 mod absent;
+mod csv;
 mod deletes;
 mod flattened;
 mod key_fields;
@@ -87,12 +88,15 @@ mod shuffled;
 mod statements;
 mod sums;
 mod trips;
+mod unparsed;
 mod values;
+mod versions;
 
 /// Every difference between the databases that a case writes down: the case, the database, why.
 pub(crate) fn differences() -> Vec<(&'static str, Database, &'static str)> {
     let all = [
         absent::ALL,
+        csv::ALL,
         deletes::ALL,
         flattened::ALL,
         key_fields::ALL,
@@ -106,7 +110,9 @@ pub(crate) fn differences() -> Vec<(&'static str, Database, &'static str)> {
         sections::ALL,
         statements::ALL,
         sums::ALL,
+        unparsed::ALL,
         values::ALL,
+        versions::ALL,
     ];
     let mut found = Vec::new();
     for Entry { name, case, left_out, why } in all.into_iter().flatten() {

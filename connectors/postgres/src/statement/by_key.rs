@@ -2,6 +2,7 @@
 //!
 //! ON CONFLICT always probes the index; a MERGE from a table without statistics can choose another plan and is not safe against concurrent inserts.
 
+use oncesink_sql::plan::text_version::{self, Dialect};
 use oncesink_sql::plan::{Chosen, Merge, Mode, Takes, Target};
 
 use super::{Bound, Statement, array, stage};
@@ -196,8 +197,12 @@ fn unless_older(table: &Table, merge: &Merge, columns: &[usize], word: &str, fro
         return String::new();
     };
     let name = quote::identifier(&column.name);
-    let bytes = if column.takes == Takes::Text { " COLLATE \"C\"" } else { "" };
-    format!(" {word} (t.{name} > {from}.{name}{bytes}) IS NOT TRUE")
+    let (stored, new) = (format!("t.{name}"), format!("{from}.{name}"));
+    let is_older = match column.takes {
+        Takes::Text => text_version::greater_in_sql(Dialect::Postgres, &stored, &new),
+        _ => format!("{stored} > {new}"),
+    };
+    format!(" {word} ({is_older}) IS NOT TRUE")
 }
 
 fn same_key(table: &Table, key: &[usize], other: &str) -> String {

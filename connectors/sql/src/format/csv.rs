@@ -4,19 +4,36 @@
 
 use std::borrow::Cow;
 
+use serde::Deserialize;
+
 use super::decoder::{Value, invalid};
-use super::json::Refusal;
+use super::json::{Members, Refusal};
 use super::output::Output;
+use crate::value;
 
 const LINE_ENDS: [char; 2] = ['\r', '\n'];
 
 type Line<'t> = Vec<Option<Cow<'t, str>>>;
 
-/// `fields` and `delimiter`.
+const IS_HEADER: &str = "is a header; to skip it, set header = \"skip\"";
+
+/// The option `header`: what to do with a line that consists of the names in `fields`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Header {
+    #[default]
+    Error,
+    Skip,
+}
+
+/// The options of `format = "csv"`.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Csv {
     fields: Vec<String>,
     delimiter: char,
+    pub(crate) header: Header,
+    /// A further text that stands for NULL.
+    pub(crate) null: Option<String>,
 }
 
 impl Csv {
@@ -38,34 +55,48 @@ impl Csv {
                      \"\\t\""
                     .to_owned())
             }
-            Ok(delimiter) => Ok(Self { fields, delimiter }),
+            Ok(delimiter) => Ok(Self { fields, delimiter, header: Header::Error, null: None }),
         }
     }
 
-    /// Writes an object for one line, and an array for several. A line of the fields' names is refused unless the file `skips` some records.
+    /// Writes an object for one line, and an array for any other number of lines. If the configuration `skips` some
+    /// records by their value, a header is written like any line; see [`Csv::refuse_header`].
     pub(super) fn json(&self, text: &str, skips: bool, out: &mut Output) -> Result<(), Refusal> {
         out.begin(text.len(), self.fields.iter().map(String::len).sum());
         // Spreadsheets begin a file with a byte order mark.
         let mut rest = self.behind_empty_lines(text.strip_prefix('\u{feff}').unwrap_or(text));
+        let mut separator = "[";
         for nth in 1_usize.. {
             let line = self.line(&mut rest).and_then(|line| self.checked(line, skips));
             let line = line.map_err(|why| invalid(format_args!("row {nth} of the CSV {why}")))?;
             rest = self.behind_empty_lines(rest);
-            let (before, behind) = match (nth, rest) {
-                (1, "") => ("", ""),
-                (1, _) => ("[", ","),
-                (_, "") => ("", "]"),
-                _ => ("", ","),
-            };
-            out.raw(before);
-            self.object(&line, out);
-            out.raw(behind);
-            out.check()?;
+            match line {
+                Some(line) if nth == 1 && rest.is_empty() => {
+                    self.object(&line, out);
+                    return out.check();
+                }
+                Some(line) => {
+                    out.raw(std::mem::replace(&mut separator, ","));
+                    self.object(&line, out);
+                    out.check()?;
+                }
+                None => {}
+            }
             if rest.is_empty() {
                 break;
             }
         }
-        Ok(())
+        out.raw(if separator == "[" { "[]" } else { "]" });
+        out.check()
+    }
+
+    /// Rejects the object of a line if that line is a header.
+    pub(super) fn refuse_header(&self, object: &Members<'_>) -> Result<(), Refusal> {
+        let line: Line<'_> = object.iter().map(|(_, raw)| value::text(raw).ok()).collect();
+        match self.is_header(&line) {
+            Ok(true) => Err(invalid(format_args!("a row of the CSV {IS_HEADER}"))),
+            _ => Ok(()),
+        }
     }
 
     /// With one field an empty line is a null.
@@ -108,20 +139,22 @@ impl Csv {
                 return Err("a space before the opening quote");
             }
             *rest = behind;
-            return Ok((!value.is_empty()).then_some(value.into()));
+            return Ok((!value.is_empty() && self.null.as_deref() != Some(value)).then_some(value.into()));
         };
         let mut end = 0;
         loop {
             end += quoted[end..].find('"').ok_or("a quote that is not closed")?;
             *rest = &quoted[end + 1..];
             if !rest.starts_with('"') {
-                return Ok(Some(quoted[..end].replace("\"\"", "\"").into()));
+                let is_null = end == 0 && self.null.as_deref() == Some("");
+                return Ok((!is_null).then(|| quoted[..end].replace("\"\"", "\"").into()));
             }
             end += 2;
         }
     }
 
-    fn checked<'t>(&self, line: Line<'t>, skips: bool) -> Result<Line<'t>, String> {
+    /// Returns `None` for a header that is skipped.
+    fn checked<'t>(&self, line: Line<'t>, skips: bool) -> Result<Option<Line<'t>>, String> {
         let (found, wanted) = (line.len(), self.fields.len());
         if found < wanted {
             let count =
@@ -132,29 +165,28 @@ impl Csv {
             let cure = other.map(|other| format!("; delimiter = {other:?} would fit")).unwrap_or_default();
             return Err(format!("has {found} of the {wanted} values listed in fields{cure}"));
         }
-        self.no_header(&line, skips).map(|()| line)
+        match (self.is_header(&line)?, self.header) {
+            (true, Header::Skip) => Ok(None),
+            (true, Header::Error) if !skips => Err(IS_HEADER.to_owned()),
+            _ => Ok(Some(line)),
+        }
     }
 
     /// Columns of text would take a header for a row, and behind one in another order take each other's values.
-    fn no_header(&self, line: &Line<'_>, skips: bool) -> Result<(), String> {
+    fn is_header(&self, line: &Line<'_>) -> Result<bool, String> {
         let is = |value: &Option<Cow<'_, str>>, name: &String| {
             value.as_ref().is_some_and(|value| name.eq_ignore_ascii_case(value.trim()))
         };
-        if line.len() == 1 || !self.fields.iter().all(|name| line.iter().any(|value| is(value, name))) {
-            return Ok(());
+        // A single value may be equal to the name of its field by chance.
+        if (line.len() == 1 && self.header != Header::Skip)
+            || !self.fields.iter().all(|name| line.iter().any(|value| is(value, name)))
+        {
+            return Ok(false);
         }
-        let first = &self.fields[0];
-        match line.iter().zip(&self.fields).all(|(value, name)| is(value, name)) {
-            true if skips => Ok(()),
-            true => Err(format!(
-                "is a header; to skip it, add a first table mapping with mode = \"skip\" and when = {{ \
-                 \"value.{first}\" = \"{first}\" }}, spelled as in the header"
-            )),
-            false => {
-                Err("is a header whose order differs from fields; list the fields in the header's order"
-                    .to_owned())
-            }
+        if line.iter().zip(&self.fields).all(|(value, name)| is(value, name)) {
+            return Ok(true);
         }
+        Err("is a header whose order differs from fields; list the fields in the header's order".to_owned())
     }
 
     fn object(&self, line: &Line<'_>, out: &mut Output) {

@@ -39,6 +39,14 @@ impl Texts<'_> {
         Some(raw.map(|raw| Document::new(Node { raw, schema: None })))
     }
 
+    /// Rejects a CSV header that was left for a `skip` mapping, and that no such mapping has matched.
+    pub(crate) fn refuse_header(&self, line: &Document<'_>) -> Result<(), Refusal> {
+        match self.text {
+            Text::Csv(csv) if self.skips && line.node.schema.is_none() => csv.refuse_header(line.members()?),
+            _ => Ok(()),
+        }
+    }
+
     fn json<'b>(&self, bytes: &[u8], values: &mut Envelopes<'b>) -> Result<&'b str, Refusal> {
         let text = json::utf8(bytes)
             .map_err(|(reason, why)| (reason, format!("{why}; configure the producer to write UTF-8")))?;

@@ -14,6 +14,7 @@ use super::encode::Mappings;
 use super::keys::Place;
 use super::mapping::{Mapping, Unknown};
 use super::path::Path;
+use super::source::Source;
 use super::topic::{Action, Step, Walker};
 use super::used::places;
 use crate::format::arena::Arena;
@@ -54,7 +55,9 @@ impl<T: Table> Mappings<T> {
                 let members = step
                     .row
                     .filter(|row| {
-                        (step.is_at_top() && step.mapping.section.text.is_none()) || row.raw.starts_with('{')
+                        let may_be_whole = step.mapping.section.text.is_some()
+                            || step.mapping.has(&Source::Value(Vec::new()));
+                        (step.is_at_top() && !may_be_whole) || row.raw.starts_with('{')
                     })
                     .map(|row| fields(row.raw))
                     .transpose();

@@ -5,7 +5,7 @@
 
 use oncesink_engine::names;
 
-use super::column::Table;
+use super::column::{Table, Takes};
 use super::keys::{Place, Section};
 use super::mapping::{Mapping, Unknown};
 use super::path::Path;
@@ -93,6 +93,24 @@ impl<T: Table> Mapping<T> {
 }
 
 impl<T: Table> Step<'_, '_, T> {
+    /// Returns why the record key cannot be read, if the mapping needs to read it.
+    pub(super) fn key_refusal(&self) -> Option<Refusal> {
+        let (mapping, record) = (self.mapping, self.input.record);
+        let (reason, mut message) = self.input.key.as_ref().err().filter(|_| mapping.reads_key)?.clone();
+        if record.key().is_some_and(|key| key.trim_ascii_start().starts_with(b"{"))
+            && mapping.stores_key_as_text()
+        {
+            return None;
+        }
+        if let [key] = mapping.key[..]
+            && let column = &mapping.table.columns()[key]
+            && column.takes == Takes::Bytes
+        {
+            message += &format!(" (set columns.{} = \"key\" to store its bytes as they are)", column.name);
+        }
+        Some((reason, message))
+    }
+
     /// Rejects a record whose key has a field that must not be dropped and has no column.
     pub(super) fn check_key_fields(&self) -> Outcome {
         let (mapping, record) = (self.mapping, self.input.record);

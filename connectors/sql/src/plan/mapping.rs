@@ -39,6 +39,8 @@ pub struct Mapping<T> {
     pub(super) matcher: Matcher,
     /// The slot of the field `__deleted`, if that field marks deleted rows.
     pub(super) deleted_field: Option<usize>,
+    /// Change events delete the row whose key columns are in their field `before`.
+    pub(super) deletes_by_before: bool,
     pub(super) flatten: Option<Flatten>,
     /// By column: where its values come from; none where nothing does.
     pub(super) sources: Vec<Option<Source>>,
@@ -157,6 +159,7 @@ impl<T: Table> Mapping<T> {
             by_field: HashMap::new(),
             matcher: Matcher::default(),
             deleted_field: None,
+            deletes_by_before: false,
             flatten: None,
             sources: vec![None; columns],
             converters: (0..columns).map(converter).collect(),
@@ -180,6 +183,12 @@ impl<T: Table> Mapping<T> {
         };
         mapping.find_sources(&section)?;
         mapping.check_sources()?;
+        mapping.deletes_by_before = mapping.tombstones == Tombstones::Delete
+            && mapping
+                .key
+                .iter()
+                .flat_map(|key| &mapping.sources[*key])
+                .any(|source| mapping.is_in_before(source));
         mapping.flatten = Flatten::of(&mapping);
         mapping.merge = Merge::of(&mapping)?;
         mapping.identity = mapping.find_identity();
@@ -227,7 +236,9 @@ impl<T: Table> Mapping<T> {
     pub(super) fn ignores_tombstones(&self) -> bool {
         let version = self.merge.version.and_then(|column| self.sources[column].as_ref());
         self.section.is_debezium
-            && (self.section.when.reads_value() || version.is_some_and(|source| !source.beside_the_value()))
+            && (self.section.when.reads_value()
+                || self.deletes_by_before
+                || version.is_some_and(|source| !source.beside_the_value()))
     }
 
     /// Whether the fields of an object of this name have columns of their own.

@@ -2,6 +2,8 @@
 //!
 //! Invariant: two versions compare in a batch as they do in the table, so that it does not matter where a batch ends.
 
+use std::cmp::Ordering;
+
 use oncesink_engine::Reason;
 
 use super::capability::Class;
@@ -12,6 +14,7 @@ use super::keys::Place;
 use super::mapping::{Mapping, column_of};
 use super::path::Path;
 use super::source::Source;
+use super::text_version;
 use crate::value::{self, Fault};
 
 /// What statements by key do beside setting columns.
@@ -20,7 +23,7 @@ use crate::value::{self, Fault};
 pub struct Merge {
     /// Columns whose values are added to those of the row; NULL there counts as 0.
     pub sums: Vec<usize>,
-    /// A row that has a greater value in this column than the change is left alone. Texts compare by their bytes in UTF-8.
+    /// A row that has a greater value in this column than the change is left alone. Texts compare as in [`text_version`].
     pub version: Option<usize>,
 }
 
@@ -42,12 +45,21 @@ impl Merge {
         if let Some(newer) = &mapping.section.newer {
             let column = version_column(mapping, &newer.value).and_then(|column| {
                 let converter = &mapping.converters[column];
-                let orders = converter.is_number() || converter.is_moment() || converter.class == Class::Text;
-                changing(
-                    mapping,
-                    column,
-                    (!orders).then_some("a version must be a number, a date, a timestamp or text"),
-                )
+                let orders = converter.is_number()
+                    || converter.is_moment()
+                    || converter.class == Class::Text
+                    || mapping.table.columns()[column].type_name == "pg_lsn";
+                let why = if !orders {
+                    Some("a version must be a number, a date, a timestamp or text")
+                } else if is_binlog_offset(mapping, column) {
+                    Some(
+                        "the position starts again in each binlog file; use a text column with { from = \
+                         [\"value.source.file\", \"value.source.pos\"], join = \":\" }",
+                    )
+                } else {
+                    None
+                };
+                changing(mapping, column, why)
             });
             merge.version =
                 Some(column.map_err(|error| newer.mistake(&format!("newer = {:?}: {error}", newer.value)))?);
@@ -59,6 +71,12 @@ impl Merge {
     pub fn version_among(&self, columns: &[usize]) -> Option<usize> {
         self.version.filter(|version| columns.contains(version))
     }
+}
+
+/// Returns whether a column holds only the position within a MySQL binlog file.
+fn is_binlog_offset<T: Table>(mapping: &Mapping<T>, column: usize) -> bool {
+    mapping.section.is_debezium
+        && matches!(&mapping.sources[column], Some(Source::Value(path)) if *path == ["source", "pos"])
 }
 
 /// A column that records change, unless there is a reason against it.
@@ -115,8 +133,23 @@ pub(super) enum Version {
     Digits(Vec<i64>),
     Float(f64),
     Time(i64),
-    Text(String),
+    Text(TextVersion),
     Greatest,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct TextVersion(String);
+
+impl PartialEq for TextVersion {
+    fn eq(&self, other: &Self) -> bool {
+        text_version::compare(&self.0, &other.0).is_eq()
+    }
+}
+
+impl PartialOrd for TextVersion {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(text_version::compare(&self.0, &other.0))
+    }
 }
 
 impl Version {
@@ -133,8 +166,11 @@ impl Version {
             Class::WallTime => Self::Time(value::wall(raw, converter.detail.digits, form)?),
             Class::Date => Self::Time(value::date(raw, form)?),
             Class::Float => Self::Float(value::double(&value::number(raw)?)?),
-            // No number: as a text 10 would be older than 9.
-            Class::Text => Self::Text(value::text(raw)?.into_owned()),
+            Class::Text if value::Decimal::parse(raw).is_some() => Self::Text(TextVersion(raw.to_owned())),
+            // The only parsed type that can be a version is pg_lsn.
+            class if class == Class::Text || converter.detail.is_parsed => {
+                Self::Text(TextVersion(value::text(raw)?.into_owned()))
+            }
             _ => {
                 let text = value::number(raw)?;
                 let number = value::decimal(&text)?;
@@ -153,6 +189,9 @@ impl Version {
 
     /// Whether it is what Debezium puts into `before` for a NOT NULL column that the source's log does not have.
     pub(super) fn is_filler(&self) -> bool {
-        [Self::Digits(vec![0]), Self::Float(0.0), Self::Time(0), Self::Text(String::new())].contains(self)
+        match self {
+            Self::Text(text) => text.0.is_empty(),
+            _ => [Self::Digits(vec![0]), Self::Float(0.0), Self::Time(0)].contains(self),
+        }
     }
 }

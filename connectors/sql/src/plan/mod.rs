@@ -40,7 +40,10 @@ mod row;
 mod rows;
 mod straight;
 mod text;
+#[doc(hidden)]
+pub mod text_version;
 mod typed;
+mod unkeyed;
 pub use typed::Typed;
 mod used;
 mod words;

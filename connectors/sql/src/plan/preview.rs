@@ -73,7 +73,7 @@ impl<T: Table> Mappings<T> {
                 whole = Some(Touches::Everything);
             } else if mapping.is_statement() {
                 whole.get_or_insert(Touches::Unknown);
-            } else if mapping.merge.version.is_some()
+            } else if row.version.is_some()
                 && mapping.tombstones != Tombstones::Delete
                 && topic.sections.len() == 1
             {

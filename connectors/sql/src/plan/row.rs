@@ -22,7 +22,7 @@ use super::used::{Left, LeftFields, gather};
 use super::words;
 use crate::format::debezium::is_unavailable;
 use crate::format::document::Node;
-use crate::format::json::Refusal;
+use crate::format::json::{self, Refusal};
 use crate::format::schema::Schema;
 use crate::format::text::Text;
 
@@ -92,9 +92,16 @@ impl<'b> RowReader<'b> {
         let writes = step.action == Action::Write;
         // What stands beside the rows is looked for once, however many they are.
         let is_first = step.element.is_none_or(|nth| nth == 0);
-        self.fields(step, step.row.filter(|_| writes || mapping.merge.version.is_some())).map_err(refused)?;
-        if let (true, Err(refusal)) = (mapping.reads_key, step.input.key) {
-            return Err(refused(refusal.clone()));
+        let needs_fields = writes || mapping.merge.version.is_some() || mapping.deletes_by_before;
+        self.fields(step, step.row.filter(|_| needs_fields)).map_err(refused)?;
+        if let Some(refusal) = step.key_refusal() {
+            return Err(refused(refusal));
+        }
+        if !writes && step.may_delete_by_filler() {
+            let message = "a key column in the event's before field is 0 or empty, which the source also sends \
+                 for an unknown value; set REPLICA IDENTITY FULL on the source table, and add the key columns \
+                 to message.key.columns in the source connector";
+            return Err(refused((Reason::NoKey, message.to_owned())));
         }
         if is_first {
             self.shared.clear();
@@ -136,8 +143,42 @@ impl<'b> RowReader<'b> {
         if is_first && mapping.reads_key {
             step.check_key_fields()?;
         }
+        let unversioned = mapping.merge.version.filter(|column| self.is_unversioned_read(step, *column));
+        if let Some(column) = unversioned {
+            (self.version, self.cells[column]) = (None, None);
+        }
         self.check_carried(step)?;
-        mapping.merge.version.map_or(Ok(()), |column| self.read_version(step, column))
+        mapping
+            .merge
+            .version
+            .filter(|_| unversioned.is_none())
+            .map_or(Ok(()), |column| self.read_version(step, column))
+    }
+
+    /// Returns whether this is a snapshot read that has no log position, as in an incremental snapshot. It is the
+    /// state of its row at this place in the partition, so it is written, and the row keeps its version.
+    fn is_unversioned_read<T: Table>(&self, step: &Step<'_, 'b, T>, column: usize) -> bool {
+        let mapping = step.mapping;
+        let Some(event) = step.input.value.filter(|_| mapping.section.is_debezium) else { return false };
+        let says = |paths: &[&str], word: &str| {
+            paths.iter().any(|path| {
+                let path: Vec<String> = path.split('.').map(str::to_owned).collect();
+                matches!(event.at(&path), Ok(Some(node)) if node.raw.trim_matches('"') == word)
+            })
+        };
+        let is_incremental = || says(&["source.snapshot", "__source_snapshot", "__snapshot"], "incremental");
+        let is_read_without_position = match &self.cells[column] {
+            None | Some(RowCell::Null) => says(&["op", "__op"], "r") || is_incremental(),
+            Some(RowCell::Json(raw)) => matches!(&**raw, "0" | "\"\"") && is_incremental(),
+            Some(_) => false,
+        };
+        let is_position = |source: &Source| match source {
+            Source::Field(slot) => mapping.slots[*slot].starts_with("__"),
+            source => !source.is_of_row(),
+        };
+        is_read_without_position
+            && step.action == Action::Write
+            && mapping.sources[column].as_ref().is_some_and(is_position)
     }
 
     /// Reads only these cells, of which none comes from the value; none unless the record carries them all, and its key is in order.
@@ -155,8 +196,12 @@ impl<'b> RowReader<'b> {
     /// Takes a row apart into its fields.
     fn fields<T: Table>(&mut self, step: &Step<'_, 'b, T>, row: Option<&Node<'b>>) -> Result<(), Refusal> {
         let mapping = step.mapping;
-        // The elements of `["red", "green"]` have no fields, and are taken whole. So is a text.
+        let is_whole_value = |row: &Node<'b>| {
+            step.is_at_top() && mapping.has(&Source::Value(Vec::new())) && json::is_value(row.raw)
+        };
+        // The elements of `["red", "green"]` have no fields, and are taken whole. So are a text and a number.
         let Some(row) = row
+            .filter(|row| row.raw.starts_with('{') || !is_whole_value(row))
             .filter(|row| step.element.is_none() || row.raw.starts_with('{') || !mapping.has(&Source::Row))
             .filter(|_| !matches!(mapping.section.text, Some(Text::Whole)))
         else {

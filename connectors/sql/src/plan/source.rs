@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::capability::Class;
-use super::column::{Table, Takes};
+use super::column::{Column, Table, Takes};
 use super::config::{KeyFrom, Mode};
 use super::convert::Converter;
 use super::flattened::DELETED;
@@ -48,13 +48,15 @@ pub(super) enum Source {
     Gone,
     /// The first of these that a record carries.
     First(Vec<Source>),
+    /// All of these as one text, with this separator.
+    Joined(Vec<Source>, String),
 }
 
 impl Source {
     /// Itself, or those that it chooses from.
     pub(super) fn each(&self) -> &[Self] {
         match self {
-            Self::First(sources) => sources,
+            Self::First(sources) | Self::Joined(sources, _) => sources,
             one => std::slice::from_ref(one),
         }
     }
@@ -68,9 +70,12 @@ impl Source {
 
     /// Whether a record without a value can have it.
     pub(super) fn beside_the_value(&self) -> bool {
-        self.each()
-            .iter()
-            .any(|source| !source.is_of_row() && !matches!(source, Self::Value(_) | Self::Schema))
+        let is_beside =
+            |source: &Self| !source.is_of_row() && !matches!(source, Self::Value(_) | Self::Schema);
+        match self {
+            Self::Joined(parts, _) => parts.iter().all(is_beside),
+            _ => self.each().iter().any(is_beside),
+        }
     }
 }
 
@@ -167,6 +172,9 @@ impl<T: Table> Mapping<T> {
                 _ => {}
             }
         }
+        if self.has(&Source::KeyBytes) {
+            self.key_used.ask(&[]);
+        }
         section.ignored_key_fields.iter().for_each(|path| self.key_used.ask(path));
         Ok(())
     }
@@ -193,6 +201,9 @@ impl<T: Table> Mapping<T> {
                 return Err("the column is computed by the database".to_owned());
             }
             (Some(Reading::Base64 | Reading::Hex | Reading::Utf8), _) if converter.detail.is_parsed => {}
+            _ if keys.join.is_some() && (column.takes != Takes::Text || self.key.contains(&index)) => {
+                return Err("join needs a text column that is not a key column".to_owned());
+            }
             (Some(reading), _) if !column.takes.allows(reading) => return unsuited(reading.name()),
             (Some(reading @ Reading::Epoch(Unit::Days)), _) if has_hours => return unsuited(reading.name()),
             (_, Some(Conversion::Time)) if column.takes != Takes::Time => return unsuited("time"),
@@ -244,13 +255,18 @@ impl<T: Table> Mapping<T> {
         if keys.from.iter().all(may_lack) && !keys.optional {
             self.places.push((index, keys.from.clone()));
         }
+        let takes_bytes = self.table.columns()[index].takes == Takes::Bytes;
         let mut source = |place: &Place| match self.source(place) {
+            Source::Key(path) if path.is_empty() && takes_bytes => Source::KeyBytes,
             Source::Key(_) if keys.conversion == Some(Conversion::BigEndian) => Source::KeyBytes,
             source => source,
         };
-        match keys.from.as_slice() {
-            [place] => source(place),
-            places => Source::First(places.iter().map(source).collect()),
+        match (keys.from.as_slice(), &keys.join) {
+            ([place], _) => source(place),
+            (places, Some(separator)) => {
+                Source::Joined(places.iter().map(source).collect(), separator.clone())
+            }
+            (places, None) => Source::First(places.iter().map(source).collect()),
         }
     }
 
@@ -292,13 +308,42 @@ impl<T: Table> Mapping<T> {
         self.sources.iter().flatten().any(|source| source.each().contains(wanted))
     }
 
+    /// Returns whether the record value is only stored as bytes, so that it does not have to be parsed.
+    pub(super) fn stores_value_raw(&self) -> bool {
+        let (section, whole) = (&self.section, Source::Value(Vec::new()));
+        let needs_no_parsing = |(sources, column): (&Option<Source>, &Column)| {
+            let is_raw = |source: &Source| *source == whole && column.takes == Takes::Bytes;
+            sources.iter().flat_map(Source::each).all(|source| source.beside_the_value() || is_raw(source))
+        };
+        self.has(&whole)
+            && self.sources.iter().zip(self.table.columns()).all(needs_no_parsing)
+            && !(section.is_debezium || section.manages() || section.when.reads_value())
+            && section.rows.is_none()
+            && section.text.is_none()
+            && self.deleted_field.is_none()
+            && !matches!(self.unknown, Unknown::Column(_))
+    }
+
+    /// Returns whether the record key is only stored whole, in text columns. It can then be any text.
+    pub(super) fn stores_key_as_text(&self) -> bool {
+        self.sources.iter().zip(self.table.columns()).all(|(sources, column)| {
+            sources.iter().flat_map(Source::each).all(|source| match source {
+                Source::Key(path) => path.is_empty() && column.takes == Takes::Text,
+                source => !matches!(source, Source::KeyColumn { .. }),
+            })
+        })
+    }
+
     pub(super) fn check_sources(&self) -> Result<(), String> {
         for index in &self.key {
             let name = &self.table.columns()[*index].name;
             let Some(source) = &self.sources[*index] else {
                 return Err(format!("key column {name}: nothing is mapped to it"));
             };
-            if self.tombstones == Tombstones::Delete && !source.beside_the_value() {
+            if self.tombstones == Tombstones::Delete
+                && !source.beside_the_value()
+                && !self.is_in_before(source)
+            {
                 let at_source = if self.section.is_debezium {
                     ". To add columns to the record key, set message.key.columns in the source connector"
                 } else {

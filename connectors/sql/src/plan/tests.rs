@@ -425,6 +425,12 @@ mod reports {
     }
 
     #[test]
+    fn a_field_whose_column_is_filled_from_elsewhere_is_explained() {
+        let bad = one(r#"{"columns":{"id":"key.id"}}"#, Some(r#"{"id":1}"#), r#"{"id":1}"#);
+        assert!(bad.message.contains("(column id is filled by columns.id instead;"), "{}", bad.message);
+    }
+
+    #[test]
     fn what_a_path_leaves_of_an_object_is_a_field_like_any_other() {
         let keys = |words: &str| format!(r#"{{"columns":{{"a":"value.customer.id"}}{words}}}"#);
         let value = r#"{"id":1,"customer":{"id":7,"name":"Zoe"}}"#;

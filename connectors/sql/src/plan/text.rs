@@ -12,14 +12,17 @@ use super::topic::{Taker, Topic};
 use crate::format::document::Node;
 use crate::format::json;
 use crate::format::text::{Text, Texts};
-use crate::value::{self, Decimal, Fault};
+use crate::value::{self, Decimal, Fault, Reading};
 
 impl<T: Table> Topic<T> {
     /// None where the values say themselves what they are.
     pub(super) fn texts(&self) -> Option<Texts<'_>> {
-        let text = self.mappings().find_map(|mapping| mapping.section.text.as_ref())?;
         let skips =
             self.sections.iter().any(|section| matches!(section, Taker::Skip(when) if when.reads_value()));
+        let are_raw =
+            !skips && self.mappings().next().is_some() && self.mappings().all(Mapping::stores_value_raw);
+        let written = self.mappings().find_map(|mapping| mapping.section.text.as_ref());
+        let text = if are_raw { &Text::Whole } else { written? };
         Some(Texts {
             text,
             are_bytes: *text == Text::Whole && !skips && !self.mappings().any(reads_value),
@@ -43,10 +46,24 @@ impl Converter {
     /// A value of a CSV line, which is a JSON string or null. Columns of numbers and times read strings anyway.
     pub(super) fn csv_cell<'b>(&self, raw: &'b str) -> RowCell<'b> {
         let string = || self.cell(&Node { raw, schema: None }, Writer::Anybody);
-        let (Ok(text), None) = (value::text(raw), self.form.reading) else { return string() };
+        let text = match (value::text(raw), self.form.reading) {
+            (Ok(text), None) => text,
+            (Ok(text), Some(Reading::Epoch(_))) if text.is_empty() => text,
+            _ => return string(),
+        };
         let bare = || self.cell(&Node { raw: text.trim_ascii(), schema: None }, Writer::Anybody).into_owned();
         let is = |words: [&str; 3]| words.iter().any(|word| word.eq_ignore_ascii_case(&text));
+        let is_time = self.is_moment() || self.class == Class::TimeOfDay;
+        let has_no_empty_value = is_time
+            || self.is_number()
+            || self.detail.element.is_some()
+            || matches!(
+                self.class,
+                Class::Boolean | Class::Uuid | Class::Json | Class::Interval | Class::Year
+            );
         match self.class {
+            // Some programs quote every value, and so write NULL as `""`.
+            _ if text.is_empty() && has_no_empty_value => RowCell::Null,
             _ if self.class == Class::Json || self.detail.element.is_some() => match json::is_value(&text) {
                 true => bare(),
                 false => RowCell::unfit(Fault::new(Reason::WrongType, "text that is not JSON")),

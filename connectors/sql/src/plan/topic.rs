@@ -4,7 +4,7 @@
 
 use oncesink_engine::{BadRecord, Reason, Record, names};
 
-use super::column::{Table, Takes};
+use super::column::Table;
 use super::config::Mode;
 use super::keys::{Place, Truncate, When};
 use super::mapping::{Mapping, Tombstones, Unknown};
@@ -113,16 +113,14 @@ impl<T: Table> Topic<T> {
 
     /// Whether keys are only taken as bytes. Such a key may begin like one that names a schema, and no registry is asked for that.
     fn takes_keys_raw(&self) -> bool {
-        let columns = self.mappings().flat_map(|mapping| mapping.sources.iter().zip(mapping.table.columns()));
         let mut is_raw = false;
-        for (sources, column) in columns {
-            for source in sources.iter().flat_map(Source::each) {
-                match source {
-                    Source::KeyBytes => is_raw = true,
-                    Source::Key(path) if path.is_empty() && column.takes == Takes::Bytes => is_raw = true,
-                    Source::Key(_) | Source::KeyColumn { .. } => return false,
-                    _ => {}
-                }
+        for source in
+            self.mappings().flat_map(|mapping| mapping.sources.iter().flatten()).flat_map(Source::each)
+        {
+            match source {
+                Source::KeyBytes => is_raw = true,
+                Source::Key(_) | Source::KeyColumn { .. } => return false,
+                _ => {}
             }
         }
         is_raw && !self.conditions().any(|place| matches!(place, Place::Record(Path::Key(_))))
@@ -289,6 +287,11 @@ impl<'t, 'b, T: Table> Walker<'t, 'b, T> {
                     .is_some_and(|value| matches!(Event::read(value, key.as_ref().ok()), Ok(Event::Other)));
             return if is_other { Ok(()) } else { Err(topic.unknown_record(record)) };
         }
+        if let (Some(texts), Some(value)) = (&self.texts, value)
+            && topic.sections[self.takers[0]].mapping().is_some()
+        {
+            texts.refuse_header(value).map_err(|refusal| topic.refused(record, refusal))?;
+        }
         if value.is_none() {
             // Children go before their parents.
             self.takers.reverse();
@@ -331,10 +334,16 @@ impl<'i, 'b, T: Table> Input<'i, 'b, T> {
                 Event::Bare(_) if deletes && mapping.ignores_tombstones() => bad(
                     Reason::Rejected,
                     "a flattened event without __deleted: its source signals deletes with tombstones, which \
-                     have no value for when and newer to read. Set delete.tombstone.handling.mode=rewrite \
-                     in the source connector, or set delete = \"none\"",
+                     have no value for when, newer and key_from to read. Set \
+                     delete.tombstone.handling.mode=rewrite in the source connector, or set delete = \"none\"",
                 ),
-                Event::Row(row) | Event::Bare(row) => step(Action::Write, Some(&row), None),
+                Event::Row(row) | Event::Bare(row) => {
+                    step(Action::Write, Some(&row), None)?;
+                    match mapping.row_with_old_key(value, &row) {
+                        Some(before) => step(Action::Delete, Some(&before), None),
+                        None => Ok(()),
+                    }
+                }
                 Event::Delete(Some(row)) if mapping.stores_delete_mark(value, &row) => {
                     step(Action::Write, Some(&row), None)
                 }
@@ -456,6 +465,7 @@ impl<T: Table> Step<'_, '_, T> {
         self.input.nth.is_none()
             && self.element.is_none()
             && !self.mapping.replaces()
+            && !self.mapping.deletes_by_before
             && self.input.mappings().nth(1).is_none()
     }
 

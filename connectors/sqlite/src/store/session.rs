@@ -179,6 +179,7 @@ pub(super) async fn open(opening: &Opening<'_>) -> Result<Session, Failure> {
             Durability::Synchronous => SqliteSynchronous::Full,
             Durability::Asynchronous => SqliteSynchronous::Normal,
         })
+        .collation(crate::statement::VERSION_COLLATION, oncesink_sql::plan::text_version::compare)
         .pragma("trusted_schema", "OFF")
         .pragma("cache_size", CACHE)
         .pragma("wal_autocheckpoint", CHECKPOINT_PAGES)

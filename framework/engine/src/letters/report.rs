@@ -56,7 +56,8 @@ impl Obstacle {
 
 impl fmt::Display for Obstacle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const FORCE: &str = "Discard it, or use --force to overwrite the current row";
+        const FORCE: &str = "Use --force to overwrite the current row, or discard it. Discarding loses whatever \
+             the newer record lacks, such as an amount for a sum or a large value that it omitted";
         match self {
             Self::StillBad(bad) => {
                 write!(

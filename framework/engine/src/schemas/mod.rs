@@ -6,6 +6,7 @@
 
 mod awaited;
 mod client;
+mod comments;
 mod contexts;
 mod fetch;
 mod frame;
@@ -25,6 +26,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
 pub(crate) use awaited::Awaited;
+#[doc(hidden)]
+pub use comments::without_comments;
 pub(crate) use fetch::{POLL_EVERY, Progress};
 pub use frame::{Framed, Id};
 pub use lookups::Lack;

@@ -110,12 +110,23 @@ impl Stored {
     /// Returns the schema's language. A text that is clearly not a schema is an error, because caching it
     /// would cause bad records until the process ends.
     fn language(&self) -> Result<Language, String> {
-        let is_json = || serde_json::from_str::<serde::de::IgnoredAny>(&self.schema).is_ok();
+        let is_json = |text: &str| serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok();
         match self.schema_type.as_deref().unwrap_or("AVRO") {
-            "AVRO" if is_json() => Ok(Language::Avro),
-            "JSON" if is_json() => Ok(Language::Json),
+            "AVRO" if is_json(&super::without_comments(&self.schema)) => Ok(Language::Avro),
+            "JSON" if is_json(&self.schema) => Ok(Language::Json),
             "PROTOBUF" if !self.schema.is_empty() => Ok(Language::Protobuf),
             _ => Err("returns a text that is not an Avro, Protobuf or JSON schema".to_owned()),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_avro_schema_may_have_comments() {
+        let stored = serde_json::json!({ "schema": "// A count.\n\"long\"" });
+        assert!(matches!(serde_json::from_value::<Stored>(stored).unwrap().language(), Ok(Language::Avro)));
     }
 }

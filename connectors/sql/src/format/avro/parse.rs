@@ -6,7 +6,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use oncesink_engine::names;
-use oncesink_engine::schemas::Registered;
+use oncesink_engine::schemas::{Registered, without_comments};
 use serde_json::Value;
 
 use super::wire::Scalar;
@@ -38,7 +38,8 @@ pub(super) fn parse(schema: &Registered) -> Result<(Vec<Node>, usize), String> {
     for text in with_references(schema) {
         let referred = text.references.iter().filter_map(|(_, other)| scopes.get(&Arc::as_ptr(other)));
         parser.referred = referred.flat_map(HashMap::clone).collect();
-        let tree = serde_json::from_str(&text.text).map_err(|error| format!("is not valid Avro: {error}"))?;
+        let tree = serde_json::from_str(&without_comments(&text.text))
+            .map_err(|error| format!("is not valid Avro: {error}"))?;
         top = parser.any(&tree, "")?;
         scopes.insert(text, parser.referred.drain().chain(parser.own.drain()).collect());
     }

@@ -181,3 +181,10 @@ fn a_schema_that_cannot_be_read_says_why() {
         assert!(told.starts_with(says), "{told}");
     }
 }
+
+#[test]
+fn comments_in_a_schema_are_ignored() {
+    let text = "// A boat.\n{\"type\": \"record\", \"name\": \"Boat\", \"doc\": \"See https://example.com\", \
+                \"fields\": [/* The key. */ {\"name\": \"id\", \"type\": \"int\"}]}";
+    assert_eq!(decode(&Registered::new(Language::Avro, text, vec![]), "0e").unwrap().0, r#"{"id":7}"#);
+}

@@ -64,6 +64,10 @@ fn types_hints_and_references_are_followed() {
             "(a Int64, b Int64, c Document)",
         ),
         (r#"{"$ref":"common/day.json"}"#, "Day"),
+        (
+            r#"{"properties":{"a":{"$ref":"https://example.com/point.json"},"b":{"const":1}}}"#,
+            "(a Document, b Int64)",
+        ),
         (r#"{"$ref":"https://example.com/v1/day#"}"#, "Day"),
         (r#"{"type":"string","$ref":"./day.json#/$defs/a~1b%20c"}"#, "Day"),
     ] {
@@ -75,6 +79,7 @@ fn types_hints_and_references_are_followed() {
 fn a_schema_whose_hints_cannot_be_known_is_refused() {
     for (text, expected) in [
         (r#"{"$ref":"night.json"}"#, "has a $ref to \"night.json\""),
+        (r##"{"properties":{"a":{"$ref":"#/night"}}}"##, "has a $ref to \"#/night\""),
         (r#"{"title":"org.apache.kafka.connect.data.Decimal"}"#, "without a scale"),
         (&"[".repeat(10_000), "is not valid JSON"),
     ] {

@@ -76,8 +76,12 @@ impl<'f> Types<'f> {
                 names::field(address)
             )
         };
-        let target =
-            tree.text("$ref").map(|address| self.targets.find(tree, &address).ok_or_else(|| lacks(&address)));
+        // A part whose type is defined in an unavailable document is read as plain JSON.
+        let is_part = self.open.len() > 1;
+        let target = tree.text("$ref").and_then(|address| match self.targets.find(tree, &address) {
+            None if is_part && !address.starts_with('#') => None,
+            target => Some(target.ok_or_else(|| lacks(&address))),
+        });
         let included = target.transpose()?.into_iter().chain(tree.list("allOf"));
         let mut parts = included.map(|part| self.read(part)).collect::<Result<Vec<_>, _>>()?;
         parts.extend([self.own(tree)?, self.one_of(tree)?]);

@@ -1,4 +1,4 @@
-//! `columns.<column>`: a place, a list of places, or a table of `from`, `as`, `constant`, `add` and `optional`.
+//! `columns.<column>`: a place, a list of places, or a table of `from`, `as`, `constant`, `join`, `add` and `optional`.
 
 use std::fmt;
 
@@ -15,6 +15,8 @@ use crate::value::Reading;
 pub(crate) struct ColumnKeys {
     /// The first of these that a record carries; without any, the field of its name.
     pub(crate) from: Vec<Place>,
+    /// The separator with which all of `from` are joined into one text.
+    pub(crate) join: Option<String>,
     /// The same for every record, as JSON.
     pub(crate) constant: Option<String>,
     pub(crate) reading: Option<Reading>,
@@ -90,9 +92,11 @@ impl TryFrom<ColumnKeys> for ColumnConfig {
 
     fn try_from(keys: ColumnKeys) -> Result<Self, Self::Error> {
         const MORE: &str = "this connector accepts only one field path or a constant for a column, and does not support \
-             add or optional";
+             add, join or optional";
         let from = match keys.from.as_slice() {
-            _ if keys.add || keys.optional || keys.conversion.is_some() => return Err(MORE),
+            _ if keys.add || keys.optional || keys.join.is_some() || keys.conversion.is_some() => {
+                return Err(MORE);
+            }
             [] => keys.constant.map(ColumnFrom::Constant),
             [Place::Record(path)] => Some(ColumnFrom::Path(path.clone())),
             _ => return Err(MORE),
@@ -115,6 +119,7 @@ enum ColumnKey {
     From,
     As,
     Constant,
+    Join,
     Add,
     Optional,
 }
@@ -166,6 +171,7 @@ impl<'de> Visitor<'de> for ColumnVisitor {
                 ColumnKey::Constant => {
                     keys.constant = Some(map.next_value::<serde_json::Value>()?.to_string())
                 }
+                ColumnKey::Join => keys.join = Some(map.next_value()?),
                 ColumnKey::Add => keys.add = map.next_value()?,
                 ColumnKey::Optional => keys.optional = map.next_value()?,
             }
@@ -173,6 +179,12 @@ impl<'de> Visitor<'de> for ColumnVisitor {
         match keys {
             Some(keys) if !keys.from.is_empty() && keys.constant.is_some() => {
                 Err(de::Error::custom("from and constant cannot be used together"))
+            }
+            Some(keys) if keys.join.is_some() && keys.from.len() < 2 => {
+                Err(de::Error::custom("join needs a list of at least two field paths in from"))
+            }
+            Some(keys) if keys.join.is_some() && (keys.reading.is_some() || keys.conversion.is_some()) => {
+                Err(de::Error::custom("join and as cannot be used together"))
             }
             Some(keys) => Ok(keys),
             None => Err(de::Error::invalid_length(0, &self)),

@@ -136,7 +136,7 @@ fn together(sections: &[Section]) -> Result<(), &'static str> {
     if texts.next().is_some_and(|first| texts.any(|other| other != first)) {
         return Err(
             "a value is decoded once for all table mappings; with format = \"text\" or \"csv\", every \
-             mapping that writes must have the same format, fields and delimiter",
+             mapping that writes must have the same format, fields, delimiter, header and null",
         );
     }
     let replaces_beside = |one: &Section| {

@@ -9,7 +9,7 @@ use serde::de::value::{Error, StrDeserializer};
 
 use super::format::Format;
 use super::{ColumnKeys, Place, When};
-use crate::format::csv::Csv;
+use crate::format::csv::{Csv, Header};
 use crate::format::text::Text;
 use crate::plan::config::{ColumnConfig, Delete, KeyFrom, Mode, TableConfig, UnknownFields, rules};
 use crate::plan::naming::Naming;
@@ -172,6 +172,8 @@ struct Written {
     format: Option<Format>,
     fields: Option<Vec<String>>,
     delimiter: Option<String>,
+    header: Option<Header>,
+    null: Option<String>,
     flatten: Option<String>,
     rows: Option<Place>,
     #[serde(default)]
@@ -199,10 +201,15 @@ impl Written {
             }
             Some(Format::Csv) => {
                 let fields = self.fields.clone().unwrap_or_default();
-                return Ok(Some(Text::Csv(Csv::new(fields, self.delimiter.as_deref())?)));
+                let mut csv = Csv::new(fields, self.delimiter.as_deref())?;
+                (csv.header, csv.null) = (self.header.unwrap_or_default(), self.null.clone());
+                return Ok(Some(Text::Csv(csv)));
             }
             _ if self.fields.is_some() || self.delimiter.is_some() => {
                 "fields and delimiter require format = \"csv\"; set that, or remove them"
+            }
+            _ if self.header.is_some() || self.null.is_some() => {
+                "header and null require format = \"csv\"; set that, or remove them"
             }
             Some(Format::Text) if takes_whole || self.mode == Some(Way::Skip) => {
                 return Ok(Some(Text::Whole));

@@ -209,6 +209,7 @@ impl<'s> Given<'s> {
         let found = match &keys.constant {
             Some(raw) => Some((of_constant(raw), false)),
             None if keys.from.is_empty() => field,
+            None if keys.join.is_some() => Some((Type::Text, false)),
             None => keys.from.iter().find_map(|place| self.of_place(place)),
         };
         let of = match (keys.reading, keys.conversion, found.map(|(of, _)| of)) {

@@ -14,7 +14,7 @@ use crate::plan::keys::Conversion;
 use crate::plan::mapping::Mapping;
 use crate::plan::source::Source;
 use crate::plan::topic::{Action, Step};
-use crate::value::{Decimal, Form, Reading, Unit, unscaled};
+use crate::value::{self, Decimal, Form, Reading, Unit, unscaled};
 
 type Found<'b> = Result<Option<RowCell<'b>>, Refusal>;
 
@@ -147,7 +147,36 @@ impl<'b> RowReader<'b> {
                 (_, is_deleted) => RowCell::json(if is_deleted { "true" } else { "false" }),
             }),
             Source::First(sources) => self.first(step, index, sources)?,
+            Source::Joined(parts, separator) => self.joined(step, index, parts, separator)?,
         })
+    }
+
+    /// The result is null if a part is null or empty, and missing if a part is missing.
+    fn joined<T: Table>(
+        &mut self,
+        step: &Step<'_, 'b, T>,
+        index: usize,
+        parts: &[Source],
+        separator: &str,
+    ) -> Found<'b> {
+        let mut texts = Vec::with_capacity(parts.len());
+        for part in parts {
+            let cell = self.find(step, index, part)?;
+            let Some((raw, _)) =
+                cell.as_ref().and_then(|cell| cell.text(&step.mapping.converters[index].form))
+            else {
+                return Ok(cell);
+            };
+            texts.push(match raw.as_bytes() {
+                b"\"\"" => return Ok(Some(RowCell::Null)),
+                [b'"' | b'{' | b'[', ..] => match value::text(raw) {
+                    Ok(text) => text.into_owned(),
+                    Err(fault) => return Ok(Some(RowCell::unfit(fault))),
+                },
+                _ => raw.to_owned(),
+            });
+        }
+        Ok(Some(RowCell::json(json::string(&texts.join(separator)))))
     }
 
     /// Returns whether a soft delete marks the row of this step.

@@ -63,6 +63,8 @@ pub(super) fn is_simple<T: Table>(mapping: &Mapping<T>) -> bool {
         && mapping.merge.sums.is_empty()
         && mapping.parts_used.is_empty()
         && mapping.deleted_field.is_none()
+        && !mapping.stores_value_raw()
+        && !mapping.sources.iter().any(|source| matches!(source, Some(Source::Joined(..))))
         && !mapping.table.deletes_reach_other_rows()
 }
 

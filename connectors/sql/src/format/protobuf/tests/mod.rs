@@ -255,3 +255,20 @@ fn no_schema_takes_stack_or_time_out_of_proportion() {
     let top = schema.select(&[0], None).unwrap().0.schema();
     assert_eq!(std::iter::successors(Some(top), |schema| schema.kind.field("a")).count(), 33);
 }
+
+#[test]
+fn a_missing_import_matters_only_if_a_field_uses_one_of_its_types() {
+    const IMPORT: &str = "import 'buf/validate/validate.proto';";
+    let validated = compiled(&format!(
+        "{IMPORT} message User {{ string mail = 1 [(buf.validate.field).string.email = true]; }}"
+    ));
+    assert_eq!(read(&*validated, "0a 01 61"), r#"{"mail":"a"}"#);
+    for (import, expected) in [
+        (IMPORT, "lacks a reference: it imports \"buf/validate/validate.proto\""),
+        ("", "or in a file that it imports"),
+    ] {
+        let text = format!("{import} message User {{ buf.validate.Rule rule = 1; }}");
+        let message = compile(&registered(&text, &[])).err().unwrap();
+        assert!(message.contains(expected) && message.contains("buf.validate.Rule"), "{message}");
+    }
+}
