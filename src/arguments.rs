@@ -359,11 +359,13 @@ pub(crate) struct Naive {
 
 #[derive(Debug, Args)]
 pub(crate) struct Import {
-    /// The connector's configuration, as a properties file or as JSON from the Kafka Connect REST API
+    /// The connector's configuration, as a properties file, as JSON from the Kafka Connect REST API, or as a
+    /// Strimzi KafkaConnector
     #[arg(value_name = "FILE")]
     pub(crate) connector: PathBuf,
 
-    /// The Connect worker's properties file, which supplies the brokers, converters and consumer credentials
+    /// The Connect worker's properties file or Strimzi KafkaConnect, which supplies the brokers, converters
+    /// and consumer credentials
     #[arg(long, value_name = "FILE")]
     pub(crate) worker: Option<PathBuf>,
 

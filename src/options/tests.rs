@@ -11,7 +11,7 @@ use super::{Description, Options, page, schema};
 const REGENERATE: &str = "ONCESINK_WRITE_MANUAL=1 cargo test -p oncesink-cli --lib -- options::";
 
 /// The title of each section, and its place in a configuration file.
-const PLACES: [(&str, &str); 13] = [
+const PLACES: [(&str, &str); 14] = [
     ("Top level", ""),
     ("Kafka clients", "kafka"),
     ("Schema registry", "schema_registry"),
@@ -20,6 +20,7 @@ const PLACES: [(&str, &str); 13] = [
     ("Batches", "sinks.example.batch"),
     ("Targets", "sinks.example.target"),
     ("Table mappings", "sinks.example.table"),
+    ("Renaming rules", "[sinks.example.table.rename_topic]"),
     ("Column options", "sinks.example.table.columns.c"),
     ("Relay options", "relays.outbox"),
     ("Relay sources", "relays.outbox.source"),

@@ -10,16 +10,22 @@ use super::settings::{Settings, is_reference};
 const URL: &str = "connection.url";
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'_').remove(b'-').remove(b'.');
 /// Parameters that only tune Java's drivers.
-const TUNING: [&str; 17] = [
+const TUNING: [&str; 24] = [
+    "allowMultiQueries",
     "allowPublicKeyRetrieval",
     "ApplicationName",
     "autoReconnect",
     "cachePrepStmts",
     "characterEncoding",
     "connectTimeout",
+    "createDatabaseIfNotExist",
+    "failOverReadOnly",
     "loginTimeout",
+    "maxReconnects",
     "nullCatalogMeansCurrent",
     "prepareThreshold",
+    "prepStmtCacheSize",
+    "prepStmtCacheSqlLimit",
     "reWriteBatchedInserts",
     "rewriteBatchedStatements",
     "socketTimeout",
@@ -28,7 +34,11 @@ const TUNING: [&str; 17] = [
     "tcpKeepAlive",
     "useServerPrepStmts",
     "useUnicode",
+    "zeroDateTimeBehavior",
 ];
+/// Parameters of MySQL's driver, which the Postgres driver ignores.
+const ONLY_MYSQL: [&str; 5] =
+    ["connectionTimeZone", "requireSSL", "serverTimezone", "useSSL", "verifyServerCertificate"];
 
 type Parameters = BTreeMap<String, String>;
 
@@ -116,6 +126,7 @@ fn flag(given: &mut Parameters, name: &str) -> Option<bool> {
 }
 
 fn postgres(given: &mut Parameters) -> Vec<(&'static str, String)> {
+    given.retain(|name, _| !ONLY_MYSQL.contains(&name.as_str()));
     if flag(given, "ssl") == Some(true) {
         given.entry("sslmode".to_owned()).or_insert_with(|| "verify-full".to_owned());
     }

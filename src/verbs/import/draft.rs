@@ -29,8 +29,8 @@ pub(super) struct Draft {
     pub(super) tables: Vec<(Option<String>, String)>,
     /// What holds for every table.
     pub(super) rows: Lines,
-    /// Change events are inserted, but for their deletes.
-    pub(super) skips_deletes: bool,
+    /// In a table of inserted change events, the column that says whether the event was a delete.
+    pub(super) deleted_column: Option<String>,
 }
 
 impl Draft {
@@ -52,14 +52,21 @@ impl Draft {
         }
         text += &format!("\n[sinks.{name}]\n{sink}\n[sinks.{name}.target]\n{target}");
         for (topic, table) in &self.tables {
-            let mut head = match topic {
+            let head = match topic {
                 Some(topic) => format!("[sinks.{name}.tables.{}]", key(topic)),
                 None => format!("[sinks.{name}.table]"),
             };
-            if self.skips_deletes {
-                head = format!("[{head}]\nwhen = {{ \"value.op\" = \"d\" }}\nmode = \"skip\"\n\n[{head}]");
+            let options = format!("table = {}\n{rows}", Value::from(table.as_str()));
+            let Some(column) = self.deleted_column.as_deref().map(key) else {
+                text += &format!("\n{head}\n{options}");
+                continue;
+            };
+            for (ops, deleted) in [(r#""d""#, true), (r#"["c", "r", "u", "t"]"#, false)] {
+                text += &format!(
+                    "\n[{head}]\nwhen = {{ \"value.op\" = {ops} }}\n{options}\
+                     columns.{column} = {{ constant = \"{deleted}\" }}\n"
+                );
             }
-            text += &format!("\n{head}\ntable = {}\n{rows}", Value::from(table.as_str()));
         }
         text
     }

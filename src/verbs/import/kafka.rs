@@ -5,9 +5,10 @@ use oncesink::kafka::FORCED_PROPERTIES;
 
 use super::draft::Draft;
 use super::settings::{OVERRIDE, Settings};
+use super::strimzi;
 
 /// How properties begin that tune Java's consumer or name it.
-const TUNING: [&str; 14] = [
+const TUNING: [&str; 13] = [
     "auto.",
     "client.dns.",
     "client.id",
@@ -15,7 +16,6 @@ const TUNING: [&str; 14] = [
     "fetch.",
     "group.",
     "heartbeat.",
-    "interceptor.",
     "max.partition.",
     "max.poll.",
     "receive.buffer.",
@@ -79,6 +79,15 @@ fn property(settings: &mut Settings, draft: &mut Draft, key: &str) {
     let is_pem = settings.get(&format!("{OVERRIDE}ssl.truststore.type")).is_some_and(|kind| kind == "PEM");
     match name {
         "sasl.jaas.config" => login(settings, draft, key, &value),
+        _ if name.starts_with(strimzi::LOGIN) => settings.refuse(
+            key,
+            "refers to Kubernetes secrets, which cannot be imported. Remove this section from the copy, and \
+             set security.protocol and the credentials in [kafka] after the import",
+        ),
+        "interceptor.classes" => match settings.list(key).iter().find(|class| !only_observes(class)) {
+            Some(class) => settings.refuse(key, format!("{class} may change the records")),
+            None => settings.replace(key, "oncesink has its own metrics"),
+        },
         "isolation.level" => settings.replace(key, "always read_committed"),
         "ssl.truststore.type" if is_pem => settings.replace(key, "certificates are always PEM"),
         "ssl.truststore.location" if is_pem => settings.take(key, draft.kafka.set("ssl.ca.location", value)),
@@ -99,6 +108,11 @@ fn property(settings: &mut Settings, draft: &mut Draft, key: &str) {
         }
         _ => settings.refuse(key, "librdkafka does not support this property or this value"),
     }
+}
+
+/// Returns whether this consumer interceptor is known to leave records as they are.
+fn only_observes(class: &str) -> bool {
+    [".MonitoringConsumerInterceptor", ".TracingConsumerInterceptor"].iter().any(|end| class.ends_with(end))
 }
 
 fn login(settings: &mut Settings, draft: &mut Draft, key: &str, jaas: &str) {

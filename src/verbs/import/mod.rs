@@ -3,6 +3,7 @@
 //! Invariant: every setting gets a verdict, and one that nobody knows is refused. With a refusal nothing is written: a file that lacks a transform would run, and
 //! write other rows. Must not: contact anybody, or print a secret.
 
+mod converters;
 mod database;
 mod draft;
 mod kafka;
@@ -11,10 +12,12 @@ mod read;
 mod registry;
 mod rows;
 mod settings;
+mod strimzi;
 mod tables;
 #[cfg(test)]
 mod tests;
 mod transforms;
+mod unwrap;
 
 use std::io::{ErrorKind, Write};
 use std::os::unix::fs::OpenOptionsExt;
@@ -25,6 +28,7 @@ use oncesink::config::{Config, Known, Librdkafka};
 use serde_json::json;
 
 use self::draft::Draft;
+use self::read::Role;
 use self::settings::Settings;
 use crate::arguments::Import;
 use crate::exit::{Exit, Failed};
@@ -42,9 +46,9 @@ enum Maker {
 }
 
 pub(crate) fn run(import: &Import, path: &Path, registry: &Registry, output: Output) -> Result<Exit, Failed> {
-    let mut settings = read::file(&import.connector)?;
+    let mut settings = read::file(&import.connector, Role::Connector)?;
     if let Some(worker) = &import.worker {
-        settings.inherit(read::file(worker)?);
+        settings.inherit(read::file(worker, Role::Worker)?);
     }
     let text = translate(&mut settings, import.brokers.as_deref(), registry)?;
     create(path, &format!("{}{text}", schema::DIRECTIVE))?;
@@ -72,7 +76,7 @@ fn translate(settings: &mut Settings, brokers: Option<&str>, registry: &Registry
     let chain = transforms::read(settings);
     tables::translate(settings, &mut draft, maker, &chain);
     rows::translate(settings, &mut draft, maker, chain);
-    needless::judge(settings);
+    needless::judge(settings, maker);
     if settings.is_refused() {
         return Err(settings.refusals());
     }
@@ -95,7 +99,15 @@ fn maker(settings: &mut Settings) -> Option<Maker> {
         Some("io.debezium.connector.jdbc.JdbcSinkConnector") => (Maker::Debezium, "Debezium's"),
         Some("io.confluent.connect.jdbc.JdbcSinkConnector") => (Maker::Confluent, "Confluent's"),
         Some("io.aiven.connect.jdbc.JdbcSinkConnector") => (Maker::Aiven, "Aiven's"),
-        _ => {
+        None => {
+            settings.refuse(
+                KEY,
+                "is missing. The file must be a Java properties file, the JSON of the Connect REST API with \
+                 nothing else around it, or a Strimzi KafkaConnector",
+            );
+            return None;
+        }
+        Some(_) => {
             settings.refuse(KEY, "must be the full name of a JdbcSinkConnector, in io.debezium.connector.jdbc, io.confluent.connect.jdbc or io.aiven.connect.jdbc");
             return None;
         }

@@ -1,5 +1,7 @@
 //! The settings that are left: those that need no key here, and those that nobody knows.
 
+use super::Maker;
+use super::converters::{NULL_DEFAULT, keep_nulls};
 use super::settings::Settings;
 
 /// How settings begin, and what does their job here.
@@ -34,9 +36,99 @@ const NEEDLESS: [(&[&str], &str); 10] = [
     (&["predicates"], "no imported transform uses it"),
 ];
 
-pub(super) fn judge(settings: &mut Settings) {
+/// Settings that only some of the three sinks have. Connect ignores them in the others.
+const OF_SOME_SINKS: [(&[Maker], &[&str]); 4] = [
+    (
+        &[Maker::Debezium],
+        &[
+            "collection.name.format",
+            "connection.username",
+            "database.time_zone",
+            "field.exclude.list",
+            "field.include.list",
+            "primary.key.fields",
+            "primary.key.mode",
+            "quote.identifiers",
+            "schema.evolution",
+            "truncate.enabled",
+            "use.time.zone",
+        ],
+    ),
+    (
+        &[Maker::Confluent, Maker::Aiven],
+        &[
+            "auto.create",
+            "auto.evolve",
+            "connection.user",
+            "db.timezone",
+            "fields.whitelist",
+            "pk.fields",
+            "pk.mode",
+        ],
+    ),
+    (&[Maker::Confluent], &["quote.sql.identifiers", NULL_DEFAULT]),
+    (&[Maker::Aiven], &["sql.quote.identifiers", "table.name.normalize", "topics.to.tables.mapping"]),
+];
+
+/// The beginnings of settings that no sink reads: those of source connectors and workers, and common
+/// misspellings.
+const OF_NO_SINK: [&str; 19] = [
+    "collection.table.format",
+    "consumer.auto.",
+    "consumer.fetch.",
+    "consumer.max.",
+    "incrementing.column.name",
+    "internal.key.converter",
+    "internal.value.converter",
+    "max.tasks",
+    "numeric.mapping",
+    "offset.flush.",
+    "poll.interval.ms",
+    "producer.",
+    "schema.registry.url",
+    "schemas.enable",
+    "table.whitelist",
+    "task.max",
+    "timestamp.column.name",
+    "topic.creation.",
+    "topic.prefix",
+];
+
+/// Settings with the values at which they ask for what oncesink does anyway.
+const AS_OURS: [(&str, &[&str]); 6] = [
+    ("collection.naming.strategy", &["io.debezium.sink.naming.DefaultCollectionNamingStrategy"]),
+    ("table.naming.strategy", &["io.debezium.connector.jdbc.naming.DefaultTableNamingStrategy"]),
+    (
+        "column.naming.strategy",
+        &[
+            "io.debezium.connector.jdbc.naming.DefaultColumnNamingStrategy",
+            "io.debezium.sink.naming.DefaultColumnNamingStrategy",
+        ],
+    ),
+    ("date.calendar.system", &["PROLEPTIC_GREGORIAN"]),
+    // The database time zone is refused unless it is UTC.
+    ("date.timezone", &["DB_TIMEZONE", "UTC"]),
+    // It applies only to the fields in timestamp.fields.list, which is refused.
+    ("timestamp.precision.mode", &["microseconds", "nanoseconds"]),
+];
+
+pub(super) fn judge(settings: &mut Settings, maker: Maker) {
     for (beginnings, says) in NEEDLESS {
         beginnings.iter().for_each(|begin| settings.replace_all(begin, says));
+    }
+    for (_, keys) in OF_SOME_SINKS.iter().filter(|(makers, _)| !makers.contains(&maker)) {
+        keys.iter().for_each(|key| settings.replace(key, "ignored, because it belongs to another JDBC sink"));
+    }
+    for begin in OF_NO_SINK {
+        settings.replace_all(begin, "ignored, because no JDBC sink reads it");
+    }
+    for (key, values) in AS_OURS {
+        if settings.word(key, values).is_some() {
+            settings.replace(key, "no option is needed");
+        }
+    }
+    if maker == Maker::Confluent {
+        keep_nulls(settings, NULL_DEFAULT);
     }
     for key in settings.open("") {
         if settings.has(&key) {

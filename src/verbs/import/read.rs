@@ -1,4 +1,4 @@
-//! Settings from a Java properties file, or from the JSON of Connect's REST API.
+//! Reads settings from a Java properties file, from the JSON of Connect's REST API, or from Strimzi's YAML.
 
 use std::path::Path;
 
@@ -6,25 +6,50 @@ use oncesink::config::Config;
 use serde_json::Value;
 
 use super::settings::Settings;
+use super::strimzi;
 use crate::exit::Failed;
 
-pub(super) fn file(path: &Path) -> Result<Settings, Failed> {
+/// What a file configures. One YAML file can have both.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Role {
+    Connector,
+    Worker,
+}
+
+pub(super) fn file(path: &Path, role: Role) -> Result<Settings, Failed> {
     let name = path.display().to_string();
     if !path.exists() || path.is_dir() {
         return Err(Failed::configuration(format!("{name}: no such file")));
     }
-    text(&Config::text(path)?, &name).map_err(Failed::configuration)
+    text(&Config::text(path)?, &name, role).map_err(Failed::configuration)
 }
 
-pub(super) fn text(text: &str, name: &str) -> Result<Settings, String> {
+pub(super) fn text(text: &str, name: &str, role: Role) -> Result<Settings, String> {
     let text = text.trim_start_matches('\u{feff}');
-    if text.trim_start().starts_with(['{', '[']) { json(text, name) } else { properties(text, name) }
+    // JSON that was copied from a web page often has a Markdown fence or comment lines.
+    let bare = without_lines(text, &["```", "//", "#"]);
+    if bare.trim_start().starts_with(['{', '[']) {
+        json(&bare, name, role)
+    } else if text.lines().any(|line| line.trim_start().starts_with("apiVersion:")) {
+        strimzi::settings(&without_lines(text, &["```"]), name, role)
+    } else {
+        properties(text, name)
+    }
+}
+
+/// Empties the lines that begin with one of these, so that the others keep their numbers.
+fn without_lines(text: &str, beginnings: &[&str]) -> String {
+    let is_left_out = |line: &str| beginnings.iter().any(|begin| line.trim_start().starts_with(begin));
+    text.lines().flat_map(|line| [if is_left_out(line) { "" } else { line }, "\n"]).collect()
 }
 
 /// `{"name": .., "config": {..}}`, or the settings alone.
-fn json(text: &str, name: &str) -> Result<Settings, String> {
+fn json(text: &str, name: &str, role: Role) -> Result<Settings, String> {
     let whole: Value =
         serde_json::from_str(text).map_err(|error| format!("{name}: this is not JSON: {error}"))?;
+    if whole.get("apiVersion").is_some() {
+        return strimzi::settings(&whole.to_string(), name, role);
+    }
     let config = whole.get("config").unwrap_or(&whole).as_object();
     let config = config.ok_or_else(|| {
         format!("{name}: expected the JSON object of one connector, as returned by GET /connectors/NAME")

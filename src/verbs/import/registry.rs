@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::converters::{NULL_DEFAULT, keep_nulls};
 use super::draft::{self, Draft};
 use super::settings::Settings;
 
@@ -12,9 +13,8 @@ const CONVERTERS: [&str; 3] = [
 ];
 
 /// How settings begin that are for those who write, or that change no row.
-const NEEDLESS: [&str; 12] = [
+const NEEDLESS: [&str; 11] = [
     "auto.register.",
-    "connect.meta.data",
     "decimal.format",
     "enhanced.",
     "http.",
@@ -87,6 +87,9 @@ fn setting(settings: &mut Settings, keys: &mut Keys, key: &str, name: &str) {
         ("use.latest.version", "false") => {
             return settings.replace(key, "each record is read with the schema that it was written with");
         }
+        ("connect.meta.data", "true") => return settings.replace(key, "logical types are always read"),
+        ("ignore.default.for.nullables", "true") => return settings.take(key, "null stays NULL"),
+        (NULL_DEFAULT, _) => return keep_nulls(settings, key),
         _ if NEEDLESS.iter().any(|begin| name.starts_with(begin)) => {
             return settings.replace(key, "not needed");
         }

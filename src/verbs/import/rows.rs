@@ -1,11 +1,11 @@
 //! How a record becomes a row: converters, mode, key, deletes and columns.
 
+use super::Maker;
+use super::converters::{self, is_number, is_string};
 use super::draft::{self, Draft};
 use super::settings::Settings;
-use super::transforms::{Chain, EXCLUDED, ROUTED, path};
-use super::{Maker, registry};
+use super::transforms::{Chain, DeleteEvents, ROUTED, SOFT, path};
 
-const JSON: &str = "org.apache.kafka.connect.json.JsonConverter";
 const COORDINATES: [&str; 3] = ["topic", "partition", "offset"];
 
 struct Rows<'i> {
@@ -22,22 +22,12 @@ pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, maker: Maker
     let mode = settings.word("insert.mode", &["insert", "multi", "upsert", "update"]);
     let mode = mode.filter(|mode| *mode != "multi").unwrap_or("insert");
     let (line, by_key) = (draft.rows.set("mode", mode), mode != "insert");
-    // Debezium's sink opens change events by itself. Inserted by that format, their deletes would become rows.
-    let may_be_whole = maker == Maker::Debezium && !chain.is_flat;
-    if may_be_whole && !by_key {
-        settings.remark(
-            "insert.mode",
-            format!(
-                "{line}, for flat records. If the topic has full change events, add the transform \
-             ExtractNewRecordState and import again"
-            ),
-        );
-    }
     settings.take("insert.mode", line);
-    let has_events = chain.unwraps || (may_be_whole && by_key);
+    // Debezium's sink opens change events by itself.
+    let has_events = chain.unwraps || (maker == Maker::Debezium && !chain.is_flat);
     let mut rows = Rows { settings, draft, chain, maker, by_key, reads_key: false };
-    rows.format(has_events);
     rows.fields();
+    rows.format(has_events);
     rows.flatten();
     rows.key();
     rows.deletes(has_events);
@@ -49,15 +39,22 @@ pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, maker: Maker
 
 impl Rows<'_> {
     fn format(&mut self, has_events: bool) {
-        let truncates = self.settings.flag("truncate.enabled") == Some(true);
+        let is_debezium = self.maker == Maker::Debezium;
+        let truncates = is_debezium && self.settings.flag("truncate.enabled") == Some(true);
         if has_events {
             self.draft.rows.set("format", "debezium");
-            self.draft.skips_deletes = !self.by_key;
+            // No sink gives `__deleted` or `__op` a meaning in a record that was flattened by its source.
+            self.draft.rows.set("flattened", "row");
             // The transform drops these events before the sink sees them.
             let word = if truncates && !self.chain.unwraps { "apply" } else { "skip" };
-            self.settings.take("truncate.enabled", self.draft.rows.set("truncate", word));
+            let line = self.draft.rows.set("truncate", word);
+            if is_debezium {
+                self.settings.take("truncate.enabled", line);
+            }
+        } else if is_debezium {
+            self.settings
+                .replace("truncate.enabled", "ignored, because flat records have no truncate events");
         }
-        self.settings.replace("truncate.enabled", "ignored, because flat records have no truncate events");
         if let Some(rows) = &self.chain.rows {
             self.draft.rows.set("rows", rows.as_str());
         }
@@ -70,7 +67,8 @@ impl Rows<'_> {
 
     fn fields(&mut self) {
         let (include, exclude) = (self.named("field.include.list", "fields.whitelist"), "field.exclude.list");
-        for key in [include, exclude] {
+        let is_debezium = self.maker == Maker::Debezium;
+        for key in [include, exclude].into_iter().filter(|_| is_debezium) {
             if self.settings.get(key).is_some_and(|list| list.contains(':')) {
                 self.settings.refuse(
                     key,
@@ -79,9 +77,10 @@ impl Rows<'_> {
                 );
             }
         }
-        if self.maker == Maker::Debezium {
+        if is_debezium && self.settings.has(exclude) {
             self.chain.exclude(&self.settings.list(exclude));
-            self.settings.replace(exclude, EXCLUDED);
+            self.settings.take(exclude, "exclude");
+            return self.settings.replace(include, format!("ignored, because {exclude} takes precedence"));
         }
         if self.settings.has(include) {
             let key = self.settings.list(self.named("primary.key.fields", "pk.fields"));
@@ -115,7 +114,11 @@ impl Rows<'_> {
             Some("record_key") => self.record_key(&mut fields),
             Some("record_value") => Ok(self.value_key()),
             Some("record_header") if fields.is_empty() => Err(format!("name the headers in {fields_key}")),
+            Some("record_header") if self.chain.changes_headers || self.converts_headers() => {
+                Err("the headers are changed by a transform or by header.converter".to_owned())
+            }
             Some("record_header") => {
+                self.chain.gone.extend(fields.iter().cloned());
                 fields.iter().for_each(|field| self.chain.add(field, "from", format!("header.{field}")));
                 Ok("columns from headers")
             }
@@ -130,6 +133,11 @@ impl Rows<'_> {
             Ok(says) => self.settings.take(mode_key, says),
             Err(why) => self.settings.refuse(mode_key, why),
         }
+    }
+
+    fn converts_headers(&self) -> bool {
+        let class = self.settings.get("header.converter");
+        class.is_some_and(|class| !is_string(&class) && !class.ends_with(".SimpleHeaderConverter"))
     }
 
     fn value_key(&mut self) -> &'static str {
@@ -169,63 +177,87 @@ impl Rows<'_> {
         }
         self.reads_key = true;
         let converter = self.settings.get("key.converter").unwrap_or_default();
-        if fields.is_empty() && (is_number(&converter) || !self.by_key) {
+        let wrapper = self.chain.key_wrapper.clone();
+        let is_single = is_number(&converter) || is_string(&converter) || wrapper.is_some();
+        if fields.is_empty() {
+            fields.extend(wrapper);
+        }
+        if is_single && fields.len() != 1 {
+            return Err(
+                "the key is a single value, so pk.fields or primary.key.fields must name exactly one \
+                        column"
+                    .to_owned(),
+            );
+        }
+        if fields.is_empty() && !self.by_key {
             return Err("list the key columns in pk.fields or primary.key.fields".to_owned());
         }
-        for field in fields.iter().filter(|_| is_number(&converter) || !self.by_key) {
-            if is_number(&converter) {
+        for field in fields.iter().filter(|_| is_single || !self.by_key) {
+            if is_single {
+                // The path `key` takes the text as it is, even if it looks like JSON.
                 self.chain.add(field, "from", "key");
-                self.chain
-                    .columns
-                    .entry(field.clone())
-                    .or_default()
-                    .insert("as".to_owned(), "big-endian".into());
+                let column = self.chain.columns.entry(field.clone()).or_default();
+                column.extend(is_number(&converter).then(|| ("as".to_owned(), "big-endian".into())));
             } else {
-                // The value's field is named so that it counts as known.
                 let bare = (fields.len() == 1).then(|| "key".to_owned());
-                let places = [path("key", field)].into_iter().chain(bare).chain([self.chain.place(field)]);
-                self.chain.add(field, "from", places.collect::<Vec<_>>());
+                self.chain.add(field, "from", Vec::from_iter([path("key", field)].into_iter().chain(bare)));
             }
+            // The connector ignores a field of the value that has the name of a key column.
+            self.chain.gone.insert(field.clone());
         }
         Ok("the key columns come from the record's key")
     }
 
     fn deletes(&mut self, has_events: bool) {
         const KEY: &str = "delete.enabled";
-        // A delete event that reaches the sink deletes its row even if the tombstone after it is dropped.
-        let are_dropped = self.chain.drops_deletes || (self.chain.drops_tombstones && !has_events);
-        let deletes = self.settings.flag(KEY) == Some(true) && !are_dropped;
-        if deletes && !(self.by_key && self.reads_key) {
+        let enabled = self.settings.flag(KEY) == Some(true);
+        let events = self.chain.delete_events;
+        let by_event = enabled && has_events && events == DeleteEvents::Applied;
+        let by_tombstone = enabled && !self.chain.drops_tombstones;
+        if (by_event || by_tombstone) && !(self.by_key && self.reads_key) {
             self.settings.refuse(KEY, "deletes need insert.mode upsert or update, and the record's own key");
         }
-        self.settings.take(KEY, self.draft.rows.set("delete", if deletes { "tombstone" } else { "none" }));
+        let mark = self.chain.columns.iter().find(|(_, column)| column.contains_key(SOFT));
+        let mark = mark.map(|(name, _)| name.clone());
+        self.chain.columns.retain(|name, _| Some(name) != mark.as_ref());
+        let mut delete = if by_event || by_tombstone { "tombstone" } else { "none" }.to_owned();
+        let delete_events = match (events, mark) {
+            // The tombstone after the event removes the marked row at once.
+            (DeleteEvents::Rewritten, mark) if by_tombstone => {
+                mark.iter().for_each(|name| self.chain.add(name, "constant", "false"));
+                None
+            }
+            (DeleteEvents::Rewritten, Some(mark)) if self.by_key => {
+                delete = format!("soft:{mark}");
+                Some("write")
+            }
+            (DeleteEvents::Rewritten, mark) => {
+                self.draft.deleted_column = mark;
+                self.by_key.then_some("write")
+            }
+            _ if by_event && !by_tombstone => Some("apply-only"),
+            _ => (has_events && !self.by_key).then_some("skip"),
+        };
+        self.settings.take(KEY, self.draft.rows.set("delete", delete));
+        if let Some(word) = delete_events {
+            self.draft.rows.set("delete_events", word);
+        }
     }
 
     fn converters(&mut self) {
-        for key in ["key.converter", "value.converter"] {
-            let is_key = key == "key.converter";
-            match self.settings.get(key).as_deref() {
-                _ if is_key && !self.reads_key => self.settings.replace(key, "ignored, because the key is not read"),
-                None => self.settings.remark(
-                    key,
-                    "set in the worker's properties, which were not given (see --worker); Avro and \
-                     Protobuf need [schema_registry]",
-                ),
-                Some(JSON) => self.settings.replace(
-                    key,
-                    "JSON is detected automatically, with or without a schema; null is not replaced by \
-                     the field's default",
-                ),
-                Some(class) if is_key && (is_number(class) || class.ends_with(".StringConverter")) => {
-                    self.settings.take(key, "the key is a single value")
-                }
-Some(class) if class.ends_with(".StringConverter") => self.text(key),
-Some(class) if registry::is_converter(class) => registry::translate(self.settings, self.draft, key),
-Some(class) => self.settings.refuse(key, format!("{class}: this converter is not supported. The supported converters are JsonConverter, \
-     StringConverter, and Confluent's converters for Avro, Protobuf and JSON Schema")),
-}
-            self.settings.replace_all(key, &format!("see {key}"));
+        if self.reads_key {
+            converters::translate(self.settings, self.draft, "key.converter");
+        } else {
+            self.settings.replace_all("key.converter", "ignored, because the key is not read");
         }
+        if self.has_text_values() {
+            self.text("value.converter");
+        }
+        converters::translate(self.settings, self.draft, "value.converter");
+    }
+
+    fn has_text_values(&self) -> bool {
+        self.settings.get("value.converter").is_some_and(|class| is_string(&class))
     }
 
     fn text(&mut self, key: &str) {
@@ -237,9 +269,7 @@ Some(class) => self.settings.refuse(key, format!("{class}: this converter is not
                  transforms",
             );
         }
-        let Some(column) = self.settings.get(COLUMN) else {
-            return self.settings.refuse(COLUMN, "is missing; set it to the column that stores the strings");
-        };
+        let column = self.settings.get(COLUMN).unwrap_or_else(|| "record_value".to_owned());
         self.chain.add(&column, "from", "value");
         self.settings.take(COLUMN, "the column of the whole value");
         self.settings.take(key, self.draft.rows.set("format", "text"));
@@ -267,45 +297,34 @@ Some(class) => self.settings.refuse(key, format!("{class}: this converter is not
             }
             _ => [create, evolve].map(|key| self.settings.flag(key) == Some(true)),
         };
-        let is_text =
-            self.settings.get("value.converter").is_some_and(|class| class.ends_with(".StringConverter"));
-        if adds && self.chain.is_closed && !self.chain.excludes {
-            self.settings.replace(
-                evolve,
-                "add columns yourself: with a list of fields, no column is added to an existing table",
-            );
-        }
-        let mut lines = Vec::new();
-        if !self.chain.excludes && !is_text {
-            lines.extend(creates.then(|| self.draft.rows.set("create", true)));
-            lines.extend(
-                (adds && !self.chain.is_closed).then(|| self.draft.rows.set("unknown_fields", "add")),
-            );
-        }
-        for key in [creates.then_some(create), adds.then_some(evolve)].into_iter().flatten() {
-            if is_text {
+        if self.has_text_values() {
+            for key in [creates.then_some(create), adds.then_some(evolve)].into_iter().flatten() {
                 self.settings.replace(key, "create and alter tables yourself: strings have no schema");
-            } else if lines.is_empty() {
-                self.settings.replace(
-                    key,
-                    "create and alter tables yourself: otherwise, excluded fields would get columns too",
-                );
-            } else {
+            }
+        } else {
+            let mut lines = Vec::from_iter(creates.then(|| self.draft.rows.set("create", true)));
+            if adds && self.chain.is_closed {
+                let says =
+                    "add columns yourself: with a list of fields, no column is added to an existing table";
+                self.settings.replace(evolve, says);
+            } else if adds {
+                lines.push(self.draft.rows.set("unknown_fields", "add"));
+            }
+            for key in [creates.then_some(create), adds.then_some(evolve)].into_iter().flatten() {
                 self.settings.take(key, lines.join(", "));
             }
         }
-        for key in ["auto.create", "auto.evolve", "schema.evolution"] {
-            self.settings.take(key, "no effect");
+        for key in [create, evolve] {
+            self.settings.take(key, "tables are not created or altered");
         }
     }
 
     fn columns(self) {
-        let lines = &mut self.draft.rows;
         if self.chain.is_closed {
-            lines.set("by_name", false);
-        }
-        if self.chain.is_closed || self.chain.excludes {
-            lines.set("unknown_fields", "ignore");
+            self.draft.rows.set("by_name", false);
+            self.draft.rows.set("unknown_fields", "ignore");
+        } else if !self.chain.gone.is_empty() && !self.has_text_values() {
+            self.draft.rows.set("exclude", Vec::from_iter(self.chain.gone));
         }
         for (name, mut column) in self.chain.columns {
             // Names the column without a place, which would keep a key column from the record's key.
@@ -313,11 +332,8 @@ Some(class) => self.settings.refuse(key, format!("{class}: this converter is not
                 column.insert("optional".to_owned(), false.into());
             }
             let only_place = column.get("from").filter(|_| column.len() == 1).cloned();
-            lines.set(&format!("columns.{}", draft::key(&name)), only_place.unwrap_or_else(|| column.into()));
+            let value = only_place.unwrap_or_else(|| column.into());
+            self.draft.rows.set(&format!("columns.{}", draft::key(&name)), value);
         }
     }
-}
-
-fn is_number(converter: &str) -> bool {
-    [".LongConverter", ".IntegerConverter", ".ShortConverter"].iter().any(|end| converter.ends_with(end))
 }

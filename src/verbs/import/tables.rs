@@ -1,89 +1,108 @@
-//! Topics, and the table that the connector writes each of them to.
+//! Converts the connector's topics, and its rules for the names of tables and columns.
 
-use regex::Regex;
+use oncesink::plan::{Replacement, Router, expand};
+use toml::{Table, Value};
 
 use super::Maker;
 use super::draft::Draft;
 use super::settings::Settings;
 use super::transforms::Chain;
 
-/// Stands for whatever a wildcard matches; no way of naming tables changes it.
-const ANY: &str = "qxq";
-/// Wildcards that match no dot.
-const WILDCARDS: [&str; 4] = ["[^.]+", "[^.]*", r"\w+", r"\w*"];
-const NO_RULE: &str = "table names cannot be derived from the dot-separated parts of these topic names. List the topics \
-     in topics, or write every dot as \\. and every variable part as [^.]+ (in these files a backslash \
-     is written twice)";
+const MAPPING: &str = "topics.to.tables.mapping";
+/// Postgres cuts longer names off.
+const POSTGRES_NAME_MAX: usize = 63;
 
-/// How the connector gets from a topic to its table.
+/// The connector's rules for deriving a table name from a topic name.
 struct Naming<'c> {
     maker: Maker,
-    routers: &'c [(Regex, String)],
+    routers: &'c [Router],
     format: String,
-    /// `topic:table`.
+    /// Entries of the form `topic:table`.
     mapping: Vec<String>,
+    /// Every character other than a letter or a digit becomes an underscore.
     normalizes: bool,
-    /// Postgres makes small letters of names without quotes.
+    /// Postgres converts unquoted names to lower case.
     folds: bool,
+    is_postgres: bool,
 }
 
 pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, maker: Maker, chain: &Chain) {
-    let key = settings.either("table.name.format", "collection.name.format");
+    let key = match maker {
+        Maker::Debezium => settings.either("collection.name.format", "table.name.format"),
+        Maker::Confluent | Maker::Aiven => "table.name.format",
+    };
+    let (quotes, is_postgres) = (column_names(settings, draft, maker), draft.kind == "postgres");
     let naming = Naming {
         maker,
         routers: &chain.routers,
         format: settings.get(key).unwrap_or_else(|| "${topic}".to_owned()),
-        mapping: if maker == Maker::Aiven { settings.list("topics.to.tables.mapping") } else { Vec::new() },
+        mapping: if maker == Maker::Aiven { settings.list(MAPPING) } else { Vec::new() },
         normalizes: maker == Maker::Aiven && settings.flag("table.name.normalize") == Some(true),
-        folds: !quotes(settings, maker) && draft.kind == "postgres",
+        folds: is_postgres && !quotes,
+        is_postgres,
     };
-    let (topics, regex) = (settings.list("topics"), settings.get("topics.regex"));
-    let tables = match (topics.is_empty(), regex) {
-        (false, None) => {
+    let tables = match (settings.list("topics"), settings.get("topics.regex")) {
+        (topics, None) if !topics.is_empty() => {
             settings.take("topics", draft.sink.set("topics", topics.clone()));
-            naming.of_named(topics).map_err(|why| (key, why))
+            naming.of_listed(topics)
         }
-        (true, Some(regex)) => {
-            // Java matches the whole name.
-            settings.take("topics.regex", draft.sink.set("topics", vec![format!("^(?:{regex})$")]));
-            naming.template(&regex).map(|table| vec![(None, table)]).map_err(|why| ("topics.regex", why))
-        }
+        (topics, Some(regex)) if topics.is_empty() => naming.of_pattern(&regex, settings, draft),
         _ => {
             settings.replace("topics.regex", "see topics");
-            Err(("topics", "exactly one of topics and topics.regex must be given".to_owned()))
+            settings.refuse("topics", "exactly one of topics and topics.regex must be given");
+            Ok(Vec::new())
         }
     };
     match tables {
         Ok(tables) => draft.tables = tables,
-        Err((key, why)) => settings.refuse(key, why),
+        Err(why) => settings.refuse(if naming.mapping.is_empty() { key } else { MAPPING }, why),
     }
     let names =
         draft.tables.iter().map(|(_, table)| format!("table = {table:?}")).collect::<Vec<_>>().join(", ");
     if naming.format.contains("${source.") {
+        if chain.is_flat {
+            let why = "the connector drops all records, because ${source...} needs full change events and the \
+                       transforms remove their source field";
+            settings.refuse(key, why);
+        }
         settings.replace(key, format!("{names}: correct if each topic is named after a single source table"));
     }
     settings.take(key, &names);
+    settings.replace("table.name.format", "ignored, because collection.name.format takes precedence");
     if maker == Maker::Aiven {
-        settings.take("topics.to.tables.mapping", &names);
+        settings.take(MAPPING, &names);
         settings.take("table.name.normalize", &names);
     }
 }
 
-fn quotes(settings: &mut Settings, maker: Maker) -> bool {
+/// Sets `names`, and returns whether the connector quotes identifiers.
+fn column_names(settings: &mut Settings, draft: &mut Draft, maker: Maker) -> bool {
     let (key, words, default) = match maker {
         Maker::Debezium => ("quote.identifiers", ["true", "false"], false),
         Maker::Confluent => ("quote.sql.identifiers", ["always", "never"], true),
         Maker::Aiven => ("sql.quote.identifiers", ["true", "false"], true),
     };
-    settings.replace(
-        key,
-        "names must match exactly; use columns.NAME if a column and its field are spelled differently",
-    );
-    settings.word(key, &words).map_or(default, |word| word == words[0])
+    let quotes = settings.word(key, &words).map_or(default, |word| word == words[0]);
+    let ignores_case = match maker {
+        // It converts each field name to lower case itself, on every database.
+        Maker::Debezium => !quotes,
+        _ if draft.kind == "postgres" => !quotes,
+        // The other databases ignore the case of a column name. Columns that the connector has created have
+        // the case of their fields, and new ones should have it too.
+        _ => !settings.get("auto.create").is_some_and(|value| value.eq_ignore_ascii_case("true")),
+    };
+    if ignores_case {
+        let line = draft.rows.set("names", "ignore-case");
+        settings.remark(key, format!("{line}: the connector matches fields to columns regardless of case"));
+    }
+    settings.take(key, "each column has the exact name of its field");
+    quotes
 }
 
+type Tables = Vec<(Option<String>, String)>;
+
 impl Naming<'_> {
-    fn of_named(&self, topics: Vec<String>) -> Result<Vec<(Option<String>, String)>, String> {
+    fn of_listed(&self, topics: Vec<String>) -> Result<Tables, String> {
         let tables = topics.iter().map(|topic| self.table(topic)).collect::<Result<Vec<_>, _>>()?;
         Ok(match tables.as_slice() {
             [first, rest @ ..] if rest.iter().all(|table| table == first) => vec![(None, first.clone())],
@@ -91,81 +110,127 @@ impl Naming<'_> {
         })
     }
 
-    /// The topic behind the routers, and whether each of them matched.
-    fn routed(&self, topic: &str) -> (String, bool) {
-        self.routers.iter().fold((topic.to_owned(), true), |(topic, all), (regex, replacement)| {
-            (regex.replace(&topic, replacement).into_owned(), all && regex.is_match(&topic))
-        })
+    fn table(&self, topic: &str) -> Result<String, String> {
+        let routed = Router::rename(self.routers, topic);
+        let template = if self.mapping.is_empty() {
+            self.template(&self.format, &self.literal(&routed))?
+        } else {
+            // With a mapping, the connector uses neither the format nor normalization.
+            let mapped = self.mapping.iter().filter_map(|pair| pair.split_once(':'));
+            let mut mapped = mapped.filter(|(from, _)| from.trim() == routed);
+            let (_, table) = mapped.next_back().ok_or_else(|| {
+                format!("has no entry for {routed}, so the connector cannot write that topic; add one")
+            })?;
+            Self { normalizes: false, format: String::new(), mapping: Vec::new(), ..*self }
+                .template(table.trim(), "")?
+        };
+        let mut name = expand(&template, topic)?;
+        if self.is_postgres {
+            name.table = name.table.chars().take(POSTGRES_NAME_MAX).collect();
+        }
+        Ok(name.display())
     }
 
-    fn table(&self, topic: &str) -> Result<String, String> {
-        let (mut routed, _) = self.routed(topic);
-        let mut table = self.format.clone();
-        if self.maker == Maker::Debezium {
-            routed = routed.replace('.', "_");
-            if let [_, .., schema, name] = topic.split('.').collect::<Vec<_>>()[..] {
-                table = table.replace("${source.schema}", schema).replace("${source.table}", name);
+    fn of_pattern(&self, regex: &str, settings: &mut Settings, draft: &mut Draft) -> Result<Tables, String> {
+        let routers = if self.format.contains("${topic}") { self.routers } else { &[] };
+        let (pattern, topic) = match routers {
+            [router] if match_alike(router.regex(), regex) => {
+                let part = |part: &Replacement| match part {
+                    Replacement::Text(text) => self.literal(text),
+                    Replacement::Group(0) => self.placeholder("topic"),
+                    Replacement::Group(number) => self.placeholder(&number.to_string()),
+                };
+                (router.regex(), router.parts().iter().map(part).collect())
+            }
+            [] => (regex, self.placeholder("topic")),
+            _ => {
+                draft.rows.set("rename_topic", routers.iter().map(entry).collect::<Vec<_>>());
+                (regex, self.placeholder("topic"))
+            }
+        };
+        // Java matches the whole name.
+        settings.take("topics.regex", draft.sink.set("topics", vec![format!("^(?:{pattern})$")]));
+        if !self.mapping.is_empty() {
+            return Err("cannot be combined with topics.regex; list the topics in topics".to_owned());
+        }
+        if !routers.is_empty() && self.format.contains("${source.") {
+            return Err("${source...} cannot be combined with a routed ${topic} and topics.regex; list the \
+                        topics in topics"
+                .to_owned());
+        }
+        Ok(vec![(None, self.template(&self.format, &topic)?)])
+    }
+
+    /// Converts a part of a routed topic name that is known now.
+    fn literal(&self, text: &str) -> String {
+        self.text(&if self.maker == Maker::Debezium { text.replace('.', "_") } else { text.to_owned() })
+    }
+
+    /// Converts a part of the format.
+    fn text(&self, text: &str) -> String {
+        let text = text.replace(|c: char| self.normalizes && !c.is_ascii_alphanumeric(), "_");
+        if self.folds { text.to_lowercase() } else { text }
+    }
+
+    /// Returns a placeholder with the filters that do to its value what the connector does.
+    fn placeholder(&self, name: &str) -> String {
+        let dots = match self.maker {
+            Maker::Debezium => "underscores",
+            _ if self.normalizes => "normalize",
+            _ => "qualified",
+        };
+        format!("${{{name}|{dots}{}}}", if self.folds { "|lower" } else { "" })
+    }
+
+    /// Converts a format into a value of `table`. The argument `topic` takes the place of `${topic}`.
+    fn template(&self, format: &str, topic: &str) -> Result<String, String> {
+        if format.contains(['"', '`']) {
+            return Err("quotes in a table name are not supported; remove them".to_owned());
+        }
+        let (mut template, mut rest) = (String::new(), format);
+        while let Some((before, from)) = rest.split_once("${") {
+            let (name, after) = from.split_once('}').unwrap_or((from, ""));
+            let lower = if self.folds { "|lower" } else { "" };
+            template += &self.text(before);
+            template += &match (name, self.maker) {
+                ("topic", _) => topic.to_owned(),
+                ("source.schema", Maker::Debezium) => format!("${{topic[-2]{lower}}}"),
+                ("source.table", Maker::Debezium) => format!("${{topic[-1]{lower}}}"),
+                _ => {
+                    return Err(format!(
+                        "{format:?} uses a placeholder that cannot be derived from the topic name; replace \
+                         it with its value"
+                    ));
+                }
+            };
+            rest = after;
+        }
+        template += &self.text(rest);
+        match template.split('.').collect::<Vec<_>>()[..] {
+            [_] | [_, _] => Ok(template),
+            // The first of three parts names the database, which can only be that of the connection.
+            [_, schema, table] if self.is_postgres => Ok(format!("{schema}.{table}")),
+            _ => {
+                Err("results in a table name with too many dots; it must be table or schema.table".to_owned())
             }
         }
-        table = table.replace("${topic}", &routed);
-        if self.normalizes {
-            table = table.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
-        }
-        if let Some(mapped) = self.mapping.iter().find_map(|pair| pair.strip_prefix(&format!("{routed}:"))) {
-            table = mapped.trim().to_owned();
-        }
-        if table.contains("${") {
-            return Err(format!(
-                "{:?} uses a placeholder that cannot be derived from the topic name; replace it with \
-                 its value",
-                self.format
-            ));
-        }
-        if table.matches('.').count() > 1 {
-            return Err(
-                "results in a table name with more than one dot; it must be table or schema.table".to_owned()
-            );
-        }
-        Ok(if self.folds { table.to_lowercase() } else { table })
-    }
-
-    /// One `table` for all topics of a regex: that of a made-up topic, with its open parts put back.
-    fn template(&self, regex: &str) -> Result<String, String> {
-        if !self.mapping.is_empty() {
-            return Err(
-                "cannot be combined with topics.to.tables.mapping; list the topics in topics".to_owned()
-            );
-        }
-        if !self.format.contains("${") {
-            return self.table(ANY);
-        }
-        let regex = regex.trim_start_matches('^').trim_end_matches('$');
-        // A topic that has a dot after all then finds no table, and is told of.
-        if self.routers.is_empty() && !regex.replace(".*", "").replace(".+", "").contains('.') {
-            return Ok(self.table(ANY)?.replace(ANY, "${topic}"));
-        }
-        let parts: Vec<String> =
-            regex.split(r"\.").enumerate().map(example).collect::<Option<_>>().ok_or(NO_RULE)?;
-        let topic = parts.join(".");
-        let open = parts.iter().enumerate().filter(|(_, part)| part.contains(ANY));
-        let table = open.fold(self.table(&topic)?, |table, (nth, part)| {
-            table.replace(part, &format!("${{topic[{nth}]}}"))
-        });
-        if table.contains(ANY) || !self.routed(&topic).1 {
-            return Err(NO_RULE.to_owned());
-        }
-        Ok(table)
     }
 }
 
-/// What this part of a regex could match, if it is plain text, a choice of such, or ends in a wildcard.
-fn example((nth, part): (usize, &str)) -> Option<String> {
-    let is_plain = |text: &str| text.chars().all(|c| c.is_ascii_alphanumeric() || "_-".contains(c));
-    let inner = part.strip_prefix('(').and_then(|rest| rest.strip_suffix(')'));
-    let before = match inner {
-        Some(choice) if choice.split('|').all(is_plain) => "",
-        _ if is_plain(part) => return Some(part.to_owned()),
-        _ => WILDCARDS.iter().find_map(|wildcard| inner.unwrap_or(part).strip_suffix(wildcard))?,
+fn entry(router: &Router) -> Value {
+    let options = [("regex", router.regex()), ("replacement", router.replacement())];
+    Table::from_iter(options.map(|(name, text)| (name.to_owned(), text.into()))).into()
+}
+
+/// Returns whether two regexes certainly match the same names, each of them in a single greedy pass. That is
+/// so if they differ only in parentheses that do nothing but capture.
+fn match_alike(one: &str, other: &str) -> bool {
+    let without_groups = |regex: &str| {
+        let may_matter =
+            regex.contains(['?', '|']) || [")*", ")+", "){"].iter().any(|end| regex.contains(end));
+        // A topic name has no parentheses, so one that is escaped or in a class never matches.
+        let is_escaped = regex.contains(r"\(") || regex.contains(r"\)");
+        (!may_matter && !is_escaped).then(|| regex.replace(['(', ')'], ""))
     };
-    is_plain(before).then(|| format!("{before}{ANY}{nth}{ANY}"))
+    without_groups(one).is_some_and(|one| Some(one) == without_groups(other))
 }

@@ -1,13 +1,18 @@
 //! Single settings. Whole connectors, with their records and rows, are in `tests/connectors`.
 
+use oncesink::plan::{Router, expand};
+
 use super::*;
 
 const BASE: &str = "name=Orders Sink\nconnector.class=io.debezium.connector.jdbc.JdbcSinkConnector\ntopics=orders\nconnection.url=jdbc:postgresql://db/shop\n";
 
 /// The file and all verdicts. `@` in a transform stands for Apache's package.
 fn imported(more: &str) -> Result<(String, String), String> {
-    let more = more.replace("type=@", "type=org.apache.kafka.connect.transforms.");
-    let mut settings = read::text(&format!("{BASE}{more}"), "c.properties")?;
+    let more = more
+        .replace("@Json", "org.apache.kafka.connect.json.JsonConverter")
+        .replace("@Unwrap", unwrap::CLASS)
+        .replace("type=@", "type=org.apache.kafka.connect.transforms.");
+    let mut settings = read::text(&format!("{BASE}{more}"), "c.properties", Role::Connector)?;
     let text = translate(&mut settings, Some("k:9092"), &crate::Command::bundled().registry);
     Ok((text.map_err(|failed| failed.message)?, json!(settings.verdicts()).to_string()))
 }
@@ -16,7 +21,26 @@ fn imported(more: &str) -> Result<(String, String), String> {
 fn what_has_no_like_is_refused_by_name() {
     for (more, says) in [
         ("frobnicate=1", "c.properties:5: frobnicate: is not supported"),
-        ("pk.mode=record_key", "pk.mode: is not supported"),
+        ("column.naming.strategy=com.acme.Names", "column.naming.strategy: \"com.acme.Names\" is not"),
+        ("consumer.override.interceptor.classes=com.acme.Decrypt", "may change the records"),
+        ("value.converter=@Json\nvalue.converter.schema.content={}", "cannot apply a schema"),
+        ("value.converter=@Json\nvalue.converter.novel=1", "value.converter.novel: is not supported"),
+        ("value.converter=@Json\nvalue.converter.replace.null.with.default=true", "always writes null"),
+        (
+            "primary.key.mode=record_key\nprimary.key.fields=k\nkey.converter=a.StringConverter\n\
+             key.converter.converter.encoding=ISO-8859-1",
+            "only UTF-8",
+        ),
+        ("primary.key.mode=record_key\nkey.converter=a.StringConverter", "exactly one column"),
+        ("transforms=c\ntransforms.c.type=@Cast$Value\ntransforms.c.spec=price:int32", "Cast$Value: this"),
+        (
+            "transforms=u\ntransforms.u.type=@Unwrap\ncollection.name.format=${source.table}",
+            "drops all records",
+        ),
+        (
+            "connector.class=io.aiven.connect.jdbc.JdbcSinkConnector\ntopics.to.tables.mapping=a:b",
+            "has no entry for orders",
+        ),
         (
             "transforms=m\ntransforms.m.type=@MaskField$Value\ntransforms.m.fields=pin",
             ":6: transforms.m.type: org.apache.kafka.connect.transforms.MaskField$Value",
@@ -30,10 +54,6 @@ fn what_has_no_like_is_refused_by_name() {
         ("transforms=m", "without a type"),
         ("transforms=m\ntransforms.m.type=@RegexRouter\ntransforms.m.predicate=p", "predicates are not"),
         ("transforms=m\ntransforms.m.type=@InsertField$Value\ntransforms.m.odd=1", "transforms.m.odd"),
-        (
-            "transforms=m\ntransforms.m.type=io.debezium.transforms.ExtractNewRecordState\ntransforms.m.delete.handling.mode=rewrite",
-            "soft:",
-        ),
         (
             "value.converter=io.confluent.connect.avro.AvroConverter\nvalue.converter.schema.registry.url=r",
             "schema_registry.url: expected",
@@ -51,7 +71,6 @@ fn what_has_no_like_is_refused_by_name() {
         ("delete.enabled=true", "deletes need"),
         ("use.time.zone=Asia/Tokyo", "hours off"),
         ("topics.regex=a.*", "exactly one"),
-        ("topics=\ntopics.regex=shop\\\\..*", "[^.]+"),
         ("collection.name.format=${source.db}", "replace it with its value"),
         ("name=", "name: is missing"),
         ("batch.size=2000000", "batch.rows"),
@@ -73,8 +92,16 @@ fn settings_become_their_lines_and_secrets_are_not_printed() {
         ("topics=shop.public.Orders", "table = \"shop_public_orders\""),
         ("topics=Orders\nquote.identifiers=TRUE", "table = \"Orders\""),
         ("topics=\ntopics.regex=ev_.*", "[\"^(?:ev_.*)$\"]"),
-        ("topics=\ntopics.regex=ev_.*", "table = \"${topic}\""),
-        ("topics=\ntopics.regex=s\\\\.(a|b)\\\\.t_[^.]+", "table = \"s_${topic[1]}_${topic[2]}\""),
+        (
+            "pk.mode=record_key\ntask.max=1\nconnection.url=jdbc:postgresql://db/shop?useSSL=false",
+            "db/shop\"\n",
+        ),
+        ("value.converter=@Json\nvalue.converter.replace.null.with.default=false", "mode = \"insert\""),
+        (
+            "connector.class=io.confluent.connect.jdbc.JdbcSinkConnector\nreplace.null.with.default=false\n\
+             insert.mode=upsert\npk.mode=record_key\npk.fields=k\nkey.converter=a.StringConverter",
+            "exclude = [\"k\"]\ncolumns.k = \"key\"",
+        ),
         (
             "connection.username=app@eu\nconnection.password hunter2\\u00e9${",
             "url = \"postgres://app%40eu@db/shop\"\npassword = \"hunter2é$${\"",
@@ -104,7 +131,8 @@ fn settings_become_their_lines_and_secrets_are_not_printed() {
     assert!(
         imported("schema.evolution=basic").unwrap().0.contains("create = true\nunknown_fields = \"add\"")
     );
-    assert!(!imported("schema.evolution=basic\nfield.exclude.list=card").unwrap().0.contains("create"));
+    let (text, _) = imported("schema.evolution=basic\nfield.exclude.list=card").unwrap();
+    assert!(text.contains("create = true\nunknown_fields = \"add\"\nexclude = [\"card\"]"), "{text}");
     assert!(
         imported("schema.evolution=basic\nfield.include.list=id").unwrap().1.contains("no column is added")
     );
@@ -121,19 +149,27 @@ fn a_filter_of_tombstones_turns_off_the_deletes_that_it_would_drop() {
              transforms.i.type=@InsertField$Value\n{more}"
         ))
     };
-    for (more, delete) in [
-        ("transforms=i", "tombstone"),
-        ("transforms=f,i", "none"),
-        ("transforms=u,f", "none"),
+    for (more, lines) in [
+        ("transforms=i", "delete = \"tombstone\"\nzone"),
+        ("transforms=f,i", "delete = \"none\""),
+        ("transforms=u,f", "delete = \"none\""),
         // Full change events still delete their rows.
-        ("transforms=f", "tombstone"),
+        ("transforms=f", "delete = \"tombstone\"\ndelete_events = \"apply-only\""),
+        ("transforms=f,u\ndelete.enabled=false", "delete = \"none\""),
+        ("transforms=f,u\ntransforms.u.delete.handling.mode=none", "delete_events = \"apply-only\""),
+        ("transforms=u\ntransforms.u.type=io.debezium.transforms.UnwrapFromEnvelope", "delete = \"none\""),
+        (
+            "transforms=u,f\ntransforms.u.delete.handling.mode=rewrite\ntransforms.u.drop.tombstones=false",
+            "delete = \"soft:__deleted\"\ndelete_events = \"write\"",
+        ),
     ] {
         let (text, _) = with(more).expect(more);
-        assert!(text.contains(&format!("delete = \"{delete}\"")), "{more}: {text}");
+        assert!(text.contains(lines), "{more}: {text}");
     }
     for (more, says) in [
         ("transforms=f\ntransforms.f.negate=true", "keeps only tombstones"),
-        ("transforms=f,u", "after a Filter of tombstones"),
+        ("transforms=f,u", "whichever your version does"),
+        ("transforms=u\ntransforms.u.drop.tombstones=true", "whichever your version does"),
         ("transforms=f\npredicates.p.type=@predicates.HasHeaderKey", "predicates are not supported"),
     ] {
         assert!(with(more).is_err_and(|said| said.contains(says)), "{more}");
@@ -158,6 +194,7 @@ fn converters_with_a_registry_become_its_section() {
             "~.schema.registry.basic.auth.user.info=${file:/s:name}:${file:/s:word}",
             "username = \"${env:REGISTRY_USERNAME}\"",
         ),
+        ("~.ignore.default.for.nullables=true", "[schema_registry]"),
         ("~.bearer.auth.token=hunter2", "token = \"hunter2\""),
         (
             "~.bearer.auth.logical.cluster=lsrc-1\n~.bearer.auth.identity.pool.id=pool-1",
@@ -178,6 +215,7 @@ fn converters_with_a_registry_become_its_section() {
     for (more, says) in [
         (keys, "the same registry"),
         ("~.basic.auth.user.info=hunter2", "NAME:PASSWORD"),
+        ("~.connect.meta.data=false", "is not supported"),
         ("~.use.latest.version=true", "is not supported"),
         ("~.schema.registry.ssl.truststore.location=/a.jks", "Export PEM"),
     ] {
@@ -189,8 +227,8 @@ fn converters_with_a_registry_become_its_section() {
 fn the_worker_says_what_the_connector_does_not() {
     let with_worker = |more: &str| {
         let worker = "bootstrap.servers=w:1\ngroup.id=cluster\nconsumer.security.protocol=SSL\nvalue.converter=x.AvroConverter";
-        let mut settings = read::text(&format!("{BASE}{more}"), "c").unwrap();
-        settings.inherit(read::text(worker, "w").unwrap());
+        let mut settings = read::text(&format!("{BASE}{more}"), "c", Role::Connector).unwrap();
+        settings.inherit(read::text(worker, "w", Role::Worker).unwrap());
         translate(&mut settings, None, &crate::Command::bundled().registry)
     };
     assert!(with_worker("").unwrap_err().message.contains("w:4: value.converter"));
@@ -198,14 +236,113 @@ fn the_worker_says_what_the_connector_does_not() {
     assert!(text.starts_with("[kafka]\nbrokers = \"w:1\"\nsecurity.protocol = \"SSL\"\n\n"), "{text}");
 }
 
+/// Returns the schema and the table that an imported file writes this topic to.
+fn table_of(text: &str, topic: &str) -> (Option<String>, String) {
+    let file: toml::Table = text.parse().unwrap();
+    let (sink, mapping) = (&file["sinks"]["orders_sink"], &file["sinks"]["orders_sink"]["table"]);
+    let routers: Vec<Router> =
+        mapping.get("rename_topic").map_or(Vec::new(), |list| list.clone().try_into().unwrap());
+    let mut template = mapping["table"].as_str().unwrap().to_owned();
+    let listed = sink["topics"][0].as_str().unwrap();
+    let groups = regex::Regex::new(listed).unwrap().captures(topic).expect("the sink reads the topic");
+    let renamed = match template.contains("${1") {
+        true => groups[1].to_owned(),
+        false => Router::rename(&routers, topic),
+    };
+    template = template.replace("${1", "${topic");
+    let name = expand(&template, &renamed).unwrap();
+    (name.schema, name.table)
+}
+
+#[test]
+fn each_sink_s_rules_for_table_names_hold_for_listed_topics_and_for_patterns() {
+    const CONFLUENT: &str = "connector.class=io.confluent.connect.jdbc.JdbcSinkConnector\n";
+    const AIVEN: &str = "connector.class=io.aiven.connect.jdbc.JdbcSinkConnector\n";
+    let route = |regex: &str, to: &str| {
+        format!(
+            "transforms=r\ntransforms.r.type=@RegexRouter\ntransforms.r.regex={regex}\ntransforms.r.replacement={to}"
+        )
+    };
+    for (sink, more, topic, schema, table) in [
+        ("", "", "shop.public.Boats", None, "shop_public_boats"),
+        ("", "connection.url=jdbc:mysql://u@db/shop", "shop.Boats", None, "shop_Boats"),
+        ("", "collection.name.format=db.${source.schema}.${source.table}", "shop.x.A.B", Some("a"), "b"),
+        ("", &route("shop(.*)", "X.$1"), "shop-A.b", None, "x_-a_b"),
+        ("", &route(".*[.](.*)", "$1"), "shop.a.b", None, "b"),
+        ("", &route("other(.*)", "$1"), "shop.a", None, "shop_a"),
+        (CONFLUENT, "", "shop.Boats", Some("shop"), "Boats"),
+        (CONFLUENT, "quote.sql.identifiers=never", "shop.public.Boats", Some("public"), "boats"),
+        (CONFLUENT, "collection.name.format=other", "shop", None, "shop"),
+        (CONFLUENT, &route("shop(.*)", "sales.t$1"), "shop_A", Some("sales"), "t_A"),
+        (AIVEN, "table.name.normalize=true\ntable.name.format=a.${topic}", "shop.B-c", None, "a_shop_B_c"),
+    ] {
+        for topics in [format!("topics={topic}"), "topics=\ntopics.regex=shop.*".to_owned()] {
+            let (text, _) = imported(&format!("{sink}{topics}\n{more}")).expect(more);
+            assert_eq!(table_of(&text, topic), (schema.map(str::to_owned), table.to_owned()), "{text}");
+        }
+    }
+}
+
+#[test]
+fn case_is_ignored_where_the_connector_ignores_it() {
+    const MYSQL: &str = "connection.url=jdbc:mysql://u@db/shop";
+    for (class, more, ignores_case) in [
+        ("debezium.connector", "", true),
+        ("debezium.connector", MYSQL, true),
+        ("debezium.connector", "quote.identifiers=true", false),
+        ("confluent.connect", "", false),
+        ("confluent.connect", "quote.sql.identifiers=NEVER", true),
+        ("confluent.connect", MYSQL, true),
+        ("aiven.connect", "sql.quote.identifiers=false", true),
+    ] {
+        let (text, _) =
+            imported(&format!("connector.class=io.{class}.jdbc.JdbcSinkConnector\n{more}")).unwrap();
+        assert_eq!(text.contains("names = \"ignore-case\""), ignores_case, "{class} {more}: {text}");
+    }
+}
+
+#[test]
+fn yaml_and_decorated_json_give_the_same_file_as_properties() {
+    let class = "io.debezium.connector.jdbc.JdbcSinkConnector";
+    let config = r#"{"topics": "orders", "connection.url": "jdbc:postgresql://db/shop", "batch.size": 7}"#;
+    let spec = format!(r#"{{"class": "{class}", "tasksMax": 2, "config": {config}}}"#);
+    let yaml = format!(
+        "apiVersion: v1\nkind: KafkaConnect\nspec:\n  bootstrapServers: k:9092\n---\n\
+         apiVersion: v1\nkind: KafkaConnector\nspec:\n  class: a.Source\n---\n\
+         apiVersion: v1\nkind: KafkaConnector\nmetadata:\n  name: Orders Sink\nspec: {spec}\n"
+    );
+    let resource = format!(
+        r#"{{"apiVersion": "v1", "kind": "KafkaConnector", "metadata": {{"name": "Orders Sink"}}, "spec": {spec}}}"#
+    );
+    let fenced = format!(
+        "```json\n// From the wiki\n{}\n```",
+        config.replace('{', &format!(r#"{{"name": "Orders Sink", "connector.class": "{class}", "#))
+    );
+    let import = |connector: &str, worker: &str| {
+        let mut settings = read::text(connector, "c", Role::Connector).unwrap();
+        settings.inherit(read::text(worker, "w", Role::Worker).unwrap());
+        translate(&mut settings, None, &crate::Command::bundled().registry).map_err(|failed| failed.message)
+    };
+    for text in [&yaml, &resource, &fenced] {
+        assert_eq!(import(text, &yaml), Ok(imported("batch.size=7").unwrap().0), "{text}");
+    }
+    let with_tls = yaml.replace("k:9092", "k:9092\n  tls: {}");
+    assert!(import(&yaml, &with_tls).is_err_and(|said| said.contains("spec.tls: refers to Kubernetes")));
+    assert!(
+        import(&format!("curl -d '{config}'"), &yaml).is_err_and(|said| said.contains("The file must be"))
+    );
+}
+
 #[test]
 fn a_file_that_cannot_be_read_is_named() {
     for (text, says) in [
         ("{\"a\": 1,}", "line 1"),
+        ("apiVersion: v1\nkind: Secret", "expected one resource of kind KafkaConnector, but found 0"),
+        ("apiVersion: v1\nkind: [", "this is not YAML"),
         ("[{}]", "one connector"),
         ("{\"topics\": []}", "commas"),
         ("\na=C:\\users", "f:2: \\u"),
     ] {
-        assert!(read::text(text, "f").is_err_and(|said| said.contains(says)), "{text}");
+        assert!(read::text(text, "f", Role::Connector).is_err_and(|said| said.contains(says)), "{text}");
     }
 }

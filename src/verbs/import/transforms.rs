@@ -2,24 +2,37 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use regex::Regex;
+use oncesink::plan::Router;
 use toml::Table;
 
+use super::converters::{NULL_DEFAULT, keep_nulls};
 use super::settings::Settings;
+use super::unwrap::{CLASS as UNWRAP, OLD_CLASS as OLD_UNWRAP};
 
 const APACHE: &str = "org.apache.kafka.connect.transforms.";
 const IS_TOMBSTONE: &str = "org.apache.kafka.connect.transforms.predicates.RecordIsTombstone";
-const UNWRAP: &str = "io.debezium.transforms.ExtractNewRecordState";
+/// Marks the entry of `Chain::columns` that holds `__deleted`, under whatever name that field has by then.
+pub(super) const SOFT: &str = "soft";
+
+/// What the transforms make of a delete event.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum DeleteEvents {
+    /// It reaches the sink as a delete.
+    #[default]
+    Applied,
+    Dropped,
+    /// It becomes the deleted row, with `__deleted` set to true.
+    Rewritten,
+}
 
 /// What the transforms come to.
 #[derive(Default)]
 pub(super) struct Chain {
-    /// For whole topics, with their replacements.
-    pub(super) routers: Vec<(Regex, String)>,
+    pub(super) routers: Vec<Router>,
     /// Records are whole change events.
     pub(super) unwraps: bool,
-    pub(super) drops_deletes: bool,
-    /// A `Filter` drops the records that have no value.
+    pub(super) delete_events: DeleteEvents,
+    /// The topic's tombstones do not reach the sink.
     pub(super) drops_tombstones: bool,
     /// Fields of the value were named, so it is a flat one by then.
     pub(super) is_flat: bool,
@@ -31,19 +44,21 @@ pub(super) struct Chain {
     pub(super) gone: BTreeSet<String>,
     /// No field but those of `columns` is written.
     pub(super) is_closed: bool,
-    pub(super) excludes: bool,
+    pub(super) changes_headers: bool,
     /// What joins the names of nested fields.
     pub(super) flatten: Option<String>,
     /// The key is made of these fields of the value.
     pub(super) value_key: Vec<String>,
     /// The key is this field of the key.
     pub(super) key_field: Option<String>,
+    /// The key is wrapped in a structure whose only field has this name.
+    pub(super) key_wrapper: Option<String>,
 }
 
 /// The settings of one transform. Those that nobody asks for are refused in the end.
-struct Options<'s> {
-    settings: &'s mut Settings,
-    prefix: String,
+pub(super) struct Options<'s> {
+    pub(super) settings: &'s mut Settings,
+    pub(super) prefix: String,
 }
 
 impl Options<'_> {
@@ -53,7 +68,7 @@ impl Options<'_> {
         key
     }
 
-    fn get(&mut self, name: &str) -> Option<String> {
+    pub(super) fn get(&mut self, name: &str) -> Option<String> {
         let key = self.key(name);
         self.settings.get(&key)
     }
@@ -62,19 +77,19 @@ impl Options<'_> {
         self.get(name).ok_or_else(|| format!("its setting {name} is missing"))
     }
 
-    fn list(&mut self, name: &str) -> Vec<String> {
+    pub(super) fn list(&mut self, name: &str) -> Vec<String> {
         let key = self.key(name);
         self.settings.list(&key)
     }
 
-    fn word(&mut self, name: &str, words: &[&'static str]) -> Option<&'static str> {
+    pub(super) fn word(&mut self, name: &str, words: &[&'static str]) -> Option<&'static str> {
         let key = self.key(name);
         self.settings.word(&key, words)
     }
 }
 
 /// What stands for a transform, or why nothing does.
-type Like = Result<&'static str, String>;
+pub(super) type Like = Result<&'static str, String>;
 
 pub(super) fn read(settings: &mut Settings) -> Chain {
     let mut chain = Chain::default();
@@ -84,7 +99,10 @@ pub(super) fn read(settings: &mut Settings) -> Chain {
         let key = format!("{prefix}type");
         let class = settings.get(&key).unwrap_or_else(|| "a transform without a type".to_owned());
         match chain.follow(&class, &mut Options { settings, prefix: prefix.clone() }) {
-            Ok(like) => settings.replace(&key, like),
+            Ok(like) => {
+                settings.replace(&key, like);
+                keep_nulls(settings, &format!("{prefix}{NULL_DEFAULT}"));
+            }
             Err(why) => {
                 settings.refuse(&key, format!("{class}: {why}"));
                 settings.replace_all(prefix, "see its type");
@@ -127,31 +145,39 @@ impl Chain {
         }
         let like = match name {
             "RegexRouter" => return self.route(options),
-            "ExtractField$Key" if self.key_field.is_none() => {
+            "InsertHeader" | "DropHeaders" => {
+                for name in ["header", "headers", "value.literal"] {
+                    options.key(name);
+                }
+                self.changes_headers = true;
+                return Ok("ignored, because headers are not written");
+            }
+            "HoistField$Key" if self.has_original_key() => {
+                self.key_wrapper = Some(options.required("field")?);
+                return Ok("the key column");
+            }
+            "ExtractField$Key" if self.key_field.is_none() && self.key_wrapper.is_none() => {
+                options.word("field.syntax.version", &["V1"]);
                 self.key_field = Some(options.required("field")?);
                 return Ok("the key's field of that name");
             }
-            UNWRAP | "ExtractField$Value" if self.is_flat => {
+            UNWRAP | OLD_UNWRAP | "ExtractField$Value" if self.is_flat => {
                 Err("this transform is supported only as the first transform of the value".to_owned())
             }
-            UNWRAP => self.unwrap(options),
+            UNWRAP | OLD_UNWRAP => self.unwrap(name, options),
             "ExtractField$Value" => self.extract(options),
             "ReplaceField$Value" => self.replace_fields(options),
             "InsertField$Value" => self.insert_fields(options),
             "TimestampConverter$Value" => self.convert_time(options),
             "ValueToKey" => {
-                (self.value_key, self.key_field) = (options.list("fields"), None);
+                (self.value_key, self.key_field, self.key_wrapper) = (options.list("fields"), None, None);
                 Ok("key_from = \"value\"")
             }
             "Flatten$Value" => {
                 self.flatten = Some(options.get("delimiter").unwrap_or_else(|| ".".to_owned()));
                 Ok("flatten")
             }
-            "Cast$Value" => {
-                Err("this transform is not supported. oncesink converts each field to the type of its \
-                 column, and rejects a record whose value does not fit"
-                    .to_owned())
-            }
+            "Cast$Value" => self.cast(options),
             _ => Err("this transform is not supported. You may be able to replace it with the options \
                  columns, when or sql, or with a custom connector"
                 .to_owned()),
@@ -171,72 +197,33 @@ impl Chain {
         }
         self.drops_tombstones = true;
         // After unwrapping, delete events are tombstones too.
-        self.drops_deletes |= self.unwraps;
-        Ok("delete = \"none\", unless the sink receives full change events, whose deletes still apply")
+        if self.unwraps && self.delete_events == DeleteEvents::Applied {
+            self.delete_events = DeleteEvents::Dropped;
+        }
+        Ok("tombstones are skipped; see delete and delete_events")
     }
 
     fn route(&mut self, options: &mut Options<'_>) -> Like {
-        let regex = Regex::new(&format!("^(?:{})$", options.required("regex")?));
-        let regex =
-            regex.map_err(|_| "its regex is not valid. Look-around and backreferences are not supported")?;
-        // Java ends `$1_x` behind the digit.
-        let numbered = |text: String, group| text.replace(&format!("${group}"), &format!("${{{group}}}"));
-        let replacement = (0..10).fold(options.required("replacement")?.replace('\\', ""), numbered);
-        self.routers.push((regex, replacement));
+        self.routers.push(Router::new(&options.required("regex")?, &options.required("replacement")?)?);
         Ok("the names in table")
     }
 
-    fn unwrap(&mut self, options: &mut Options<'_>) -> Like {
-        if self.drops_tombstones {
-            return Err(
-                "this transform is not supported after a Filter of tombstones, because the version of \
-                        Debezium then decides whether rows are deleted. Remove the Filter to apply deletes, \
-                        or move it after this transform to skip them"
-                    .to_owned(),
-            );
-        }
-        let mode = options.word(
-            "delete.tombstone.handling.mode",
-            &["drop", "tombstone", "delete-to-tombstone", "rewrite", "rewrite-with-tombstone"],
-        );
-        let older = options.word("delete.handling.mode", &["drop", "none", "rewrite"]);
-        let drops_tombstones = options.word("drop.tombstones", &["true", "false"]);
-        self.unwraps = true;
-        self.drops_deletes = match (mode, older, drops_tombstones) {
-            (Some("rewrite" | "rewrite-with-tombstone"), ..) | (None, Some("rewrite"), _) => {
-                return Err(
-                    "rewriting deletes is not supported. Use delete = \"soft:COLUMN\" to mark deleted \
-                     rows in a boolean or timestamp column"
-                        .to_owned(),
-                );
-            }
-            (Some("drop"), ..) | (None, Some("drop"), None) | (None, Some("drop") | None, Some("true")) => {
-                true
-            }
-            _ => false,
+    /// Only `__deleted` can be cast, because its two values fit a boolean column as they are.
+    fn cast(&self, options: &mut Options<'_>) -> Like {
+        let is_mark = |pair: &String| {
+            let column = pair.strip_suffix(":boolean").and_then(|field| self.columns.get(field));
+            column.is_some_and(|column| column.contains_key(SOFT))
         };
-        let is_set =
-            options.settings.open(&options.prefix).iter().any(|key| key.ends_with("add.fields.prefix"));
-        let prefix =
-            options.get("add.fields.prefix").unwrap_or_else(|| if is_set { "" } else { "__" }.to_owned());
-        for field in options.list("add.fields") {
-            let (field, name) = field.split_once(':').unwrap_or((&field, &field));
-            let within = match field {
-                "op" | "ts_ms" | "ts_us" | "ts_ns" => "",
-                "id" | "total_order" | "data_collection_order" => "transaction.",
-                _ if field.contains('.') => "",
-                _ => "source.",
-            };
-            self.add(
-                &format!("{prefix}{}", name.replace('.', "_")),
-                "from",
-                format!("value.{within}{field}"),
-            );
+        if options.list("spec").iter().all(is_mark) {
+            return Ok("the column of __deleted can be boolean");
         }
-        Ok("format = \"debezium\"")
+        Err("this transform is not supported. oncesink converts each field to the type of its column, and \
+             rejects a record whose value does not fit"
+            .to_owned())
     }
 
     fn extract(&mut self, options: &mut Options<'_>) -> Like {
+        options.word("field.syntax.version", &["V1"]);
         let field = options.required("field")?;
         if field == "after" {
             return Err(format!("deletes would be lost. For change events, use {UNWRAP} instead"));
@@ -255,15 +242,15 @@ impl Chain {
             let (old, new) = pair.split_once(':').ok_or("renames must be a list of old:new")?;
             if self.has(old) {
                 let mut column = self.columns.remove(old).unwrap_or_default();
-                if !column.contains_key("constant") {
-                    column.entry("from").or_insert_with(|| self.place(old).into());
+                if !column.contains_key("constant") && !column.contains_key(SOFT) {
+                    column.entry("from").or_insert_with(|| path("row", old).into());
                 }
                 self.gone.insert(old.to_owned());
                 renamed.push((new.to_owned(), column));
             }
         }
         self.columns.extend(renamed);
-        Ok(if excluded.is_empty() { "columns" } else { EXCLUDED })
+        Ok("columns and exclude")
     }
 
     fn insert_fields(&mut self, options: &mut Options<'_>) -> Like {
@@ -300,13 +287,13 @@ impl Chain {
         Ok("the unit in columns")
     }
 
+    fn has_original_key(&self) -> bool {
+        self.value_key.is_empty() && self.key_field.is_none() && self.key_wrapper.is_none()
+    }
+
     /// Whether a field of this name can have come this far.
     fn has(&self, field: &str) -> bool {
         self.columns.contains_key(field) || !(self.is_closed || self.gone.contains(field))
-    }
-
-    pub(super) fn place(&self, field: &str) -> String {
-        path(if self.unwraps || self.rows.is_some() { "row" } else { "value" }, field)
     }
 
     pub(super) fn add(&mut self, column: &str, key: &str, value: impl Into<toml::Value>) {
@@ -327,12 +314,9 @@ impl Chain {
     pub(super) fn exclude(&mut self, fields: &[String]) {
         self.columns.retain(|name, _| !fields.contains(name));
         self.gone.extend(fields.iter().cloned());
-        self.excludes |= !fields.is_empty();
     }
 }
 
-pub(super) const EXCLUDED: &str = "unknown_fields = \"ignore\": every field without a column is dropped, but an excluded field that \
-     has a column is still written";
 pub(super) const ROUTED: &str =
     "a column can store only the original topic name, not the name that a router produces";
 

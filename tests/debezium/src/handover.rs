@@ -3,6 +3,7 @@
 //!
 //! The worker never commits by its clock, so it is known what a stop has committed and what a kill has not.
 
+pub(crate) mod differential;
 mod pipeline;
 
 use futures_util::future::join_all;

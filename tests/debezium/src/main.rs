@@ -18,10 +18,12 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Parser;
+use clap::builder::PossibleValuesParser;
 use futures_util::future::{join_all, try_join_all};
 use oncesink_test_support::kafka::{Connect, KafkaCluster, KafkaOptions};
 
 use crate::changes::Changes;
+use crate::handover::differential;
 use crate::place::{Kind, Servers};
 use crate::sink::Sink;
 use crate::source::{STREAMS, Source};
@@ -48,6 +50,11 @@ struct Arguments {
     /// Instead: move from Debezium's JDBC sink to the command and back, and count the rows.
     #[arg(long = "move", exclusive = true)]
     moves: bool,
+    /// Run only the second part of --move, which compares imported configurations with their connectors.
+    /// Names restrict it to those cases.
+    #[arg(long, exclusive = true, num_args = 0.., value_delimiter = ',', value_name = "CASE")]
+    #[arg(value_parser = PossibleValuesParser::new(differential::CASES.iter().map(|case| case.name)))]
+    import: Option<Vec<String>>,
 }
 
 #[tokio::main]
@@ -65,7 +72,10 @@ async fn run(arguments: &Arguments) -> Result<Vec<String>, String> {
         tokio::join!(KafkaCluster::start(KafkaOptions::one().heap_mb(256)), Servers::start(!arguments.moves));
     if arguments.moves {
         handover::run(&kafka, &servers).await;
-        return Ok(Vec::new());
+        return Ok(differential::run(&kafka, &servers, &[]).await);
+    }
+    if let Some(cases) = &arguments.import {
+        return Ok(differential::run(&kafka, &servers, cases).await);
     }
     let mut pipelines = Vec::new();
     for stream in STREAMS {

@@ -29,7 +29,7 @@ async fn imported(connector: &str, brokers: &str, code: i32) -> Option<String> {
 #[tokio::test(flavor = "multi_thread")]
 async fn every_connector_is_read_also_as_windows_saves_it() {
     let files: Vec<_> = fs::read_dir(root().join("tests/connectors")).unwrap().collect();
-    assert_eq!(files.len(), 10);
+    assert_eq!(files.len(), 11);
     for file in files {
         let text = fs::read_to_string(file.unwrap().path()).unwrap();
         let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
@@ -170,6 +170,23 @@ async fn rows_of_confluent_whitelist() {
     assert_eq!(
         rows::<Mysql>("confluent-whitelist.json", table, &[("shop_guests", &sent)], query).await,
         ["2 Ada"]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rows_of_strimzi_string_keys() {
+    let table = "CREATE TABLE boats (k text PRIMARY KEY, boatname text, __deleted text)";
+    let sent = [
+        ("abc", r#"{"boatName":"Alma","__deleted":"false"}"#),
+        ("abc", r#"{"boatName":"__debezium_unavailable_value","__deleted":"true"}"#),
+        (r#""abc""#, r#"{"k":"other","boatName":"Bo","__deleted":"false"}"#),
+        (r#"{"k":"x"}"#, r#"{"boatName":"Cy","__deleted":"false"}"#),
+        ("abc", ""),
+    ];
+    let query = "SELECT concat_ws(' ', boatname, k, __deleted) FROM boats";
+    assert_eq!(
+        rows::<Schema>("strimzi-string-keys.yaml", table, &[("cdc-shop-Boats", &sent)], query).await,
+        ["Alma abc true", r#"Bo "abc" false"#, r#"Cy {"k":"x"} false"#]
     );
 }
 

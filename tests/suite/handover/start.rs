@@ -1,5 +1,6 @@
 //! `start = "group:NAME"`.
 
+use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
 
 use super::{RUN, ends, member, with_file, written_by};
@@ -96,11 +97,55 @@ async fn partitions_and_matches_that_come_later_begin_at_their_beginning() {
     rig.each_once().await;
     rig.kafka.grow(topic, 3).await;
     rig.kafka.create_topic(&later, 1, &[]).await;
-    let record = |partition| oncesink_test_support::kafka::Record::to(partition).value("{\"seq\":0}");
+    let record = |partition| Record::to(partition).value("{\"seq\":0}");
     rig.kafka.produce(topic, [record(1), record(2)]).await;
     rig.kafka.produce(&later, [record(0)]).await;
     ends(with_file(&file, RUN), 0, &[]).await;
     assert_eq!(rig.schema.count(topic).await, 13);
+}
+
+/// A sink with `create = true`, whose table for the topic `TOPIC` is `copy_TOPIC`, and two records in the
+/// topics with these suffixes.
+async fn creating(topics: &[&str]) -> Rig {
+    let mut rig = Rig::<Schema>::of("creating", 1).await;
+    rig.sink_lines = "table = { table = 'copy_${topic}', create = true }".to_owned();
+    let value = r#"{"schema":{"type":"struct","fields":[{"field":"id","type":"int32"}]},"payload":{"id":1}}"#;
+    for suffix in topics {
+        let topic = format!("{}{suffix}", rig.topic);
+        if !suffix.is_empty() {
+            rig.kafka.create_topic(&topic, 1, &[]).await;
+        }
+        rig.kafka.produce(&topic, [Record::to(0).value(value), Record::to(0).value(value)]).await;
+    }
+    rig
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_takeover_in_the_middle_of_a_topic_creates_no_table() {
+    let rig = creating(&["", "_unread"]).await;
+    let (topic, old) = (&rig.topic, format!("connect-{}", rig.topic));
+    let file = rig.config().replace("topics = [\"", &format!("start = 'group:{old}'\ntopics = [\"^"));
+    // The old group has read everything, so the sink writes no batch that would note the table as in use.
+    rig.kafka.commit_offsets(&old, topic, &[(0, 2)]).await;
+    rig.kafka.commit_offsets(&old, &format!("{topic}_unread"), &[(0, 0)]).await;
+    let missing = format!("copy_{topic} does not exist, and is not created");
+    let says = [missing.as_str(), "in the middle"];
+    tokio::join!(ends(with_file(&file, &["check"]), 3, &says), ends(with_file(&file, RUN), 3, &says));
+    assert_eq!(rig.schema.count("kafka_offsets").await, 0);
+
+    rig.schema.execute(&format!("CREATE TABLE copy_{topic} (id integer)")).await;
+    ends(with_file(&file, RUN), 0, &[]).await;
+    assert_eq!(rig.schema.count(&format!("copy_{topic}_unread")).await, 2);
+    rig.schema.execute(&format!("DROP TABLE copy_{topic}")).await;
+    ends(with_file(&file, &["check"]), 3, &["was in use and is gone"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn adopted_offsets_create_no_table() {
+    let rig = creating(&[""]).await;
+    let adopted = "INSERT INTO kafka_offsets (consumer_group, topic, partition_id, last_offset)";
+    rig.schema.execute(&format!("{adopted} VALUES ('{0}', '{0}', 0, 1)", rig.topic)).await;
+    ends(rig.command(RUN), 3, &["does not exist, and is not created"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

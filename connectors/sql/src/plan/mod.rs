@@ -19,6 +19,9 @@ mod matcher;
 mod naming;
 #[doc(hidden)]
 pub use naming::snake_case;
+mod router;
+#[doc(hidden)]
+pub use router::{Replacement, Router};
 mod column;
 pub use column::{Cell, Column, Detail, NonFinite, Table, Takes};
 mod mapping;

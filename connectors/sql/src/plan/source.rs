@@ -101,6 +101,8 @@ impl<T: Table> Mapping<T> {
                 == 1;
         let mut used: BTreeMap<usize, Used> = BTreeMap::new();
         let mut named_slots = Vec::new();
+        let is_excluded =
+            |column: &str| section.excluded.iter().any(|field| section.naming.matches(field, column));
         for (index, column) in table.columns().iter().enumerate() {
             let (named, is_key) = (written.get(&index), self.key.contains(&index));
             let source = match named {
@@ -122,6 +124,7 @@ impl<T: Table> Mapping<T> {
                     self.outer_keys.push(index);
                     Source::Value(vec![column.name.clone()])
                 }
+                None if !is_key && is_excluded(&column.name) => continue,
                 // A field of its own name is known, whatever becomes of it. `key_from` is a word on the key columns, also where others are not found by name.
                 _ if by_name || named.is_some() || is_key => {
                     let slot = self.slot_of(&column.name);
@@ -143,6 +146,10 @@ impl<T: Table> Mapping<T> {
                 }
             }
             self.sources[index] = (column.takes != Takes::Generated).then_some(source);
+        }
+        // An excluded field gets a slot, so that it does not count as unknown.
+        for field in &section.excluded {
+            used.entry(self.slot_of(field)).or_default().ask(&[]);
         }
         // With exact names, the matcher only looks for columns that are left unfilled by mistake. A key column
         // is filled from elsewhere, and a generated column by the database.

@@ -1,6 +1,7 @@
 //! From `table = "sales.${topic[1]}"` and a topic to the name of a table.
 //!
-//! Invariant: only a dot written in the file separates schema and table; one that comes from the topic is part of the name.
+//! Invariant: only a dot written in the file separates schema and table. One that comes from the topic is part
+//! of the name, unless its placeholder has the filter `qualified`.
 
 use oncesink_engine::Pattern;
 
@@ -37,32 +38,110 @@ pub fn expand_with_groups(
     topic: &str,
     pattern: Option<&Pattern>,
 ) -> Result<TableName, String> {
-    let mut parts = vec![String::new()];
-    let mut rest = template;
-    while let Some(next) = rest.find(['.', '$']) {
-        let (before, from) = rest.split_at(next);
-        append(&mut parts, before);
-        if let Some(after) = from.strip_prefix('.') {
-            parts.push(String::new());
-            rest = after;
-        } else if let Some((word, after)) = from.strip_prefix("${").and_then(|inside| inside.split_once('}'))
-        {
-            append(&mut parts, &filtered(word, topic, pattern)?);
-            rest = after;
-        } else {
-            append(&mut parts, "$");
-            rest = from.get(1..).unwrap_or_default();
+    TopicName { original: topic, renamed: topic, pattern }.expand(template)
+}
+
+/// What the placeholders of a template refer to.
+pub(super) struct TopicName<'t> {
+    /// The name that the capture groups come from.
+    pub(super) original: &'t str,
+    /// The name after `rename_topic`.
+    pub(super) renamed: &'t str,
+    pub(super) pattern: Option<&'t Pattern>,
+}
+
+impl<'t> TopicName<'t> {
+    pub(super) fn expand(&self, template: &str) -> Result<TableName, String> {
+        let (mut parts, mut rest, mut is_qualified) = (vec![String::new()], template, false);
+        while let Some(next) = rest.find(['.', '$']) {
+            let (before, from) = rest.split_at(next);
+            append(&mut parts, before);
+            if let Some(after) = from.strip_prefix('.') {
+                parts.push(String::new());
+                rest = after;
+            } else if let Some((text, after)) =
+                from.strip_prefix("${").and_then(|inside| inside.split_once('}'))
+            {
+                let (value, splits) = self.filtered(text)?;
+                let mut pieces = value.split(|next| splits && next == '.');
+                append(&mut parts, pieces.next().unwrap_or_default());
+                parts.extend(pieces.map(str::to_owned));
+                (rest, is_qualified) = (after, is_qualified || splits);
+            } else {
+                append(&mut parts, "$");
+                rest = from.get(1..).unwrap_or_default();
+            }
+        }
+        append(&mut parts, rest);
+        if parts.iter().any(String::is_empty) {
+            return Err(format!("table = {template:?} gives an empty name for topic {:?}", self.original));
+        }
+        // The first of three parts names the database.
+        let skipped = usize::from(is_qualified && parts.len() == 3);
+        let mut parts = parts.into_iter().skip(skipped);
+        match (parts.next(), parts.next(), parts.next()) {
+            (Some(table), None, _) => Ok(TableName { schema: None, table }),
+            (Some(schema), Some(table), None) => Ok(TableName { schema: Some(schema), table }),
+            _ if is_qualified => {
+                Err(format!("table = {template:?} gives more than three parts for topic {:?}", self.original))
+            }
+            _ => Err(format!("table = {template:?} has more than one dot; write schema.table")),
         }
     }
-    append(&mut parts, rest);
-    if parts.iter().any(String::is_empty) {
-        return Err(format!("table = {template:?} gives an empty name for topic {topic:?}"));
+
+    /// Returns the value of a placeholder such as `topic|lower|underscores`, with its filters applied in order,
+    /// and whether its dots separate the parts of the name.
+    fn filtered(&self, text: &str) -> Result<(String, bool), String> {
+        let mut words = text.split('|').map(str::trim);
+        let value = self.placeholder(words.next().unwrap_or_default())?;
+        let splits = words.clone().any(|filter| filter == "qualified");
+        let value = words.try_fold(value.to_owned(), |value, filter| match filter {
+            "lower" => Ok(value.to_lowercase()),
+            "upper" => Ok(value.to_uppercase()),
+            "underscores" => Ok(value.replace('.', "_")),
+            "normalize" => Ok(value.replace(|next: char| !next.is_ascii_alphanumeric(), "_")),
+            "snake-case" => Ok(snake_case(&value)),
+            "qualified" => Ok(value),
+            _ => Err(format!(
+                "unknown filter {filter:?} in ${{{text}}} in table; expected one of: lower, upper, \
+                 underscores, normalize, snake-case, qualified"
+            )),
+        })?;
+        Ok((value, splits))
     }
-    let mut parts = parts.into_iter();
-    match (parts.next(), parts.next(), parts.next()) {
-        (Some(table), None, _) => Ok(TableName { schema: None, table }),
-        (Some(schema), Some(table), None) => Ok(TableName { schema: Some(schema), table }),
-        _ => Err(format!("table = {template:?} has more than one dot; write schema.table")),
+
+    fn placeholder(&self, word: &str) -> Result<&'t str, String> {
+        let Self { original, renamed: topic, pattern } = *self;
+        if word == "topic" {
+            return Ok(topic);
+        }
+        if matches!(word.split_once('.'), Some(("value" | "key" | "header" | "source", _))) {
+            return Err(format!(
+                "${{{word}}} in table: the table name cannot depend on the record, because tables are checked \
+                 at startup; write a table mapping for each table, and select its records with when"
+            ));
+        }
+        if let Some(group) = pattern.and_then(|pattern| pattern.group(original, word)) {
+            return Ok(group);
+        }
+        let index = word.strip_prefix("topic[").and_then(|inside| inside.strip_suffix(']'));
+        let Some(index) = index.and_then(|digits| digits.parse::<isize>().ok()) else {
+            let groups = match pattern {
+                Some(pattern) => format!("the pattern {:?} has no such group", pattern.text()),
+                None => format!("no pattern in topics matches {original:?}"),
+            };
+            return Err(format!(
+                "unknown ${{{word}}} in table; expected ${{topic}}, a part such as ${{topic[0]}}, or a capture \
+                 group of the topic's pattern ({groups})"
+            ));
+        };
+        let part = match usize::try_from(index) {
+            Ok(nth) => topic.split('.').nth(nth),
+            Err(_) => topic.rsplit('.').nth(index.unsigned_abs() - 1),
+        };
+        part.ok_or_else(|| {
+            format!("topic {topic:?} has no part {index}, which ${{{word}}} asks for (the first is 0)")
+        })
     }
 }
 
@@ -70,51 +149,6 @@ fn append(parts: &mut [String], text: &str) {
     if let Some(last) = parts.last_mut() {
         last.push_str(text);
     }
-}
-
-/// Returns the value of a placeholder such as `topic|lower|underscores`, with its filters applied in order.
-fn filtered(text: &str, topic: &str, pattern: Option<&Pattern>) -> Result<String, String> {
-    let mut words = text.split('|').map(str::trim);
-    let value = placeholder(words.next().unwrap_or_default(), topic, pattern)?;
-    words.try_fold(value.to_owned(), |value, filter| match filter {
-        "lower" => Ok(value.to_lowercase()),
-        "upper" => Ok(value.to_uppercase()),
-        "underscores" => Ok(value.replace('.', "_")),
-        "snake-case" => Ok(snake_case(&value)),
-        _ => Err(format!(
-            "unknown filter {filter:?} in ${{{text}}} in table; expected one of: lower, upper, underscores, \
-             snake-case"
-        )),
-    })
-}
-
-fn placeholder<'t>(word: &str, topic: &'t str, pattern: Option<&Pattern>) -> Result<&'t str, String> {
-    if word == "topic" {
-        return Ok(topic);
-    }
-    if matches!(word.split_once('.'), Some(("value" | "key" | "header" | "source", _))) {
-        return Err(format!(
-            "${{{word}}} in table: the table name cannot depend on the record, because tables are checked \
-             at startup; write a table mapping for each table, and select its records with when"
-        ));
-    }
-    if let Some(group) = pattern.and_then(|pattern| pattern.group(topic, word)) {
-        return Ok(group);
-    }
-    let index = word.strip_prefix("topic[").and_then(|inside| inside.strip_suffix(']'));
-    let Some(index) = index.and_then(|digits| digits.parse::<usize>().ok()) else {
-        let groups = match pattern {
-            Some(pattern) => format!("the pattern {:?} has no such group", pattern.text()),
-            None => format!("no pattern in topics matches {topic:?}"),
-        };
-        return Err(format!(
-            "unknown ${{{word}}} in table; expected ${{topic}}, a part such as ${{topic[0]}}, or a capture \
-             group of the topic's pattern ({groups})"
-        ));
-    };
-    topic.split('.').nth(index).ok_or_else(|| {
-        format!("topic {topic:?} has no part {index}, which ${{{word}}} asks for (the first is 0)")
-    })
 }
 
 #[cfg(test)]
@@ -130,6 +164,10 @@ mod tests {
             ("sales.${topic[1]}", "shop.orders", Some("sales"), "orders"),
             ("${topic[0]}.${topic[1]}", "shop.orders", Some("shop"), "orders"),
             ("pre_${topic}_v2", "a", None, "pre_a_v2"),
+            ("${topic[-2]}.${topic[-1]}", "a.b.c.d", Some("c"), "d"),
+            ("${topic|normalize}", "a.b-c", None, "a_b_c"),
+            ("x_${topic|qualified}", "a.b", Some("x_a"), "b"),
+            ("${topic|qualified|lower}_y", "db.A.B", Some("a"), "b_y"),
             ("cost$", "a", None, "cost$"),
             ("é.ü", "a", Some("é"), "ü"),
         ] {

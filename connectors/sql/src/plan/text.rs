@@ -53,8 +53,7 @@ impl Converter {
         };
         let bare = || self.cell(&Node { raw: text.trim_ascii(), schema: None }, Writer::Anybody).into_owned();
         let is = |words: [&str; 3]| words.iter().any(|word| word.eq_ignore_ascii_case(&text));
-        let is_time = self.is_moment() || self.class == Class::TimeOfDay;
-        let has_no_empty_value = is_time
+        let has_no_empty_value = self.is_time()
             || self.is_number()
             || self.detail.element.is_some()
             || matches!(

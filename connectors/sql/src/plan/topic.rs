@@ -319,18 +319,21 @@ impl<'i, 'b, T: Table> Input<'i, 'b, T> {
         let refused = |(reason, message): Refusal| Box::new(mapping.bad(self.record, reason, message, None));
         let bad = |reason, message: &str| Err(refused((reason, message.to_owned())));
         let deletes = mapping.tombstones == Tombstones::Delete;
+        let events = mapping.section.events;
         let Some(value) = self.value else {
             return match mapping.tombstones {
                 Tombstones::Bad => {
                     bad(Reason::Tombstone, "a record without a value (delete = \"none\" would skip it)")
                 }
-                Tombstones::Delete if !mapping.ignores_tombstones() => step(Action::Delete, None, None),
+                Tombstones::Delete if !mapping.ignores_tombstones() && !events.skips_tombstones() => {
+                    step(Action::Delete, None, None)
+                }
                 _ => Ok(()),
             };
         };
         if mapping.section.is_debezium {
             let is_column = |field: &str| mapping.slot_for(field).is_some();
-            return match Event::read_for_table(value, self.key.as_ref().ok(), &is_column).map_err(refused)? {
+            return match events.read(value, self.key.as_ref().ok(), &is_column).map_err(refused)? {
                 Event::Bare(_) if deletes && mapping.ignores_tombstones() => bad(
                     Reason::Rejected,
                     "a flattened event without __deleted: its source signals deletes with tombstones, which \
@@ -487,6 +490,6 @@ impl<T: Table> Step<'_, '_, T> {
                         && self.mapping.unknown == Unknown::Error))
         };
         self.input.mappings().any(takes)
-            || (self.is_at_top() && ((own.is_debezium && field.starts_with("__")) || self.input.asks(field)))
+            || (self.is_at_top() && (own.is_event_field(field) || self.input.asks(field)))
     }
 }

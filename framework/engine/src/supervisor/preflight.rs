@@ -4,12 +4,14 @@
 //! begin of the wait and one at its end; a run until the end does not wait for somebody to mend a table.
 
 mod matches;
+mod takeover;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use self::matches::{Matches, Writable};
+use self::takeover::Inherited;
 use crate::config::{KafkaSection, Secret, SinkSection};
 use crate::error::{Class, Failure, SinkError};
 use crate::inbox;
@@ -196,6 +198,12 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         patience.wait(Peer::Database, || note_mirrored(&**store, &identity)).await?;
     }
     let (heritage, mirror) = patience.wait(Peer::Kafka, || handover.look(settings, &**store)).await?;
+    let inherited = patience
+        .wait(Peer::Database, || {
+            Inherited::find(&**store, opened.sink.as_ref(), &partitions, &heritage.resumed)
+        })
+        .await?;
+    inherited.require(&settings.name)?;
     patience
         .wait(Peer::Database, || async {
             let mut past = claimed_from_the_past(settings, store, &topics, &opened.tables).await?;
@@ -212,6 +220,11 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     }
     let targets: BTreeMap<Arc<str>, Arc<str>> =
         opened.tables.into_iter().map(|(topic, table)| (topic, settings.with_name(&table))).collect();
+    if wait {
+        patience
+            .wait(Peer::Database, || async { inherited.note(&**store).await.map_err(of_our_tables) })
+            .await?;
+    }
     let begun = TopicSet::default();
     if let Some(old) = handover.old.as_ref().filter(|_| wait) {
         // Should their rows be lost before a claim, that must not begin them at their beginning.

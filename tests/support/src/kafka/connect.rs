@@ -34,6 +34,12 @@ impl Connect {
         Self::of(kafka, "connect-jdbc", JDBC, MODEST, more, connectors)
     }
 
+    /// The same with sinks that commit their offsets every two seconds.
+    pub fn with_committing_sinks(kafka: &Kafka, connectors: &[String]) -> Self {
+        let more = "offset.flush.interval.ms=2000\noffset.flush.timeout.ms=60000";
+        Self::of(kafka, "connect-jdbc", JDBC, MODEST, more, connectors)
+    }
+
     /// With sinks, the heap that Connect's own script gives, the best compiler and the collector for throughput.
     pub fn at_its_best(kafka: &Kafka, connectors: &[String]) -> Self {
         let jvm = ["-Xms256m", "-Xmx2g", "-XX:+UseParallelGC"];
@@ -102,6 +108,11 @@ impl Connect {
     /// The errors that it has logged.
     pub fn log(&self) -> String {
         self.process.text()
+    }
+
+    /// Whether its JVM is running.
+    pub fn is_running(&self) -> bool {
+        self.process.is_running()
     }
 
     /// Whether it runs and none of its tasks has given up.

@@ -4,6 +4,7 @@
 //! those stands here. Must not: look at a database.
 
 mod column;
+mod events;
 mod format;
 mod place;
 mod section;

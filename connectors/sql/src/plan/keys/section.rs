@@ -7,6 +7,7 @@ use oncesink_engine::config::Located;
 use serde::Deserialize;
 use serde::de::value::{Error, StrDeserializer};
 
+use super::events::{DeleteEvents, EventOptions, Flattened};
 use super::format::Format;
 use super::{ColumnKeys, Place, When};
 use crate::format::csv::{Csv, Header};
@@ -14,7 +15,8 @@ use crate::format::text::Text;
 use crate::plan::config::{ColumnConfig, Delete, KeyFrom, Mode, TableConfig, UnknownFields, rules};
 use crate::plan::naming::Naming;
 use crate::plan::path::Path;
-use crate::plan::template::{TableName, expand_with_groups};
+use crate::plan::router::Router;
+use crate::plan::template::{TableName, TopicName};
 
 /// Where some records of a topic go, and how: a [`TableConfig`], and what a file can say beside it.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -36,6 +38,7 @@ pub struct Section {
     /// The column that a delete sets.
     pub(crate) soft: Option<Located<String>>,
     pub(crate) truncate: Option<Truncate>,
+    pub(crate) events: EventOptions,
     pub(crate) times: Option<Times>,
     /// `non_finite = "null"`.
     pub(crate) nulls_non_finite: bool,
@@ -49,6 +52,10 @@ pub struct Section {
     pub(crate) adds_columns: bool,
     /// `names`: how fields are matched to columns.
     pub(crate) naming: Naming,
+    /// `exclude`: the fields of a row that are not written by name.
+    pub(crate) excluded: Vec<String>,
+    /// `rename_topic`.
+    pub(crate) routers: Vec<Router>,
     /// `ignore_key_fields`, as paths within the record key.
     pub(crate) ignored_key_fields: Vec<Vec<String>>,
     /// The first pattern in the sink's `topics` that matches the topic of this section.
@@ -168,6 +175,10 @@ struct Written {
     #[serde(default)]
     names: Naming,
     #[serde(default)]
+    exclude: Vec<String>,
+    #[serde(default)]
+    rename_topic: Vec<Router>,
+    #[serde(default)]
     columns: BTreeMap<String, Located<ColumnKeys>>,
     format: Option<Format>,
     fields: Option<Vec<String>>,
@@ -179,6 +190,8 @@ struct Written {
     #[serde(default)]
     when: When,
     truncate: Option<Truncate>,
+    flattened: Option<Flattened>,
+    delete_events: Option<DeleteEvents>,
     times: Option<Times>,
     non_finite: Option<NonFiniteAs>,
     newer: Option<Located<String>>,
@@ -320,6 +333,10 @@ impl Written {
                 "truncate requires format = \"debezium\"; set that, or remove truncate",
             ),
             (
+                !debezium && (self.flattened.is_some() || self.delete_events.is_some()),
+                "flattened and delete_events require format = \"debezium\"; set that, or remove them",
+            ),
+            (
                 !debezium && self.times == Some(Times::Adaptive),
                 "times = \"adaptive\" requires format = \"debezium\"; otherwise use a unit such as \
                  \"epoch-ms\"",
@@ -421,6 +438,7 @@ impl TryFrom<Written> for Section {
             when,
             soft,
             truncate,
+            events: EventOptions { flattened: written.flattened, deletes: written.delete_events },
             times,
             nulls_non_finite: written.non_finite == Some(NonFiniteAs::Null),
             newer,
@@ -429,6 +447,8 @@ impl TryFrom<Written> for Section {
             creates: written.create,
             adds_columns,
             naming: written.names,
+            excluded: written.exclude,
+            routers: written.rename_topic,
             ignored_key_fields,
             pattern: None,
         })
@@ -455,7 +475,9 @@ impl Section {
 
     /// The name of its table for a topic.
     pub(crate) fn table(&self, topic: &str) -> Result<TableName, String> {
-        expand_with_groups(self.config.table.as_deref().unwrap_or("${topic}"), topic, self.pattern.as_ref())
+        let renamed = &Router::rename(&self.routers, topic);
+        let topic = TopicName { original: topic, renamed, pattern: self.pattern.as_ref() };
+        topic.expand(self.config.table.as_deref().unwrap_or("${topic}"))
     }
 
     /// Replaces each column name that the options mention.
@@ -477,6 +499,12 @@ impl Section {
             }
         }
         Ok(())
+    }
+
+    /// Returns whether a field of a flattened event describes the event, and therefore needs no column.
+    pub(crate) fn is_event_field(&self, field: &str) -> bool {
+        let is_mark = || self.soft.as_ref().is_some_and(|column| column.value == field);
+        self.is_debezium && field.starts_with("__") && (!self.events.keeps_flat_rows() || is_mark())
     }
 
     /// Whether it makes or extends its table.
@@ -529,10 +557,13 @@ impl TryFrom<Section> for TableConfig {
         let columns =
             section.columns.iter().map(|(name, column)| Ok((name.clone(), column.value.clone().try_into()?)));
         let columns = columns.collect::<Result<_, Self::Error>>()?;
-        if !section.is_plain() || section.naming != Naming::Exact || !section.ignored_key_fields.is_empty() {
+        let has_lists = !(section.ignored_key_fields.is_empty()
+            && section.excluded.is_empty()
+            && section.routers.is_empty());
+        if !section.is_plain() || section.naming != Naming::Exact || has_lists {
             return Err("this connector does not support format, rows, when, times, newer, sql, create, \
-                 names, ignore_key_fields, non_finite, unknown_fields = \"add\", soft deletes or \
-                 mode = \"skip\"; they need a connector that is opened with plan::Keys");
+                 names, ignore_key_fields, non_finite, exclude, rename_topic, unknown_fields = \"add\", \
+                 soft deletes or mode = \"skip\"; they need a connector that is opened with plan::Keys");
         }
         Ok(Self { columns, ..section.config })
     }

@@ -11,6 +11,7 @@ use super::sql::{Layout, NewColumn};
 use super::types::Type;
 use crate::format::document::Node;
 use crate::format::json;
+use crate::plan::flattened::DELETED;
 use crate::plan::keys::{ColumnKeys, Conversion, Place, Way};
 use crate::plan::naming::Naming;
 use crate::plan::used::Used;
@@ -60,6 +61,10 @@ impl<'s> Given<'s> {
                 own.iter().find(|column| column.name == *name).map(|column| (column.of, column.is_array));
             let field = field.or_else(|| self.by_name(name, &key));
             let typed = match section.columns.get(name) {
+                // Debezium's transform, whose place this mapping takes, writes the mark as a string.
+                _ if soft == Some(name) && name == DELETED && section.events.writes_deletes() => {
+                    Some((Type::Text, false))
+                }
                 _ if soft == Some(name) => Some((Type::Boolean, false)),
                 _ if rest == Some(name) => Some((Type::Json, false)),
                 Some(keys) => self.named(&keys.value, field),
@@ -99,7 +104,8 @@ impl<'s> Given<'s> {
         let mut columns = Vec::new();
         for _ in 0..=COLUMNS_MAX {
             let Some((used, name, nodes)) = waiting.pop() else { return Ok(columns) };
-            if !is_name(&name) || there(&name) || self.covers(used, &nodes) {
+            let is_excluded = self.section.excluded.contains(&name);
+            if !is_name(&name) || is_excluded || there(&name) || self.covers(used, &nodes) {
                 continue;
             }
             let (inner, naming) = (self.fields(&nodes), self.section.naming);

@@ -188,9 +188,9 @@ impl<T: Table> Topic<T> {
             given.elsewhere.ask(rows);
         }
         // What a source adds when it flattens its events is no column of its table.
-        let members =
-            step.input.value.filter(|_| given.section.is_debezium).and_then(|value| value.members().ok());
-        for (name, _) in members.into_iter().flatten().filter(|(name, _)| name.starts_with("__")) {
+        let section = given.section;
+        let members = step.input.value.filter(|_| section.is_debezium).and_then(|value| value.members().ok());
+        for (name, _) in members.into_iter().flatten().filter(|(name, _)| section.is_event_field(name)) {
             given.elsewhere.ask(&[name.to_string()]);
         }
     }

@@ -181,8 +181,10 @@ impl<'b> RowReader<'b> {
 
     /// Returns whether a soft delete marks the row of this step.
     fn is_deleted<T: Table>(&self, step: &Step<'_, 'b, T>) -> Result<bool, Refusal> {
+        let events = step.mapping.section.events;
         match step.mapping.deleted_field.and_then(|slot| self.reader.values[slot]) {
             _ if step.action == Action::Delete => Ok(true),
+            _ if step.input.value.is_some_and(|value| events.writes_deleted_row(value)) => Ok(true),
             Some("true" | "\"true\"") => Ok(true),
             None | Some("null" | "false" | "\"false\"") => Ok(false),
             Some(_) => Err((Reason::WrongType, "field \"__deleted\" is neither true nor false".to_owned())),

@@ -27,6 +27,8 @@ pub(in crate::supervisor) struct OldGroup(pub(super) Group);
 pub(in crate::supervisor) struct Heritage {
     /// Of each topic without rows, by partition: where it begins, and its log.
     topics: BTreeMap<Arc<str>, Vec<(i64, Ends)>>,
+    /// Those of these topics that the old group has read records of.
+    pub(in crate::supervisor) resumed: BTreeSet<Arc<str>>,
     unmarked: Vec<GroupOffset>,
 }
 
@@ -57,6 +59,8 @@ impl OldGroup {
             for (place, begin) in new.iter().zip(self.beginnings(&new, &committed).await?) {
                 heritage.topics.entry(Arc::clone(&place.topic)).or_default().push(begin);
             }
+            let read = committed.iter().filter(|one| one.offset > 0 && new.contains(&one.place));
+            heritage.resumed = read.map(|one| Arc::clone(&one.place.topic)).collect();
         }
         committed.retain(|one| !one.metadata.starts_with(TAKEN));
         Ok(Heritage { unmarked: committed, ..heritage })
