@@ -120,16 +120,37 @@ pub(crate) enum Verb {
     Test(crate::verbs::test::Test),
 
     /// Show the offset, lag and state of each partition
-    #[command(after_help = examples(&["status", "status --json"]))]
-    Status,
+    ///
+    /// Works whether or not a sink is running. For a partition that needs an operator, it prints the command
+    /// that helps.
+    #[command(after_help = examples(&["status", "status --watch", "status --check", "status --json"]))]
+    Status(crate::verbs::status::Status),
+
+    /// List who paused, resumed, skipped or reset what, and why
+    #[command(after_help = examples(&["events", "events orders/3 --kind skipped --kind reset"]))]
+    Events(crate::verbs::events::Events),
+
+    /// Pause partitions, topics, or a whole sink or relay
+    ///
+    /// Waits for the transactions in progress. After the command has succeeded, no process can commit another
+    /// row until you run resume, even after a restart.
+    #[command(after_help = examples(&[
+        "pause orders --reason \"migrating the table\"",
+        "pause --reason \"database upgrade\"",
+    ]))]
+    Pause(crate::verbs::pause::Pause),
 
     /// Skip the bad record that stopped a partition, or an event that stopped a relay
     #[command(after_help = examples(&["skip orders/3 --expect 18271 --reason \"test record\""]))]
     Skip(Skip),
 
     /// Resume stopped or paused partitions at their stored offsets
-    #[command(after_help = examples(&["resume", "resume orders/3 --reason \"added the missing column\""]))]
-    Resume(Resume),
+    #[command(after_help = examples(&[
+        "resume",
+        "resume orders/3 --reason \"added the missing column\"",
+        "resume orders --dead-letter --until 2026-11-01T00:00:00Z",
+    ]))]
+    Resume(crate::verbs::resume::Resume),
 
     /// Change the stored offsets of a topic or a partition
     ///
@@ -437,20 +458,12 @@ pub(crate) struct Skip {
     #[arg(long, value_name = "OFFSET", allow_negative_numbers = true)]
     pub(crate) expect: i64,
 
-    /// An explanation, which is recorded in the table oncesink_events
-    #[arg(long, value_name = "TEXT", value_parser = filled)]
-    pub(crate) reason: String,
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct Resume {
-    /// The partitions to resume, as TOPIC/PARTITION or TOPIC. The default is all stopped or paused partitions
-    /// of the sink. If there are several sinks, put the sink's name first
-    #[arg(value_name = "PLACE")]
-    pub(crate) places: Vec<String>,
+    /// Check the command and show what it would skip, but change nothing
+    #[arg(long)]
+    pub(crate) dry_run: bool,
 
     /// An explanation, which is recorded in the table oncesink_events
-    #[arg(long, value_name = "TEXT", value_parser = filled)]
+    #[arg(long, value_name = "TEXT", value_parser = filled, required_unless_present = "dry_run")]
     pub(crate) reason: Option<String>,
 }
 
@@ -512,7 +525,7 @@ fn target(text: &str) -> Result<Target, String> {
     })
 }
 
-fn filled(text: &str) -> Result<String, String> {
+pub(crate) fn filled(text: &str) -> Result<String, String> {
     match text.trim() {
         "" => Err("must not be empty".to_owned()),
         text => Ok(text.to_owned()),

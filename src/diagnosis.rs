@@ -1,8 +1,8 @@
 //! Decides what to show for one partition: its state, its lag, the reason, and the command that helps.
 //!
-//! [`diagnose`] is a pure function, which everything that shows a state shares. The states have the same names
-//! as in the log and in the metric `oncesink_partition_state`. A partition is `running` only if its row and its
-//! consumer group both say so.
+//! [`diagnose`] is a pure function, which everything that shows a state shares. The states have the same
+//! names as in the log and in the metric `oncesink_partition_state`. A partition is `running` only if its row
+//! and its consumer group both say so.
 
 use std::fmt;
 use std::time::Duration;
@@ -25,6 +25,8 @@ pub(crate) struct Facts<'f> {
     pub(crate) row: Option<&'f StatusRow>,
     /// Where a partition without a stored offset is going to start.
     pub(crate) start: Option<i64>,
+    /// The reason of the pause that applies to a partition without a stored offset.
+    pub(crate) pause: Option<&'f str>,
     pub(crate) topic: Option<&'f TopicState>,
     /// The ends must be read after the row, so that the lag is never negative.
     pub(crate) ends: Option<&'f Ends>,
@@ -44,6 +46,7 @@ impl<'f> Facts<'f> {
             place,
             row: None,
             start: None,
+            pause: None,
             topic: None,
             ends: None,
             group: None,
@@ -196,7 +199,9 @@ pub(crate) fn diagnose(facts: &Facts<'_>) -> Diagnosis {
         advice: None,
         alternatives: Vec::new(),
     };
-    if !facts.row.is_some_and(|row| needs_operator(facts, row, ends, &mut diagnosis)) {
+    if facts.row.is_none() && facts.pause.is_some() {
+        diagnosis.set(State::Paused, facts.pause, Some(facts.resume("To continue")));
+    } else if !facts.row.is_some_and(|row| needs_operator(facts, row, ends, &mut diagnosis)) {
         judge_process(facts, &mut diagnosis);
     }
     diagnosis
@@ -297,8 +302,8 @@ fn judge_process(facts: &Facts<'_>, diagnosis: &mut Diagnosis) {
         (Some(_), Some("running")) => match facts.stalled_for {
             Some(duration) => {
                 let reason = format!(
-                    "records are waiting, but none was committed for {} s. Its process is slow or hangs, or it \
-                     was killed and its session has not timed out yet",
+                    "records are waiting, but none was committed for {} s. Its process is slow or hangs, \
+                     or it was killed and its session has not timed out yet",
                     duration.as_secs()
                 );
                 diagnosis.set(State::Stalled, Some(&reason), None);

@@ -40,6 +40,11 @@ impl Failed {
         Self { exit, message: message.into() }
     }
 
+    /// Returns the object that stands for the failure in JSON output.
+    pub(crate) fn to_json(&self) -> serde_json::Value {
+        serde_json::json!({ "error": self.message, "exit": self.exit as u8 })
+    }
+
     pub(crate) fn refused(message: impl Into<String>) -> Self {
         Self::new(Exit::Refused, message)
     }

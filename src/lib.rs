@@ -14,7 +14,6 @@ mod exit;
 pub use exit::Exit;
 mod arguments;
 mod demo;
-#[allow(dead_code)]
 mod diagnosis;
 #[cfg(test)]
 mod documented;
@@ -172,7 +171,9 @@ async fn verb_of(context: Context, verb: Verb, any_port: bool) -> Result<Exit, F
         Verb::Preview(preview) => verbs::preview::run(&context, &preview).await,
         // These read the configuration in their own ways.
         Verb::Import(_) | Verb::Init(_) | Verb::Test(_) => Ok(Exit::Done),
-        Verb::Status => verbs::status::run(&context).await,
+        Verb::Status(status) => verbs::status::run(&context, &status).await,
+        Verb::Events(events) => verbs::events::run(&context, &events).await,
+        Verb::Pause(pause) => verbs::pause::run(&context, &pause).await,
         Verb::Verify(verify) => verbs::verify::run(&context, &verify).await,
         Verb::DeadLetters(verb) => verbs::dead_letters::run(&context, &verb).await,
         Verb::Dedupe(command) => verbs::dedupe::run(&context, &command).await,

@@ -2,14 +2,18 @@
 //!
 //! Invariant: a verb that a store does not have is refused by name and changes nothing; none is passed over in silence.
 
+use std::collections::HashMap;
+use std::sync::Arc;
+
 use async_trait::async_trait;
 use oncesink::config::{Environment, SinkSection};
 use oncesink::letters::Replayable;
 use oncesink::mysql::{Mysql, MysqlConfig};
-use oncesink::offsets::{self, BesideRows, SqlLetters};
+use oncesink::offsets::{self, BesideRows, SqlControls, SqlLetters};
 use oncesink::plan::capability::{self, Choice, Target};
 use oncesink::postgres::{Postgres, PostgresConfig};
 use oncesink::sqlite::{Sqlite, SqliteConfig};
+use oncesink::store::controls::{Controls, DeadLetterRanges};
 use oncesink::store::operator_rules::{
     Meaning, Moved, Preflight, Reset, ResetTo, StatusRow, VerbError, other_log,
 };
@@ -98,6 +102,13 @@ pub trait Operated: Store + Sized {
         Err(unsupported::<Self>("dead-letters"))
     }
 
+    /// Returns the controls for `pause`, `events` and `resume --dead-letter`. Only the bundled databases have
+    /// them.
+    #[doc(hidden)]
+    fn controls(&self) -> Option<Box<dyn Controls + '_>> {
+        None
+    }
+
     /// Leaves out one record.
     async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError> {
         let _ = (place, expect, reason);
@@ -144,6 +155,19 @@ pub trait Operated: Store + Sized {
             return Err(VerbError::Refused(why));
         }
         Ok(moves)
+    }
+}
+
+/// Gives a running sink the dead letter ranges of its store.
+pub(crate) struct RangesOf<S>(pub(crate) Arc<S>);
+
+#[async_trait]
+impl<S: Operated> DeadLetterRanges for RangesOf<S> {
+    async fn dead_letter_ranges(&self) -> Result<HashMap<TopicPartition, i64>, Failure> {
+        match self.0.controls() {
+            Some(controls) => controls.dead_letter_ranges().await,
+            None => Ok(HashMap::new()),
+        }
     }
 }
 
@@ -231,6 +255,10 @@ impl<S: Bundled> Operated for S {
 
     fn letters(&self) -> Result<Box<dyn Replayable<Self::Tx> + '_>, VerbError> {
         Ok(Box::new(SqlLetters(self)))
+    }
+
+    fn controls(&self) -> Option<Box<dyn Controls + '_>> {
+        Some(Box::new(SqlControls(self)))
     }
 
     async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError> {

@@ -33,7 +33,7 @@ impl Output {
 
     /// A failure: for machines on standard output too, so that there is always one object to read, unless nothing can be written there.
     pub(crate) fn fail(self, failed: &Failed) -> Exit {
-        let object = json!({ "error": failed.message, "exit": failed.exit as u8 });
+        let object = failed.to_json();
         if !self.json || write(&mut std::io::stdout().lock(), &object.to_string()).is_err() {
             let terminal = Terminal::stderr();
             logging::say(&terminal.wrap(&format!("{}: {failed}", terminal.paint(Colour::Red, "error"))));
@@ -63,6 +63,12 @@ pub(crate) fn counted(count: impl Display, noun: &str) -> String {
 pub(crate) fn timestamp(millis: i64) -> String {
     let time = millis.checked_mul(1000).and_then(|micros| oncesink::value::written(micros, 3));
     time.map_or_else(|| millis.to_string(), |time| time + "Z")
+}
+
+/// Returns the current time in milliseconds since the epoch.
+pub(crate) fn now_ms() -> i64 {
+    let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
+    i64::try_from(now.as_millis()).unwrap_or(i64::MAX)
 }
 
 #[cfg(test)]

@@ -15,6 +15,7 @@ use oncesink::offsets::undo::TracesRows;
 use oncesink::plan::{Account, Outlook, Preview};
 use oncesink::relay::{OutboxStore, Published};
 use oncesink::store::TopicIdentity;
+use oncesink::store::controls::{Controls, DeadLetterRanges};
 use oncesink::store::operator_rules::{Meaning, Moved, Preflight, Reset, StatusRow, VerbError};
 use oncesink::tables::{self, Alteration, Managed, Tables};
 use oncesink::{
@@ -23,7 +24,7 @@ use oncesink::{
 };
 
 use crate::exit::Failed;
-use crate::operated::Operated;
+use crate::operated::{Operated, RangesOf};
 use crate::relays::{self, MakeRelay};
 use crate::verbs::reset_rows::{DeletesRows, TableRows};
 
@@ -232,7 +233,10 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
         until_end: bool,
     ) -> Result<SinkTask, Failure> {
         let store = Arc::new(S::of(sink, &sink.group, who)?);
-        Ok(SinkTask::from_section::<S, K>(kafka, sink, store).until_end(until_end))
+        let has_controls = store.controls().is_some();
+        let ranges =
+            has_controls.then(|| Arc::new(RangesOf(Arc::clone(&store))) as Arc<dyn DeadLetterRanges>);
+        Ok(SinkTask::from_section::<S, K>(kafka, sink, store).until_end(until_end).dead_letter_ranges(ranges))
     }
 
     async fn replay(
@@ -367,6 +371,7 @@ pub(crate) trait AnyStore: Send + Sync {
     async fn status(&self, group: &str) -> Result<Vec<StatusRow>, VerbError>;
     async fn recorded(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure>;
     fn letters(&self) -> Result<Box<dyn Letters + '_>, VerbError>;
+    fn controls(&self) -> Option<Box<dyn Controls + '_>>;
     fn tables(&self) -> Result<Box<dyn Tables + '_>, Failure>;
     async fn change_dedupe(
         &self,
@@ -427,6 +432,10 @@ impl<S: Operated> AnyStore for Erased<S> {
 
     async fn recorded(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure> {
         self.0.recorded(topics).await
+    }
+
+    fn controls(&self) -> Option<Box<dyn Controls + '_>> {
+        self.0.controls()
     }
 
     fn tables(&self) -> Result<Box<dyn Tables + '_>, Failure> {

@@ -28,6 +28,8 @@ pub(crate) trait AnyRelay: Send + Sync {
     async fn ledger_head(&self) -> Result<Vec<Part>, Failure>;
     async fn owns(&self, head: &[Part]) -> Result<(), Failure>;
     async fn skip(&self, position: i64, reason: &str) -> Result<(), VerbError>;
+    async fn check_skip(&self, position: i64) -> Result<(), VerbError>;
+    async fn fence_producer(&self) -> Result<(), Failure>;
     async fn migrate(&self, keys: &OutboxKeys) -> Result<Vec<String>, Failure>;
     async fn migration_text(&self, keys: &OutboxKeys) -> Result<String, Failure>;
     async fn dead_events(&self, keys: &OutboxKeys) -> Result<Vec<DeadEvent>, Failure>;
@@ -55,6 +57,14 @@ impl<S: OutboxStore> AnyRelay for Relay<S, Published<S>> {
 
     async fn skip(&self, position: i64, reason: &str) -> Result<(), VerbError> {
         Relay::skip(self, position, reason).await
+    }
+
+    async fn check_skip(&self, position: i64) -> Result<(), VerbError> {
+        Relay::check_skip(self, position).await
+    }
+
+    async fn fence_producer(&self) -> Result<(), Failure> {
+        Relay::fence_producer(self).await
     }
 
     async fn migrate(&self, keys: &OutboxKeys) -> Result<Vec<String>, Failure> {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use oncesink::config::SinkSection;
 use oncesink::kafka::{Monitor, MonitorError, TopicState};
+use oncesink::store::halts::HaltKind;
 use oncesink::store::operator_rules::{StatusRow, VerbError};
 use oncesink::{Promise, SinkError, TopicIds, Topics, command_hints};
 use serde::Serialize;
@@ -253,8 +254,12 @@ async fn stopped(context: &Context, sink: &SinkSection) -> Result<String, VerbEr
         Err(unsupported @ VerbError::Unsupported(_)) => return Err(unsupported),
         rows => rows.unwrap_or_default(),
     };
-    let stopped = rows.iter().filter(|row| row.is_halted()).count();
-    let paused = rows.iter().filter(|row| row.state.as_deref() == Some("paused")).count();
+    let is_paused = |row: &&StatusRow| {
+        HaltKind::of(row.state.as_deref(), row.state_reason.as_deref()) == Some(HaltKind::Paused)
+    };
+    let paused = rows.iter().filter(is_paused).count();
+    let waiting = rows.iter().filter(|row| row.is_halted() || row.state.as_deref() == Some("paused"));
+    let stopped = waiting.count() - paused;
     let describe = |(count, state)| match count {
         0 => String::new(),
         1 => format!("; 1 partition is {state}, see: {}", command_hints::command("status")),

@@ -110,6 +110,13 @@ async fn a_store_without_verbs_says_so_for_each_of_them() {
             "{line}: {failed}"
         );
     }
+    for line in ["pause --reason x", "events", "resume t/0 --dead-letter"] {
+        let failed = stage.run("", line).await.unwrap_err();
+        assert!(
+            failed.exit == Exit::Refused && failed.message.contains("does not support"),
+            "{line}: {failed}"
+        );
+    }
     let failed = stage.run("colour = 1\n", "check").await.unwrap_err();
     assert!(failed.message.contains("unknown option \"colour\" in [sinks.o.target]"), "{failed}");
 }

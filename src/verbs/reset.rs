@@ -78,6 +78,10 @@ pub(crate) async fn run(context: &Context, reset: &Reset) -> Result<Exit, Failed
             lines.push(format!("{table}: {verb} {}", counted(count, "row")));
             deleted.push(json!({ "topic": place.topic, "table": table, "rows": count }));
         }
+        if !reset.dry_run {
+            let paused = super::pause::still_paused(context, sink, &moves).await;
+            lines.extend(paused.map_err(|failed| after(&lines, failed))?);
+        }
         if place.partition.is_none() && !reset.dry_run {
             let forgotten = super::tables::forget_dropped(context, sink, &place.topic).await;
             lines.extend(forgotten.map_err(|failed| after(&lines, failed))?);

@@ -1,70 +1,233 @@
-//! `resume`: partitions that are stopped try again where they stand: those that are named, those of a topic, or all of a sink.
+//! `resume`: lets stopped or paused partitions continue at their stored offsets.
+//!
+//! Everything is checked before anything is changed. A partition that only a reset can help is not resumed.
 
-use oncesink::TopicPartition;
+use oncesink::config::SinkSection;
+use oncesink::position::StartPolicy;
+use oncesink::store::halts::HaltKind;
 use oncesink::store::operator_rules::{Standing, StatusRow, VerbError, resumed, standing};
+use oncesink::store::pauses::{Pauses, Scope};
+use oncesink::{TopicPartition, Topics};
 use serde_json::json;
 
-use super::{Context, MovedRow, after, answer, with_sink};
-use crate::arguments::Resume;
+use super::pause::{scopes, unsupported};
+use super::{Context, MovedRow, after, answer, at, cluster, label, with_sink};
+use crate::arguments::filled;
+use crate::diagnosis::{Facts, diagnose};
 use crate::exit::{Exit, Failed};
-use crate::place::{self, Place};
+use crate::place;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Resume {
+    /// The partitions to resume, as TOPIC/PARTITION or TOPIC. The default is all stopped or paused partitions
+    /// of the sink. If there are several sinks, put the sink's name first
+    #[arg(value_name = "PLACE")]
+    places: Vec<String>,
+
+    /// Save the bad records that are in these partitions now as dead letters, whatever on_bad_record and
+    /// bad_records_max say. Good records are written as usual
+    #[arg(long)]
+    dead_letter: bool,
+
+    /// Save only the bad records before this offset, or before a time such as 2026-11-01T00:00:00Z
+    #[arg(long, value_name = "POSITION", value_parser = until, requires = "dead_letter")]
+    until: Option<Until>,
+
+    /// An explanation, which is recorded in the table oncesink_events
+    #[arg(long, value_name = "TEXT", value_parser = filled)]
+    reason: Option<String>,
+}
+
+/// The end of a range, which is not part of it.
+#[derive(Clone, Copy, Debug)]
+enum Until {
+    Offset(i64),
+    Time(i64),
+}
+
+fn until(text: &str) -> Result<Until, String> {
+    match (text.parse::<i64>(), oncesink::config::parse_policy(text)) {
+        (Ok(offset @ 0..), _) => Ok(Until::Offset(offset)),
+        (_, Some(StartPolicy::Timestamp(time))) => Ok(Until::Time(time)),
+        _ => Err("expected an offset, or a time such as 2026-11-01T00:00:00Z".to_owned()),
+    }
+}
 
 pub(crate) async fn run(context: &Context, resume: &Resume) -> Result<Exit, Failed> {
     let (sink, places) = place::several(&resume.places, &context.config)?;
-    let store = context.store(sink)?;
-    let wanted = match places.as_slice() {
-        // The store itself looks whether it is stopped.
-        [Place { topic, partition: Some(partition), .. }] => {
-            vec![TopicPartition::new(topic.as_str(), *partition)]
+    let (store, scopes) = (context.store(sink)?, scopes(&places));
+    if matches!(resume.until, Some(Until::Offset(_))) && !matches!(scopes[..], [Scope::Partition(_)]) {
+        return Err(Failed::configuration("--until with an offset needs one partition: TOPIC/PARTITION"));
+    }
+    let controls = store.controls();
+    if resume.dead_letter && (sink.relay().is_some() || sink.target.cluster().is_some()) {
+        let why = "--dead-letter works only for sinks that write to a database; nothing was changed";
+        return Err(Failed::refused(format!("{}: {why}", label(sink))));
+    } else if resume.dead_letter && controls.is_none() {
+        return Err(unsupported(sink, "resume --dead-letter"));
+    }
+    let pauses = match &controls {
+        Some(controls) => controls.pauses().await.map_err(|failure| at(sink, failure))?,
+        None => Pauses::default(),
+    };
+    let plan = match (store.status(&sink.group).await, &scopes[..]) {
+        // The store itself checks whether the partition is stopped.
+        (Err(VerbError::Unsupported(_)), [Scope::Partition(place)]) => {
+            Plan { partitions: vec![(place.clone(), 0)], ..Plan::default() }
         }
-        places => {
-            let rows = answer(sink, store.status(&sink.group).await)?;
-            answer(sink, stopped(&sink.group, places, &rows))?
+        (rows, _) => {
+            let rows = answer(sink, rows)?;
+            answer(sink, Plan::new(sink, &scopes, &rows, pauses, controls.is_some()))?
         }
     };
-    let mut lines = Vec::new();
-    let mut rows = Vec::new();
-    for partition in &wanted {
-        let moved = answer(sink, store.resume(partition, resume.reason.as_deref()).await);
-        let moved = moved.map_err(|failed| after(&lines, failed))?;
-        let at = moved.new.map(|offset| format!(" at offset {offset}")).unwrap_or_default();
-        lines.push(with_sink(&sink.name, &moved.place.topic, &format!("{} resumes{at}", moved.place)));
-        rows.push(MovedRow::from(&moved));
+    let ends =
+        if resume.dead_letter { range_ends(context, sink, &plan, resume.until).await? } else { Vec::new() };
+
+    let (mut lines, mut rows, reason) = (Vec::new(), Vec::new(), resume.reason.as_deref());
+    if let Some(controls) = controls.as_ref().filter(|_| !plan.pauses.is_empty()) {
+        controls
+            .end_pauses(&plan.pauses, reason.unwrap_or("resumed"))
+            .await
+            .map_err(|failure| at(sink, failure))?;
+        let without_rows = plan
+            .pauses
+            .iter()
+            .filter(|scope| !plan.partitions.iter().any(|(place, _)| scope.contains(place)));
+        lines.extend(without_rows.map(|scope| format!("{}: {scope} is not paused any more", sink.name)));
     }
-    context.output.print(&json!({ "sink": sink.name, "resumed": rows }), &lines.join("\n"))?;
+    for (index, (place, _)) in plan.partitions.iter().enumerate() {
+        let (moved, range) = match controls.as_ref().zip(ends.get(index).copied().flatten()) {
+            Some((controls, end)) => (
+                controls.resume_with_dead_letters(place, end, reason).await,
+                format!(", and saves its bad records before offset {end} as dead letters"),
+            ),
+            None => (store.resume(place, reason).await, String::new()),
+        };
+        let moved = answer(sink, moved).map_err(|failed| after(&lines, failed))?;
+        let offset = moved.new.map(|offset| format!(" at offset {offset}")).unwrap_or_default();
+        lines.push(with_sink(&sink.name, &place.topic, &format!("{place} resumes{offset}{range}")));
+        rows.push(json!(MovedRow::from(&moved)));
+        if let (Some(row), Some(Some(end))) = (rows.last_mut(), ends.get(index)) {
+            row["dead_letter_until"] = json!(end);
+        }
+    }
+    lines.extend(plan.not_resumed.iter().cloned());
+    let result = json!({ "sink": sink.name, "resumed": rows, "not_resumed": plan.not_resumed });
+    context.output.print(&result, &lines.join("\n"))?;
     Ok(Exit::Done)
 }
 
-/// The partitions that are meant, all of which can be resumed: those that are stopped or paused, of all topics where no place is named.
-fn stopped(group: &str, places: &[Place], rows: &[StatusRow]) -> Result<Vec<TopicPartition>, VerbError> {
-    let waits = |row: &&StatusRow| row.is_halted() || row.state.as_deref() == Some("paused");
-    if places.is_empty() {
-        let wanted: Vec<TopicPartition> = rows.iter().filter(waits).map(|row| row.place.clone()).collect();
-        return if wanted.is_empty() {
-            Err(VerbError::Refused("no partition is stopped".to_owned()))
-        } else {
-            Ok(wanted)
-        };
-    }
-    let mut wanted = Vec::new();
-    for place in places {
-        let of_topic = rows.iter().filter(|row| *row.place.topic == *place.topic);
-        let Some(partition) = place.partition else {
-            let before = wanted.len();
-            wanted.extend(of_topic.filter(waits).map(|row| row.place.clone()));
-            if wanted.len() == before {
-                return Err(VerbError::Refused(format!("no partition of {} is stopped", place.topic)));
+/// What a command line resumes.
+#[derive(Debug, Default)]
+struct Plan {
+    /// The partitions with their stored offsets.
+    partitions: Vec<(TopicPartition, i64)>,
+    /// The scopes whose pauses end for partitions without a stored offset.
+    pauses: Vec<Scope>,
+    /// A sentence for each partition that needs a reset instead.
+    not_resumed: Vec<String>,
+}
+
+impl Plan {
+    fn new(
+        sink: &SinkSection,
+        scopes: &[Scope],
+        rows: &[StatusRow],
+        mut pauses: Pauses,
+        has_controls: bool,
+    ) -> Result<Self, VerbError> {
+        let mut plan = Self::default();
+        for scope in scopes {
+            // A topic and one of its partitions may both be named.
+            if scopes.iter().any(|other| other != scope && other.covers(scope)) {
+                continue;
             }
-            continue;
-        };
-        let partition = TopicPartition::new(place.topic.as_str(), partition);
-        let row = rows.iter().find(|row| row.place == partition);
-        let row = row.map(|row| Standing { offset: row.offset, state: row.state.clone() });
-        resumed(&partition, &standing(row, group, &partition)?)?;
-        wanted.push(partition);
+            let (resumable, hopeless) = (plan.partitions.len(), plan.not_resumed.len());
+            let rows = Vec::from_iter(rows.iter().filter(|row| scope.contains(&row.place)));
+            rows.iter().for_each(|row| plan.add(sink, row));
+            // The pause of a partition that has a row ends with the event of that row.
+            let is_one_row = matches!(scope, Scope::Partition(_)) && plan.partitions.len() > resumable;
+            let ends_pause = pauses.set(scope, None) && !is_one_row;
+            plan.pauses.extend(ends_pause.then(|| scope.clone()));
+            if ends_pause || plan.partitions.len() > resumable {
+                continue;
+            }
+            return Err(VerbError::Refused(match (plan.not_resumed.get(hopeless), scope) {
+                (Some(why), _) => why.clone(),
+                (None, Scope::Sink) => "no partition is stopped or paused".to_owned(),
+                (None, Scope::Topic(topic)) => format!("no partition of {topic} is stopped or paused"),
+                // This store may have a better reason for refusing, such as a running process.
+                (None, Scope::Partition(place)) if !has_controls && scopes.len() == 1 => {
+                    return Ok(Self { partitions: vec![(place.clone(), 0)], ..plan });
+                }
+                (None, Scope::Partition(place)) => {
+                    let row =
+                        rows.first().map(|row| Standing { offset: row.offset, state: row.state.clone() });
+                    resumed(place, &standing(row, &sink.group, place)?)?;
+                    continue;
+                }
+            }));
+        }
+        // Naming every topic of a sink is the same as naming the sink.
+        let is_named = |topic: &std::sync::Arc<str>| scopes.contains(&Scope::Topic(topic.clone()));
+        let names_all = Topics::parse(&sink.topics)
+            .is_ok_and(|topics| topics.patterns().is_empty() && topics.names().iter().all(is_named));
+        if names_all && pauses.reason(&Scope::Sink).is_some() {
+            plan.pauses = vec![Scope::Sink];
+        }
+        Ok(plan)
     }
-    // A topic and one of its partitions may both be named.
-    wanted.sort();
-    wanted.dedup();
-    Ok(wanted)
+
+    fn add(&mut self, sink: &SinkSection, row: &StatusRow) {
+        match HaltKind::of(row.state.as_deref(), row.state_reason.as_deref()) {
+            None => {}
+            Some(HaltKind::NeedsReset(_) | HaltKind::Renamed | HaltKind::OtherLog) => {
+                let diagnosis =
+                    diagnose(&Facts { sink: Some(&sink.name), row: Some(row), ..Facts::new(&row.place) });
+                let advice = diagnosis.advice.map(|advice| format!(". {advice}")).unwrap_or_default();
+                let (place, offset) = (&row.place, row.offset);
+                self.not_resumed.push(format!(
+                    "{place} was not resumed, because it cannot continue at offset {offset} without a \
+                     reset{advice}"
+                ));
+            }
+            Some(_) => self.partitions.push((row.place.clone(), row.offset)),
+        }
+    }
+}
+
+/// Returns the end of the dead letter range for each partition of the plan, or `None` if its range is empty.
+async fn range_ends(
+    context: &Context,
+    sink: &SinkSection,
+    plan: &Plan,
+    until: Option<Until>,
+) -> Result<Vec<Option<i64>>, Failed> {
+    let (kafka, places) =
+        (&context.config.kafka, Vec::from_iter(plan.partitions.iter().map(|(place, _)| place.clone())));
+    let monitor = cluster::monitor(kafka)?;
+    // The ends are read before the time is looked up, so that a range never includes a later record.
+    let ends = cluster::ends(&monitor, kafka, &places).await?;
+    let wanted = match until {
+        Some(Until::Time(time)) => {
+            monitor.at_time(&places, time).await.map_err(|error| cluster::at(kafka, &error))?
+        }
+        Some(Until::Offset(offset)) => vec![Some(offset); places.len()],
+        None => vec![None; places.len()],
+    };
+    let refused = |why: String| Failed::refused(format!("{}: {why}; nothing was changed", label(sink)));
+    let mut ranges = Vec::new();
+    for (((place, stored), ends), wanted) in plan.partitions.iter().zip(ends).zip(wanted) {
+        let (end, last) = (wanted.unwrap_or(ends.high_watermark), ends.high_watermark);
+        if matches!(until, Some(Until::Offset(_))) && end > last {
+            return Err(refused(format!("{place} ends at offset {last}, before --until {end}")));
+        }
+        ranges.push((end > *stored).then_some(end));
+    }
+    match plan.partitions.first() {
+        Some((place, stored)) if until.is_some() && ranges.iter().all(Option::is_none) => {
+            Err(refused(format!("{place} is at offset {stored}, and has no record before --until")))
+        }
+        _ => Ok(ranges),
+    }
 }

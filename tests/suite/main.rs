@@ -27,6 +27,7 @@ mod logins;
 mod logs;
 mod metrics;
 mod mysql;
+mod operator;
 mod payloads;
 mod pooler;
 mod positions;

@@ -98,15 +98,13 @@ fn opened(batch: &Batch, policy: OnBadRecord) -> BTreeMap<Arc<str>, TopicBooks> 
         let books = opened.entry(Arc::clone(topic)).or_insert_with(|| TopicBooks::new(topic));
         books.read += part.read();
         books.duplicates += part.duplicates();
-        match policy {
-            // This policy leaves out no bad records. If it did, the counts would not add up.
-            OnBadRecord::Stop => {}
-            OnBadRecord::DeadLetter => {
-                for (_, bad) in part.bad_records() {
-                    *books.dead_lettered.entry(bad.code()).or_default() += 1;
-                }
+        for (_, bad) in part.bad_records() {
+            match part.policy_at(bad.offset, policy) {
+                // This policy leaves out no bad records. If it did, the counts would not add up.
+                OnBadRecord::Stop => {}
+                OnBadRecord::DeadLetter => *books.dead_lettered.entry(bad.code()).or_default() += 1,
+                OnBadRecord::Skip => books.counts.skipped += 1,
             }
-            OnBadRecord::Skip => books.counts.skipped += part.bad(),
         }
     }
     opened

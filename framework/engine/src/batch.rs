@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
+use crate::config::OnBadRecord;
 use crate::dead_letter::DeadLetter;
 use crate::error::BadRecord;
 use crate::position::{Interval, after};
@@ -327,6 +328,15 @@ impl Batch {
     pub fn dead_letters(&self) -> Vec<DeadLetter<'_>> {
         let of_part = |part| Part::bad_records(part).map(|(record, bad)| DeadLetter::new(record, bad));
         self.parts.iter().flat_map(of_part).collect()
+    }
+
+    /// Returns the bad records that must be saved, given the sink's policy.
+    pub(crate) fn dead_letters_under(&self, policy: OnBadRecord) -> Vec<DeadLetter<'_>> {
+        let saved = self.parts.iter().flat_map(|part| {
+            let policy_of = move |bad: &BadRecord| part.policy_at(bad.offset, policy);
+            part.bad_records().filter(move |(_, bad)| policy_of(bad) == OnBadRecord::DeadLetter)
+        });
+        saved.map(|(record, bad)| DeadLetter::new(record, bad)).collect()
     }
 
     /// Returns whether there are no records to write.

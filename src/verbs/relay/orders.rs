@@ -10,7 +10,15 @@ use crate::verbs::{Context, answer, at};
 
 pub(crate) async fn skip(context: &Context, sink: &SinkSection, skip: &Skip) -> Result<Exit, Failed> {
     let (name, position) = (&sink.name, skip.expect);
-    answer(sink, context.relay(sink)?.skip(position, &skip.reason).await)?;
+    if skip.dry_run {
+        answer(sink, context.relay(sink)?.check_skip(position).await)?;
+        let line = format!(
+            "{name}: would move the event at position {position} to oncesink_dead_events; nothing was changed"
+        );
+        context.output.print(&json!({ "relay": name, "skipped": position, "dry_run": true }), &line)?;
+        return Ok(Exit::Done);
+    }
+    answer(sink, context.relay(sink)?.skip(position, skip.reason.as_deref().unwrap_or_default()).await)?;
     let line = format!(
         "{name}: on its next attempt, the relay moves the event at position {position} to \
          oncesink_dead_events, unless it can be published by then"

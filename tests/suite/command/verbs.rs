@@ -23,7 +23,8 @@ async fn check_names_the_missing_table_and_migrate_makes_it() {
     );
     assert!(well.contains("o: exactly once into "), "{well}");
     assert!(!well.contains("FIX"), "{well}");
-    assert_eq!(bench.run("status").await.done(), "no offset is stored yet");
+    let status = bench.run("status").await.done();
+    assert_eq!(status.matches("  no process  ").count(), PARTITIONS as usize, "{status}");
 }
 
 #[tokio::test]

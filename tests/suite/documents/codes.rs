@@ -40,6 +40,7 @@ fn every_reason_code_is_listed() {
 fn every_partition_state_is_listed() {
     let mut states = returned_by("framework/engine/src/supervisor/state.rs", "fn state(&self)");
     states.extend(returned_by("framework/engine/src/supervisor/state/words.rs", "fn noted(&self)"));
+    states.extend(returned_by("src/diagnosis.rs", "fn word(self)"));
     // The remaining states are written by SQL statements, or are a constant.
     for (file, before) in [
         ("connectors/sql/src/offsets/notes.rs", "state = '"),

@@ -21,7 +21,7 @@ async fn committed_records_arrive_as_they_are_and_once() {
     let content =
         |all: Vec<Read>| Vec::from_iter(all.into_iter().map(|read| Read { partition: 0, offset: 0, ..read }));
     assert_eq!(content(pipe.decided(&pipe.output).await), content(pipe.decided(&pipe.input).await));
-    pipe.expect("status", 0, "/0 5 0 ended").await;
+    pipe.expect("status", 0, "/0 5 0 no process").await;
 }
 
 /// Offsets that have expired leave the same behind.
@@ -69,6 +69,7 @@ async fn offsets_are_moved_only_while_the_group_has_no_members() {
         for verb in [again, "skip IN/0 --expect 5 --reason x", "resume IN/0"] {
             pipe.expect(verb, REFUSED, "has members").await;
         }
+        pipe.expect("pause --reason x", REFUSED, "cannot be paused").await;
         end(process).await;
         pipe.expect("reset IN IN --to earliest --reason again", REFUSED, "a second time").await;
         pipe.expect(again, 0, "from offset 5 to 0").await;

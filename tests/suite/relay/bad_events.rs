@@ -34,6 +34,8 @@ async fn too_large_stops_the_relay_until_it_is_skipped<P: Home>() {
         "position 3; nothing was changed",
     )
     .await;
+    let dry_run = ["skip", &shop.name, "--expect", "3", "--reason", "x", "--dry-run"];
+    shop.says(&dry_run, 0, "would move the event at position 3").await;
     shop.says(&["skip", &shop.name, "--expect", "3", "--reason", "it's \\ huge"], 0, "oncesink_dead_events")
         .await;
     shop.once([1, 2, 4, 5]).await;

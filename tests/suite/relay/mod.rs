@@ -12,6 +12,7 @@ mod late_commit;
 mod ledger;
 mod manual;
 mod order;
+mod pause;
 mod steady;
 mod tables;
 mod undecided;

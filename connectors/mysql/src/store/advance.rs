@@ -56,6 +56,7 @@ fn statement(offsets: &str, group: &str, topic: &str, steps: &[&Step], mark: &st
              holder = '{mark}',
              updated_at = CURRENT_TIMESTAMP(6)
          WHERE consumer_group = {}
+           AND NOT (CAST(state AS BINARY) <=> 'paused')
            AND topic = {topic}
            AND partition_id IN ({})
            AND owner_epoch = CASE partition_id{epochs} END

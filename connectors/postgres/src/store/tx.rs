@@ -62,7 +62,8 @@ pub(super) async fn begin(mut session: Session, pins: &str) -> Result<Tx, Failur
     Ok(Tx { session, savepoint })
 }
 
-/// Moves all offsets in one statement, each where the row is mine and stands at the offset expected.
+/// Moves all offsets in one statement, each where the row is mine, is not paused, and is at the expected
+/// offset.
 pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<Vec<bool>, Failure> {
     let names = tx.names();
     let statement = format!(
@@ -74,6 +75,7 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
          FROM UNNEST($2::text[], $3::integer[], $4::bigint[], $5::uuid[], $6::bigint[], $7::bigint[], $8::integer[], $9::bigint[])
               AS w (topic, partition_id, epoch, token, from_offset, to_offset, leader_epoch, milliseconds)
          WHERE o.consumer_group = $1
+           AND o.state IS DISTINCT FROM 'paused'
            AND o.topic = w.topic
            AND o.partition_id = w.partition_id
            AND o.owner_epoch = w.epoch

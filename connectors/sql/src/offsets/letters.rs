@@ -7,8 +7,9 @@ use oncesink_engine::letters::{
     Content, Count, DISCARDED, History, Letter, Letters, REPLAYED, Replayable, Selection,
 };
 use oncesink_engine::position::Interval;
+use oncesink_engine::store::halts::HaltKind;
 use oncesink_engine::store::{EventRow, Store};
-use oncesink_engine::{Failure, TopicPartition};
+use oncesink_engine::{Class, Failure, TopicPartition};
 
 use super::events::write_event;
 use super::operator::PATIENCE;
@@ -165,6 +166,10 @@ impl<S: SqlStore> Letters for SqlLetters<'_, S> {
         let events = self.ask(&events, &values).await?;
         history(&self.ask(&row, &values).await?, &events)
     }
+
+    async fn is_paused(&self, place: &TopicPartition) -> Result<bool, Failure> {
+        is_paused(&self.ask(&state_query(), &self.partition(place)).await?)
+    }
 }
 
 #[async_trait]
@@ -183,6 +188,11 @@ impl<S: BesideRows> Replayable<S::Tx> for SqlLetters<'_, S> {
         note: &str,
     ) -> Result<u64, Failure> {
         let mut values = self.partition(place);
+        // The caller has locked the partition's row, so a pause either shows here or waits for this
+        // transaction.
+        if is_paused(&S::fetch(tx, &state_query(), &values).await?)? {
+            return Err(Failure::new(Class::Transient, "the partition has just been paused"));
+        }
         let statement = format!(
             "UPDATE @dead_letters@ SET status = '{REPLAYED}'
              WHERE {PARTITION} AND record_offset IN ({}) AND status = 'new'",
@@ -195,6 +205,16 @@ impl<S: BesideRows> Replayable<S::Tx> for SqlLetters<'_, S> {
         S::execute(tx, event, &values).await?;
         Ok(marked)
     }
+}
+
+fn state_query() -> String {
+    format!("SELECT state, state_reason FROM @offsets@ WHERE {PARTITION}")
+}
+
+/// Only an operator's pause prevents a replay. After too many bad records, a replay is part of the repair.
+fn is_paused(row: &[Row]) -> Result<bool, Failure> {
+    let Some(row) = row.first() else { return Ok(false) };
+    Ok(HaltKind::of(row.maybe_text(0)?.as_deref(), row.maybe_text(1)?.as_deref()) == Some(HaltKind::Paused))
 }
 
 fn history(row: &[Row], events: &[Row]) -> Result<Option<History>, Failure> {

@@ -16,8 +16,10 @@ mod table_owners;
 mod topics;
 pub mod undo;
 
+mod controls;
 mod letters;
 mod operator;
+mod pause;
 pub mod seen;
 
 pub mod extra;
@@ -34,6 +36,7 @@ use oncesink_engine::Failure;
 use oncesink_engine::store::operator_rules::StatusRow;
 
 pub use self::completeness::note_complete;
+pub use self::controls::SqlControls;
 pub use self::events::recent_events;
 pub use self::letters::{BesideRows, SqlLetters};
 pub use self::migrate::{apply, cut_off, migration_text, pending, present, versions};

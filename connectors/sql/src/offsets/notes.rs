@@ -63,7 +63,7 @@ pub async fn record(store: &impl SqlStore, event: &EventRow) -> Result<(), Failu
     store.finish(transaction).await
 }
 
-/// See [`oncesink_engine::store::Store::note_state`].
+/// See [`oncesink_engine::store::Store::note_state`]. It never replaces a pause.
 pub async fn note_state(
     store: &impl SqlStore,
     place: &TopicPartition,
@@ -80,7 +80,7 @@ pub async fn note_state(
              leader_epoch = COALESCE($8, leader_epoch),
              updated_at = CASE WHEN state = $6 THEN updated_at ELSE @now@ END,
              state = $6
-         WHERE {MINE}"
+         WHERE {MINE} AND COALESCE(state, '') <> 'paused'"
     );
     let noted = [state.into(), Value::Text(reason), Value::Int(leader_epoch.map(i64::from))];
     transaction.execute(&statement, &[&mine(store, place, fence)[..], &noted].concat()).await?;

@@ -10,10 +10,13 @@ use std::time::Duration;
 
 use oncesink_engine::position::after;
 use oncesink_engine::store::TopicIdentity;
+use oncesink_engine::store::controls::DEAD_LETTER_RANGE;
+use oncesink_engine::store::halts::TOO_MANY_BAD_RECORDS;
 use oncesink_engine::store::operator_rules::{
-    Moved, Reset, ResetTo, Standing, VerbError, expected, other_log, reset_all, reset_one, resumed, skipped,
+    Moved, Reset, ResetTo, Standing, VerbError, other_log, reset_all, reset_one, resumed, skipped_record,
     standing, waits_at_record,
 };
+use oncesink_engine::store::pauses::RESUMED;
 use oncesink_engine::{Failure, TopicPartition};
 use uuid::Uuid;
 
@@ -26,7 +29,7 @@ use super::{CHUNK, SqlStore, SqlTransaction, Value};
 /// A transaction under way is waited for this long.
 pub(super) const PATIENCE: Duration = Duration::from_secs(10);
 
-/// A person's pause outlasts an order that moves or keeps the offset; whatever else the row was, it waits for whoever claims it next.
+/// A reset does not end a pause. In every other state, the row waits for its next claim.
 const WAITING_UNLESS_PAUSED: &str = "
     state_reason = CASE WHEN state = 'paused' THEN state_reason END,
     state_since = CASE WHEN state IN ('paused', 'waiting') THEN state_since ELSE @now@ END,
@@ -50,14 +53,11 @@ pub async fn skip(
     let found =
         transaction.fetch(&format!("SELECT state_reason FROM @offsets@ WHERE {ROW} @lock@"), &key).await?;
     let state_reason = found.first().map(|row| row.maybe_text(0)).transpose()?.flatten();
-    let moved = if waits_at_record(&row, state_reason.as_deref()) {
-        expected(place, expect, row.offset)?;
+    let moved = skipped_record(place, expect, &row, state_reason.as_deref())?;
+    if waits_at_record(&row, state_reason.as_deref()) {
         // The stored leader epoch is that of the record before, and may have ended there.
         transaction.execute(&format!("UPDATE @offsets@ SET leader_epoch = NULL WHERE {ROW}"), &key).await?;
-        Moved { place: place.clone(), old: Some(row.offset), new: Some(after(row.offset)) }
-    } else {
-        skipped(place, expect, &row)?
-    };
+    }
     write_moves(store, &mut transaction, "skipped", reason, std::slice::from_ref(&moved)).await?;
     go_on(store, &mut transaction, place, after(row.offset)).await?;
     store.finish(transaction).await?;
@@ -70,12 +70,26 @@ pub async fn resume(
     place: &TopicPartition,
     reason: Option<&str>,
 ) -> Result<Moved, VerbError> {
+    resume_with(store, place, None, reason).await
+}
+
+/// Like [`resume`]. Bad records before the offset `dead_letter_until` are then saved as dead letters.
+pub(super) async fn resume_with(
+    store: &impl SqlStore,
+    place: &TopicPartition,
+    dead_letter_until: Option<i64>,
+    reason: Option<&str>,
+) -> Result<Moved, VerbError> {
     let mut transaction = store.patient(PATIENCE).await?;
     let found = lock(store, &mut transaction, place).await?;
     let row = standing(found, store.group(), place)?;
     let moved = resumed(place, &row)?;
     let reason = reason.unwrap_or("resumed");
-    write_moves(store, &mut transaction, "resumed", reason, std::slice::from_ref(&moved)).await?;
+    write_moves(store, &mut transaction, RESUMED, reason, std::slice::from_ref(&moved)).await?;
+    if let Some(until) = dead_letter_until {
+        let range = Moved { new: Some(until), ..moved.clone() };
+        write_moves(store, &mut transaction, DEAD_LETTER_RANGE, reason, &[range]).await?;
+    }
     go_on(store, &mut transaction, place, row.offset).await?;
     store.finish(transaction).await?;
     Ok(moved)
@@ -320,6 +334,7 @@ async fn move_rows<S: SqlStore>(
             let _ = write!(offsets, " WHEN {partition} THEN {to}");
         }
         let partitions: Vec<i32> = targets.iter().map(|(partition, _)| *partition).collect();
+        end_bad_record_pauses(store, transaction, &reset.topic.name, &partitions).await?;
         let statement = format!(
             "UPDATE @offsets@
              SET last_offset = CASE partition_id{offsets} END,
@@ -345,4 +360,22 @@ async fn move_rows<S: SqlStore>(
         transaction.execute(&statement, &values).await?;
     }
     Ok(())
+}
+
+/// Ends the pauses that `bad_records_max` caused. Their reason refers to the offset that is being replaced.
+async fn end_bad_record_pauses<S: SqlStore>(
+    store: &S,
+    transaction: &mut S::Transaction,
+    topic: &str,
+    partitions: &[i32],
+) -> Result<(), Failure> {
+    let statement = format!(
+        "UPDATE @offsets@
+         SET state = 'waiting', state_reason = NULL, state_since = @now@
+         WHERE consumer_group = $1 AND topic = $2 AND partition_id IN ({})
+           AND state = 'paused' AND substr(state_reason, 1, {}) = '{TOO_MANY_BAD_RECORDS}'",
+        list(partitions),
+        TOO_MANY_BAD_RECORDS.len()
+    );
+    transaction.execute(&statement, &[store.group().into(), topic.into()]).await.map(drop)
 }

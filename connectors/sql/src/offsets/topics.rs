@@ -13,7 +13,7 @@ use oncesink_engine::{Failure, TopicPartition};
 
 use super::completeness::take_back;
 use super::events::write_moves;
-use super::{CHUNK, SqlStore, SqlTransaction, Value};
+use super::{CHUNK, SqlStore, SqlTransaction, Value, pause};
 use crate::bookkeeping::partition_count;
 
 /// The kind of the event that records the offset at which a partition started.
@@ -135,6 +135,8 @@ async fn grow<S: SqlStore>(
 }
 
 /// Writes rows by partition and offset, in order; those that exist, from the old recipe perhaps, are never touched.
+/// A row that a pause covers is inserted as paused. The caller must hold the topic's row in
+/// `oncesink_topics`.
 pub(super) async fn insert_rows<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
@@ -142,25 +144,36 @@ pub(super) async fn insert_rows<S: SqlStore>(
     topic: &TopicIdentity,
     rows: &[(i32, i64)],
 ) -> Result<(), Failure> {
-    let values = [
-        store.group().into(),
-        (&*topic.name).into(),
-        Value::filled(cluster_id),
-        Value::filled(&topic.id),
-        (&*topic.target).into(),
-    ];
-    for rows in rows.chunks(CHUNK) {
-        let rows: Vec<String> = rows
-            .iter()
-            .map(|(partition, offset)| format!("($1, $2, {partition}, {offset}, $3, $4, $5)"))
-            .collect();
-        let statement = format!(
-            "INSERT INTO @offsets@ (consumer_group, topic, partition_id, last_offset, cluster_id, topic_id, sink)
-             VALUES {} {}",
-            rows.join(", "),
-            (S::Transaction::DIALECT.or_keep)("partition_id")
-        );
-        transaction.execute(&statement, &values).await?;
+    if rows.is_empty() {
+        return Ok(());
+    }
+    let pauses = pause::pauses(store, transaction).await?;
+    for (reason, rows) in pause::by_pause(&pauses, &topic.name, rows) {
+        let values = [
+            store.group().into(),
+            (&*topic.name).into(),
+            Value::filled(cluster_id),
+            Value::filled(&topic.id),
+            (&*topic.target).into(),
+            Value::Text(reason),
+        ];
+        let state = if reason.is_some() { "'paused', @now@" } else { "NULL, NULL" };
+        for rows in rows.chunks(CHUNK) {
+            let rows: Vec<String> = rows
+                .iter()
+                .map(|(partition, offset)| {
+                    format!("($1, $2, {partition}, {offset}, $3, $4, $5, $6, {state})")
+                })
+                .collect();
+            let statement = format!(
+                "INSERT INTO @offsets@ (consumer_group, topic, partition_id, last_offset, cluster_id, topic_id,
+                                        sink, state_reason, state, state_since)
+                 VALUES {} {}",
+                rows.join(", "),
+                (S::Transaction::DIALECT.or_keep)("partition_id")
+            );
+            transaction.execute(&statement, &values).await?;
+        }
     }
     Ok(())
 }

@@ -95,6 +95,7 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
                       value ->> 4 AS from_offset, value ->> 5 AS to_offset, value ->> 6 AS leader_epoch, value ->> 7 AS milliseconds
                FROM json_each(?2)) AS w
          WHERE o.consumer_group = ?1
+           AND o.state IS NOT 'paused'
            AND o.topic = w.topic
            AND o.partition_id = w.partition_id
            AND o.owner_epoch = w.epoch

@@ -11,6 +11,7 @@ use std::iter::Peekable;
 use std::sync::Arc;
 
 use super::{Entry, Slice, SliceEnd, Span};
+use crate::config::OnBadRecord;
 use crate::error::BadRecord;
 use crate::position::{Interval, after};
 use crate::record::{Record, TopicPartition};
@@ -26,6 +27,8 @@ pub struct Part {
     interval: Interval,
     /// The bad records of this part, by offset.
     bad: Arc<BTreeMap<i64, BadRecord>>,
+    /// Bad records before this offset are saved as dead letters, whatever the policy is.
+    dead_letter_until: i64,
     /// The sorted offsets of the other records that the current transaction leaves out as duplicates.
     pub(super) duplicates: Vec<i64>,
 }
@@ -34,7 +37,15 @@ impl Part {
     /// Creates a part that covers a whole slice.
     pub fn whole(slice: Arc<Slice>) -> Self {
         let (last, interval) = (slice.len(), slice.interval());
-        Self { slice, first: 0, last, interval, bad: Arc::default(), duplicates: Vec::new() }
+        Self {
+            slice,
+            first: 0,
+            last,
+            interval,
+            bad: Arc::default(),
+            dead_letter_until: 0,
+            duplicates: Vec::new(),
+        }
     }
 
     /// Returns the topic and partition.
@@ -113,10 +124,20 @@ impl Part {
         })
     }
 
-    /// Iterates over the bad records, each with its zero-based index among all records of the part.
+    /// Returns the policy that applies to the record at `offset`, given the sink's policy.
+    pub(crate) fn policy_at(&self, offset: i64, policy: OnBadRecord) -> OnBadRecord {
+        if offset < self.dead_letter_until { OnBadRecord::DeadLetter } else { policy }
+    }
+
+    /// Has the bad records before this offset saved as dead letters, whatever the sink's policy is.
+    pub(crate) fn dead_letter_until(&mut self, offset: i64) {
+        self.dead_letter_until = offset;
+    }
+
+    /// Returns the bad records that count towards `bad_records_max`, each with its index among all records.
     pub(crate) fn bad_places(&self) -> impl Iterator<Item = (usize, &BadRecord)> {
         self.bad
-            .iter()
+            .range(self.dead_letter_until..)
             .filter_map(|(offset, bad)| Some((self.slice.index_of(*offset)?.checked_sub(self.first)?, bad)))
     }
 

@@ -160,6 +160,13 @@ pub trait Letters: Send + Sync {
 
     /// Without a lock; none for a partition without a stored offset.
     async fn history(&self, place: &TopicPartition) -> Result<Option<History>, Failure>;
+
+    /// Returns whether an operator has paused the partition. It takes no lock, so [`Replayable::mark`] must
+    /// fail for a paused partition too. The default is for stores that cannot be paused.
+    async fn is_paused(&self, place: &TopicPartition) -> Result<bool, Failure> {
+        let _ = place;
+        Ok(false)
+    }
 }
 
 /// What a replay does to them in the transaction of its rows.

@@ -146,6 +146,10 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         self.report.left.retain(|(of, _), _| of != place);
         // Before the stored offset is read, or a letter that is kept in between would seem to be ahead of it.
         let mut letters = self.list(&self.selection, place, EVERY_OFFSET).await?;
+        if self.timed(self.letters.is_paused(place)).await? {
+            letters.iter().for_each(|letter| self.leave(place, letter.offset, Obstacle::Paused));
+            return Ok(());
+        }
         let Some(mut pass) = self.open(place).await? else {
             letters.iter().for_each(|letter| self.leave(place, letter.offset, Obstacle::OtherSink));
             return Ok(());

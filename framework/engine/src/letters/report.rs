@@ -37,6 +37,8 @@ pub enum Obstacle {
     OtherSink,
     /// Another record with its event id was written.
     Duplicate,
+    /// An operator has paused its partition.
+    Paused,
 }
 
 impl Obstacle {
@@ -50,6 +52,7 @@ impl Obstacle {
             Self::ReadAgain => "read_again",
             Self::OtherSink => "other_sink",
             Self::Duplicate => "duplicate",
+            Self::Paused => "paused",
         }
     }
 }
@@ -88,6 +91,7 @@ impl fmt::Display for Obstacle {
             Self::Duplicate => {
                 f.write_str("another record with the same event id was already written. Discard it")
             }
+            Self::Paused => f.write_str("an operator has paused its partition. Resume the partition first"),
             Self::OtherSink => write!(
                 f,
                 "its topic is not read by this sink, or the stored offset is missing or belongs to another sink or table. See: {}",

@@ -220,7 +220,15 @@ impl Owner {
             partitions::Effect::Claim { place, claim, .. } => self.claims[at(&place)] = Some(claim),
             partitions::Effect::HandOver { place, claim, fence, start, alone, .. } => {
                 let (start, waited) = (start.offset, 0);
-                to_writer.push_back(writing::Event::HandedOver { place, claim, fence, start, alone, waited });
+                to_writer.push_back(writing::Event::HandedOver {
+                    place,
+                    claim,
+                    fence,
+                    start,
+                    alone,
+                    waited,
+                    dead_letter_until: 0,
+                });
             }
             partitions::Effect::Release { place, claim, finish, .. } => {
                 to_writer.push_back(writing::Event::Released { place, claim, finish });

@@ -188,6 +188,7 @@ impl Twin {
         (no_epoch || row.fence.epoch == step.fence.epoch)
             && (no_token || row.fence.token == step.fence.token)
             && (no_expected_offset || row.offset == step.interval.from)
+            && row.state != Some("paused")
     }
 
     pub(super) fn commit(&mut self, transaction: Transaction) {
@@ -269,7 +270,8 @@ impl Twin {
         state: &'static str,
         leader_epoch: Option<i32>,
     ) {
-        if let Some(row) = self.rows[index(place)].as_mut().filter(|row| row.fence == fence) {
+        let row = self.rows[index(place)].as_mut();
+        if let Some(row) = row.filter(|row| row.fence == fence && row.state != Some("paused")) {
             row.state = Some(state);
             row.leader_epoch = leader_epoch.or(row.leader_epoch);
         }

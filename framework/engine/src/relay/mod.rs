@@ -34,6 +34,7 @@ pub use self::outbox::{Backlog, Columns, OUTBOX, Outbox, OutboxKeys};
 pub use self::page::Page;
 pub(crate) use self::trouble::no_ledger;
 use crate::config::{KafkaSection, OnBadRecord, RelaySection, SinkSection};
+use crate::kafka::producer::Producer;
 use crate::kafka::{Monitor, TopicState};
 use crate::store::operator_rules::VerbError;
 use crate::store::{EventRow, Store};
@@ -175,22 +176,47 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
     ///
     /// The request is refused if the relay has not stopped at this position.
     pub async fn skip(&self, position: i64, reason: &str) -> Result<(), VerbError> {
-        let (mut tx, outbox) = self.begin(&mut None).await?;
-        match outbox.skip(&mut tx, position, reason).await? {
-            Some(stands) if stands == position => self.end(&mut None, tx, outbox).await?,
-            stands => {
-                let before =
-                    stands.map_or("no event".to_owned(), |stands| format!("the event at position {stands}"));
-                return Err(VerbError::Refused(format!(
-                    "the relay has stopped before {before}; nothing was changed"
-                )));
-            }
-        }
+        let (tx, outbox) = self.begin_skip(position, reason).await?;
+        self.end(&mut None, tx, outbox).await?;
         let (place, reason) = (self.ledger.clone(), format!("the event at position {position}: {reason}"));
         Ok(self
             .store
             .record(&EventRow { place, kind: "skipped", old_offset: None, new_offset: None, reason })
             .await?)
+    }
+
+    /// Checks that [`skip`](Self::skip) would succeed, and changes nothing.
+    ///
+    /// # Errors
+    /// As for `skip`.
+    #[doc(hidden)]
+    pub async fn check_skip(&self, position: i64) -> Result<(), VerbError> {
+        let (tx, _) = self.begin_skip(position, "dry run").await?;
+        self.store.rollback(tx).await;
+        Ok(())
+    }
+
+    async fn begin_skip(&self, position: i64, reason: &str) -> Result<(S::Tx, K), VerbError> {
+        let (mut tx, outbox) = self.begin(&mut None).await?;
+        let stands = outbox.skip(&mut tx, position, reason).await?;
+        if stands == Some(position) {
+            return Ok((tx, outbox));
+        }
+        let before = stands.map_or("no event".to_owned(), |stands| format!("the event at position {stands}"));
+        Err(VerbError::Refused(format!("the relay has stopped before {before}; nothing was changed")))
+    }
+
+    /// Fences the relay's producer, and waits until Kafka has committed or aborted its open transaction.
+    /// After the ledger has been paused, no process opens another producer to publish with.
+    ///
+    /// # Errors
+    /// Kafka does not answer, or does not let us use the transactional id.
+    #[doc(hidden)]
+    pub async fn fence_producer(&self) -> Result<(), Failure> {
+        let id = transactional_id(&self.settings.group);
+        let properties = self.settings.properties().map_err(Failure::fatal)?;
+        let opened = Producer::open(&properties, &id).await;
+        opened.map(drop).map_err(|trouble| trouble::of_producer(&trouble, &id))
     }
 
     async fn ledger_ends(&self) -> Result<crate::kafka::Ends, Failure> {

@@ -213,16 +213,24 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
     }
 
     async fn take_lead(&mut self) -> Result<Lead, Failure> {
-        let relay = &self.running.relay;
         // Check the claim first. Two processes that opened producers regardless of it would fence each other
         // forever.
+        self.require_claim().await?;
+        let (producer, end) = self.ledger.take_over().await?;
+        // A pause raises the fence and then fences the producers. It may have done both since the first
+        // check.
+        self.require_claim().await?;
+        *self.running.ledger_end.lock().await = end;
+        Ok(Lead { producer, applied: end, end })
+    }
+
+    async fn require_claim(&mut self) -> Result<(), Failure> {
+        let relay = &self.running.relay;
         let rows = relay.timed(relay.store.rows(std::slice::from_ref(&relay.ledger))).await?;
         if !rows.iter().any(|row| row.fence == self.fence) {
             return Err(passing("the ledger was claimed anew; waiting for the group"));
         }
-        let (producer, end) = self.ledger.take_over().await?;
-        *self.running.ledger_end.lock().await = end;
-        Ok(Lead { producer, applied: end, end })
+        Ok(())
     }
 
     async fn look(&mut self, lead: &mut Lead, page: &mut Page) -> Result<(), Failure> {

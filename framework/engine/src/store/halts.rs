@@ -1,11 +1,11 @@
 //! Why a partition is halted, as it is stored in the columns `state` and `state_reason` of its row.
 //!
-//! The released values of `state` do not say what ends a halt, so the kind is stored as a prefix of the reason.
-//! The prefixes in this module are a stored format. Other processes and later versions read them, so they must
-//! not be reworded.
+//! The released values of `state` do not say what ends a halt, so the kind is stored as a prefix of the
+//! reason. The prefixes in this module are a stored format. Other processes and later versions read them, so
+//! they must not be reworded.
 
 /// The prefix of the reason for a pause that `bad_records_max` caused.
-pub(crate) const TOO_MANY_BAD_RECORDS: &str = "bad_records_max is reached";
+pub const TOO_MANY_BAD_RECORDS: &str = "bad_records_max is reached";
 /// The prefix of the reason for a pause that a partly committed Kafka transaction caused.
 const PARTIAL_COMMIT: &str = crate::kafka::PARTIAL_COMMIT;
 /// The prefix of the reason for a claim that was refused. The part of the identity that differs follows it.

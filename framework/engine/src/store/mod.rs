@@ -29,6 +29,8 @@ pub mod controls;
 #[doc(hidden)]
 pub mod halts;
 pub mod operator_rules;
+#[doc(hidden)]
+pub mod pauses;
 /// The names that these had at first.
 #[doc(hidden)]
 pub use self::{claim_rules as judge, operator_rules as operate};

@@ -60,9 +60,10 @@ impl StatusRow {
     }
 
     /// With the reason why nobody could claim it since it was last written, from the events: its row itself could not be written to.
+    /// A paused partition stays paused, because a successful claim would not let it continue.
     #[must_use]
     pub fn unclaimed(self, why: Option<String>) -> Self {
-        match why {
+        match why.filter(|_| self.state.as_deref() != Some("paused")) {
             Some(why) => Self { state: Some("blocked".to_owned()), state_reason: Some(why), ..self },
             None => self,
         }
@@ -231,6 +232,21 @@ pub(crate) fn waiting_at(offset: i64) -> String {
 #[doc(hidden)]
 pub fn waits_at_record(row: &Standing, state_reason: Option<&str>) -> bool {
     row.state() == "blocked" && state_reason.is_some_and(|reason| reason.starts_with(&waiting_at(row.offset)))
+}
+
+/// Like [`skipped`], but also accepts a blocked partition that [waits at a record](waits_at_record).
+#[doc(hidden)]
+pub fn skipped_record(
+    place: &TopicPartition,
+    expect: i64,
+    row: &Standing,
+    state_reason: Option<&str>,
+) -> Result<Moved, VerbError> {
+    if !waits_at_record(row, state_reason) {
+        return skipped(place, expect, row);
+    }
+    expected(place, expect, row.offset)?;
+    Ok(Moved { place: place.clone(), old: Some(row.offset), new: Some(after(row.offset)) })
 }
 
 /// `resume`: only what is stopped, stuck or paused. The row then takes a raised epoch, a new token and the state `waiting`.

@@ -5,6 +5,9 @@
 //! has its answer already.
 
 mod position;
+mod ranges;
+
+pub(crate) use ranges::Ranges;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::pin::Pin;
@@ -117,6 +120,9 @@ pub(crate) struct Claimer<S> {
     /// Topics of which it was said that they have no id.
     pub(crate) unidentified: TopicSet,
     pub(crate) waiting: Waiting,
+    /// Held during a query that follows a claim, so that a burst of claims does not open a connection each.
+    pub(crate) reading: tokio::sync::Mutex<()>,
+    pub(crate) ranges: Ranges,
     pub(crate) current: Current,
     /// Told of what a claim waits for.
     pub(crate) live: Arc<LiveSink>,
@@ -285,6 +291,16 @@ impl<S: Store> Claimer<S> {
                 Err(Failure::new(Class::Timeout, format!("{doing}: no answer within {waited} s")))
             }
         }
+    }
+
+    /// Like [`answer`](Self::answer), for a query that may wait until the earlier ones have finished.
+    async fn read<T>(
+        &self,
+        doing: &str,
+        query: impl Future<Output = Result<T, Failure>>,
+    ) -> Result<T, Failure> {
+        let _turn = self.reading.lock().await;
+        self.answer(doing, query).await
     }
 
     fn halted(&self, place: &TopicPartition, claim: ClaimNumber, answer: Claim) {

@@ -204,6 +204,7 @@ impl LogLines {
         halt: &Halt,
         stored: Option<i64>,
         running: usize,
+        can_dead_letter: bool,
     ) {
         let name = &self.name;
         let at = stored.map(|offset| format!("@{offset}")).unwrap_or_default();
@@ -213,6 +214,11 @@ impl LogLines {
             more => format!("{more} other partitions are still running"),
         };
         let to_resume = command_hints::command(format_args!("resume {name} {place}"));
+        let or_dead_letter = can_dead_letter.then(|| {
+            let command = command_hints::command(format_args!("resume {name} {place} --dead-letter"));
+            format!("\n  To save the bad records as dead letters and continue, run: {command}")
+        });
+        let or_dead_letter = or_dead_letter.unwrap_or_default();
         let (topic, partition) = (&*place.topic, place.partition);
         match halt.state {
             HaltState::Refused => tracing::error!(
@@ -242,7 +248,7 @@ impl LogLines {
                     offset = stored,
                     "{place}{at} stopped: {}. {flow}. Offset {offset} and later records have not been \
                      written.\n  After fixing the table, the configuration or the producer, run: \
-                     {to_resume}\n  To skip the record, run: {to_skip}",
+                     {to_resume}\n  To skip the record, run: {to_skip}{or_dead_letter}",
                     halt.reason
                 );
             }
@@ -251,7 +257,7 @@ impl LogLines {
                     topic,
                     partition,
                     offset = stored,
-                    "{place}{at} stopped: {}. {flow}. To continue, run: {to_resume}",
+                    "{place}{at} stopped: {}. {flow}. To continue, run: {to_resume}{or_dead_letter}",
                     halt.reason
                 );
             }

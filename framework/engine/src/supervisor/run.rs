@@ -28,7 +28,7 @@ use crate::plural::counted;
 use crate::record::TopicPartition;
 use crate::sink::Sink;
 use crate::store::{Claimed, EventRow, Fence, Row, Store};
-use crate::supervisor::claimer::{AGAIN_AFTER, ClaimResult, Claimer, Current, Waiting};
+use crate::supervisor::claimer::{AGAIN_AFTER, ClaimResult, Claimer, Current, Ranges, Waiting};
 use crate::supervisor::expiry::Expiry;
 use crate::supervisor::live::{ESTRANGED, Held, LiveSink, Shown};
 use crate::supervisor::log_lines::LogLines;
@@ -219,6 +219,8 @@ struct Supervisor<S: Store> {
     noting: Option<tokio::task::AbortHandle>,
     dirty: bool,
     credentials: Credentials,
+    /// Claims by their number of attempts. Those of one burst of events share a transaction.
+    claims: BTreeMap<u32, Vec<(TopicPartition, ClaimNumber)>>,
     /// For the consumer, until the event at hand, or a burst of them, is dealt with.
     starts: Vec<kafka::Start>,
     /// Words for the rows of halted partitions, on their way.
@@ -259,6 +261,7 @@ impl<S: Store> Supervisor<S> {
                 () = told(&mut shutdown), if !stopping => self.stop(),
                 _ = tick.tick() => self.tick(),
             }
+            self.begin_claims();
             self.tell_consumer();
             // Claims and starts come partition by partition, and showing goes through all of them.
             if self.over.is_some() || (inboxes.claims.is_empty() && inboxes.kafka.is_empty()) {
@@ -282,12 +285,11 @@ impl<S: Store> Supervisor<S> {
             // By far the most frequent event, and it has no effects.
             return;
         }
-        let mut claims: BTreeMap<u32, Vec<_>> = BTreeMap::new();
         for effect in effects {
             match effect {
                 Effect::Claim { place, claim, attempts } => {
                     self.claimer.current.set(&place, claim);
-                    claims.entry(attempts).or_default().push((place, claim));
+                    self.claims.entry(attempts).or_default().push((place, claim));
                 }
                 other => self.carry_out(other),
             }
@@ -295,7 +297,10 @@ impl<S: Store> Supervisor<S> {
         if !goes_on {
             self.claimer.current.retain(|place, claim| self.partitions.is_current(place, claim));
         }
-        for (attempts, wanted) in claims {
+    }
+
+    fn begin_claims(&mut self) {
+        for (attempts, wanted) in std::mem::take(&mut self.claims) {
             tokio::spawn(Arc::clone(&self.claimer).claim(wanted, attempts));
         }
     }
@@ -305,9 +310,10 @@ impl<S: Store> Supervisor<S> {
             Effect::Claim { .. } => {}
             Effect::HandOver { writer, place, claim, fence, start, alone } => {
                 let waited = self.foreign_key_waits.waited(&place, Instant::now());
+                let (start, dead_letter_until) = (start.offset, self.claimer.ranges.end(&place));
                 self.instruct(
                     writer,
-                    Instruction::HandOver { place, claim, fence, start: start.offset, alone, waited },
+                    Instruction::HandOver { place, claim, fence, start, alone, waited, dead_letter_until },
                 );
             }
             Effect::Release { writer, place, claim, finish } => {

@@ -207,6 +207,7 @@ pub(crate) struct Options {
     pub(crate) schemas: Schemas,
     /// Overrides [`SinkSettings::until_end`].
     pub(crate) until_end: Option<bool>,
+    pub(crate) dead_letter_ranges: Option<Arc<dyn crate::store::controls::DeadLetterRanges>>,
 }
 
 impl Options {
@@ -219,6 +220,7 @@ impl Options {
             mirror_offsets: sink.mirror_offsets,
             schemas: sink.schemas.clone(),
             until_end: None,
+            dead_letter_ranges: None,
         }
     }
 
@@ -244,6 +246,7 @@ impl Default for Options {
             mirror_offsets: false,
             schemas: Schemas::default(),
             until_end: None,
+            dead_letter_ranges: None,
         }
     }
 }

@@ -116,6 +116,16 @@ impl SinkTask {
         Self { options: Options { schemas, ..self.options }, ..self }
     }
 
+    /// Lets the sink follow `resume --dead-letter`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn dead_letter_ranges(
+        self,
+        ranges: Option<Arc<dyn crate::store::controls::DeadLetterRanges>>,
+    ) -> Self {
+        Self { options: Options { dead_letter_ranges: ranges, ..self.options }, ..self }
+    }
+
     /// The same within another task, which is given the sink, the switch that stops it, and the signal to stop.
     pub(crate) fn within<F: Future<Output = Ended> + Send + 'static>(
         self,

@@ -208,6 +208,10 @@ impl Partitions {
                 if let Some(partition) = self.current(&place, claim)
                     && partition.life == Life::Claiming
                 {
+                    if halt.state == HaltState::Paused {
+                        // The pause fenced this process. That is no sign of a second owner.
+                        partition.fenced.clear();
+                    }
                     partition.life = Life::Halted(halt.clone());
                     effects.push(Effect::Halted { place, halt });
                 }

@@ -55,7 +55,15 @@ const AGAIN_AFTER: Duration = Duration::from_millis(50);
 pub(crate) enum Instruction {
     /// Start writing a claimed partition at offset `start`. Records below `waited` have already waited for
     /// the rows that their foreign keys refer to.
-    HandOver { place: TopicPartition, claim: ClaimNumber, fence: Fence, start: i64, alone: bool, waited: i64 },
+    HandOver {
+        place: TopicPartition,
+        claim: ClaimNumber,
+        fence: Fence,
+        start: i64,
+        alone: bool,
+        waited: i64,
+        dead_letter_until: i64,
+    },
     /// Stop writing a partition. With `finish`, a running transaction may complete first.
     Release { place: TopicPartition, claim: ClaimNumber, finish: bool },
     /// Drop the queue and end the thread, without waiting for a running transaction.
@@ -248,11 +256,11 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 
     fn instruct(&mut self, instruction: Instruction) {
         match instruction {
-            Instruction::HandOver { place, claim, fence, start, alone, waited } => {
+            Instruction::HandOver { place, claim, fence, start, alone, waited, dead_letter_until } => {
                 // Create the topic's counters now, so that they are exported with the value 0.
                 self.meter(&place.topic);
                 let begins = place.clone();
-                self.step(Event::HandedOver { place, claim, fence, start, alone, waited });
+                self.step(Event::HandedOver { place, claim, fence, start, alone, waited, dead_letter_until });
                 self.holdings.hand_over(&begins);
             }
             Instruction::Release { place, claim, finish } => {

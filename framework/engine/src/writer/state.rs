@@ -62,6 +62,8 @@ struct Intake {
     broken: Option<Break>,
     /// Records below this offset have already waited for the rows that their foreign keys refer to.
     waited: i64,
+    /// Bad records before this offset are saved as dead letters, whatever the policy is.
+    dead_letter_until: i64,
     /// The series of bad records at the end of what has been committed.
     streak: Streak,
 }
@@ -146,7 +148,7 @@ impl WriterState {
     pub(crate) fn step(&mut self, event: Event) -> Vec<Effect> {
         let mut effects = Vec::new();
         match event {
-            Event::HandedOver { place, claim, fence, start, alone, waited } => {
+            Event::HandedOver { place, claim, fence, start, alone, waited, dead_letter_until } => {
                 effects.push(Effect::Discard { place: place.clone() });
                 effects.push(Effect::AcknowledgeHandOver { place: place.clone(), claim });
                 let (next, gathered, stored) = (start, start, start);
@@ -160,6 +162,7 @@ impl WriterState {
                     stored,
                     broken: None,
                     waited,
+                    dead_letter_until,
                     streak: Streak::default(),
                 };
                 self.intakes.insert(place, intake);
@@ -232,11 +235,15 @@ impl WriterState {
     fn gathered(&mut self, parts: Vec<Part>, effects: &mut Vec<Effect>) {
         self.size_limit.begin_batch();
         let mut together = Vec::new();
-        for part in parts {
+        for mut part in parts {
             let Some(intake) = self.intakes.get_mut(part.topic_partition()) else { continue };
             let Intake { claim, fence, alone, waited, gathered, .. } = *intake;
             let Interval { from, to } = part.interval();
             intake.gathered = to;
+            // A part after the range stays equal to the one that was encoded ahead.
+            if from < intake.dead_letter_until {
+                part.dead_letter_until(intake.dead_letter_until);
+            }
             let held = Held { part, claim, fence, behind: None, waited, released: false };
             if from != gathered {
                 self.give_up(held, Gone::Broken(Break::Missing { from: gathered, to: from }), effects);

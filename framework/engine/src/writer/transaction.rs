@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::accounting::{TopicBooks, Written};
-use crate::config::OnBadRecord;
 use crate::error::{BadRecord, Class, CommitFailure, Failure, SinkError};
 use crate::inbox::{self, Sighting};
 use crate::record::TopicPartition;
@@ -241,8 +240,8 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
     /// Stores the batch's dead letters in the same transaction. All of them must be stored, and a failure to
     /// do so is never blamed on a record.
     async fn keep_dead_letters(&self, tx: &mut S::Tx) -> Result<(), Stop> {
-        let letters = self.batch.dead_letters();
-        if self.policy != OnBadRecord::DeadLetter || letters.is_empty() {
+        let letters = self.batch.dead_letters_under(self.policy);
+        if letters.is_empty() {
             return Ok(());
         }
         if let Some(room) = self.store.letter_room(tx) {

@@ -90,7 +90,8 @@ async fn the_session_of_the_manual_is_what_is_printed() {
             .collect::<Vec<_>>()
             .join(" ")
     };
-    let steps: Vec<&str> = page.blocks("console")[0].split("$ ").skip(1).collect();
+    let session = page.blocks("console").into_iter().find(|block| block.contains("dead-letters list"));
+    let steps: Vec<&str> = session.expect("the session").split("$ ").skip(1).collect();
     assert_eq!(steps.len(), 5);
     for step in steps {
         let (line, expected) = step.split_once('\n').unwrap();

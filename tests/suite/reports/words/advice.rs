@@ -254,11 +254,11 @@ async fn status_tells_of_a_partition_whose_row_was_deleted_and_its_command_doubl
     let config = rig.config();
     let told = carry_out(&config, "oncesink status").await.done();
     let line = told.lines().find(|line| line.contains(&format!("{}/1", rig.topic))).expect(&told);
-    assert!(line.contains("  stuck  ") && line.contains("its row was deleted"), "{told}");
+    assert!(line.contains("  stopped  ") && line.contains("its row was deleted"), "{told}");
     let reset = &line[line.find("oncesink ").expect(line)..];
     carry_out(&config, &reset.replace("OFFSET", "10")).await.done();
     rig.produce(10).await;
     rig.run_until_end().await;
     rig.all_once().await;
-    assert!(!carry_out(&config, "oncesink status").await.done().contains("stuck"));
+    assert!(!carry_out(&config, "oncesink status").await.done().contains("stopped"));
 }

@@ -20,14 +20,16 @@ use crate::kafka::login::{self, LoggedIn};
 use crate::kafka::silence::Silence;
 use crate::kafka::{ErrorCode, Secrets, context, settings};
 
-/// When a connection that does not answer is given up: soon after the question that it got. Each broker in turn may be one that only we still believe in, and claims wait
-/// for the one that answers.
+/// When a connection that does not answer is given up: soon after the question that it got. Each broker in
+/// turn may be one that only we still believe in, and claims wait for the one that answers.
 const SILENT_MS: &str = "10000";
-/// Topics are asked about at the broker that the metadata call the controller. When that one dies, a client that reads no topic learns of another only by the
-/// periodic refresh, which by default comes after five minutes; until then no topic could be claimed and no re-creation be noticed.
+/// Topics are asked about at the broker that the metadata call the controller. When that one dies, a client
+/// that reads no topic learns of another only by the periodic refresh, which by default comes after five
+/// minutes; until then no topic could be claimed and no re-creation be noticed.
 const METADATA_EVERY_MS: &str = "2000";
 
-/// Keeps what librdkafka says about connections, for the error of the question that then fails; not a line of it is logged before that.
+/// Keeps what librdkafka says about connections, for the error of the question that then fails; not a line of
+/// it is logged before that.
 #[derive(Debug, Default)]
 pub(super) struct Listener {
     pub(super) words: LastWords,
@@ -90,7 +92,8 @@ pub(super) fn client_of(config: &ClientConfig) -> Result<Client, ClientError> {
 pub(super) fn config(properties: &BTreeMap<String, String>) -> ClientConfig {
     let mut config = ClientConfig::new();
     config.set("client.id", settings::CLIENT_ID).set("socket.timeout.ms", SILENT_MS);
-    // As the consumer has it: librdkafka's own default is more than a lowered receive.message.max.bytes may be.
+    // As the consumer has it: librdkafka's own default is more than a lowered receive.message.max.bytes may
+    // be.
     config.set("fetch.max.bytes", settings::FETCH_MAX.to_string());
     for (key, value) in properties {
         config.set(key, value);

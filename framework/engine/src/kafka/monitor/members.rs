@@ -1,10 +1,10 @@
-//! The live members of a consumer group, and the partitions that are assigned to them.
+//! The live members of a consumer group with their partitions, and the offsets that it has committed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::{Monitor, MonitorError, TIMEOUT};
+use super::{GroupClient, Monitor, MonitorError, PropertySource, TIMEOUT, locked};
 use crate::kafka::ErrorCode;
 use crate::kafka::ffi::{self, AdminError};
 use crate::record::TopicPartition;
@@ -39,6 +39,23 @@ impl GroupMembers {
 }
 
 impl Monitor {
+    /// Returns the offsets that a consumer group has committed to Kafka for these partitions.
+    ///
+    /// # Errors
+    /// The group's coordinator does not answer, or we may not describe the group.
+    #[doc(hidden)]
+    pub async fn group_offsets(
+        &self,
+        group: &str,
+        places: &[TopicPartition],
+    ) -> Result<BTreeMap<TopicPartition, i64>, MonitorError> {
+        let properties = locked(&self.0.properties).clone();
+        let source: PropertySource = Arc::new(move || Ok(properties.clone()));
+        let found = GroupClient::alone(&source, &group.into()).offsets(places, TIMEOUT).await;
+        let found = found.map_err(|trouble| MonitorError::Transient(format!("group {group}: {trouble}")))?;
+        Ok(found.into_iter().map(|committed| (committed.place, committed.offset)).collect())
+    }
+
     /// Returns the live members of a consumer group. It needs only the permission to describe the group, and
     /// may be called periodically and for several groups at once.
     ///

@@ -57,8 +57,8 @@ impl Monitor {
         Ok(places.iter().map(|place| ends_of(place, &answers)).collect())
     }
 
-    /// The offset of the first record at or after this time (milliseconds since the epoch), records of open transactions counted; none when there is no
-    /// record that late. In the order of the partitions.
+    /// The offset of the first record at or after this time (milliseconds since the epoch), records of open
+    /// transactions counted; none when there is no record that late. In the order of the partitions.
     ///
     /// # Errors
     /// As [`MonitorError`] says, also when it fails for a single partition: a start must not be guessed.

@@ -24,13 +24,14 @@ pub struct TopicFacts {
 pub enum TopicState {
     /// It is.
     Exists {
-        /// Its id in base64. Never used again once the topic is deleted. None when the brokers tell none, as before Kafka 2.8; that they do not answer is
-        /// never told in this way.
+        /// Its id in base64. Never used again once the topic is deleted. None when the brokers tell none, as
+        /// before Kafka 2.8; that they do not answer is never told in this way.
         id: Option<String>,
         /// How many partitions it has.
         partitions: i32,
     },
-    /// The broker does not know it. So it says for some tens of milliseconds after a topic was made, too: no proof of deletion.
+    /// The broker does not know it. So it says for some tens of milliseconds after a topic was made, too: no
+    /// proof of deletion.
     Unknown,
     /// It could not be asked about, or we may not.
     Error(String),
@@ -90,8 +91,8 @@ impl Monitor {
         Ok(names.iter().map(|name| topic_facts(name, found.remove(&**name), &properties)).collect())
     }
 
-    /// The topics that belong to a pattern of this list and are not named there, with their partition counts, sorted. One that the brokers cannot tell about now
-    /// is left out: it comes with a later question.
+    /// The topics that belong to a pattern of this list and are not named there, with their partition counts,
+    /// sorted. One that the brokers cannot tell about now is left out: it comes with a later question.
     ///
     /// # Errors
     /// As [`MonitorError`] says, when there is no answer at all.

@@ -12,6 +12,7 @@ const CONFIRM_AFTER: Duration = Duration::from_secs(5);
 impl<S: Store> Claimer<S> {
     /// Checks positions before they are assigned; one that cannot be is confirmed by a second reading before anything stops.
     pub(super) async fn check(self: Arc<Self>, claimed: Vec<Row>) {
+        self.read_ranges(&claimed).await;
         let others = self.read_by_others(&claimed).await;
         self.with_ends(claimed, |(want, claim, row), ends| {
             if row.paused {
@@ -60,7 +61,7 @@ impl<S: Store> Claimer<S> {
 
     /// Whose order it was, the row tells.
     async fn paused(self: Arc<Self>, place: TopicPartition, claim: ClaimNumber, row: Claimed) {
-        match self.answer("reading the pause reason", self.store.state_reason(&place)).await {
+        match self.read("reading the pause reason", self.store.state_reason(&place)).await {
             Ok(reason) => {
                 let found = Found::Mine { fence: row.fence, offset: row.offset };
                 self.bring(ClaimResult::Halted { place, claim, halt: Halt::paused(reason), found });

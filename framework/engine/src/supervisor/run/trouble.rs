@@ -124,7 +124,8 @@ impl<S: Store> Supervisor<S> {
     pub(super) fn halted(&mut self, place: &TopicPartition, halt: &Halt) {
         let halt = &self.with_rows(place, halt);
         let running = self.partitions.iter().filter(|(_, partition)| partition.state() == "running").count();
-        self.log_lines.halted(place, halt, self.partitions.get(place).and_then(|p| p.stored), running);
+        let stored = self.partitions.get(place).and_then(|partition| partition.stored);
+        self.log_lines.halted(place, halt, stored, running, self.claimer.ranges.is_supported());
         self.log_awaited_schemas(place);
         // The row of one that is refused is not ours to write into: why it stands is noted as for any row that cannot be claimed.
         let (cause, reason) = match halt.state {

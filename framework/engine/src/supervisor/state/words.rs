@@ -96,9 +96,9 @@ impl Halt {
     /// So many bad records that they are an outage and no data.
     pub(crate) fn flooded(bad: &BadRecord, records: u64) -> Self {
         let reason = format!(
-            "{TOO_MANY_BAD_RECORDS}: stopped after {records} bad records in a row for the same reason ({}); the first \
-             unhandled one is at offset {}: {}. Fix the table, the configuration or the producer, or skip \
-             the bad range with reset --to TIME",
+            "{TOO_MANY_BAD_RECORDS}: stopped after {records} bad records in a row for the same reason ({}); \
+             the first unhandled one is at offset {}: {}. Fix the table, the configuration or the producer, \
+             or skip the bad range with reset --to TIME",
             bad.code(),
             bad.offset,
             bad.message

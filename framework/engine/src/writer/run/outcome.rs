@@ -98,8 +98,13 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     pub(super) fn count_written(&mut self, batch: &Batch, books: &[TopicBooks]) {
         emit::batch(&self.settings.group, batch);
         self.count_records(batch, books);
-        let bad = batch.parts().iter().flat_map(|part| part.bad_records().map(|(_, bad)| bad));
-        self.settings.told.aside(self.settings.policy, bad, Instant::now());
+        let now = Instant::now();
+        for part in batch.parts() {
+            for (_, bad) in part.bad_records() {
+                let policy = part.policy_at(bad.offset, self.settings.policy);
+                self.settings.told.aside(policy, std::iter::once(bad), now);
+            }
+        }
         self.account(batch);
         self.well();
     }

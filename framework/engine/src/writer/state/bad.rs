@@ -115,7 +115,7 @@ impl WriterState {
                 let read = self.waits_with(&held, offset);
                 return self.leave_before(held, offset, Gone::Orphan { bad, read }, effects);
             }
-            match self.policy {
+            match held.part.policy_at(offset, self.policy) {
                 OnBadRecord::Stop => return self.stop_before(held, bad, effects),
                 // `holds` has shown that the record is not marked yet, so this cannot fail.
                 OnBadRecord::DeadLetter | OnBadRecord::Skip => {
@@ -145,7 +145,7 @@ impl WriterState {
     /// records waits only once. If a bad record would stop the partition, each record gets its own wait.
     fn waits_with(&self, held: &Held, offset: i64) -> i64 {
         let read = self.intakes.get(held.place()).filter(|intake| intake.claim == held.claim);
-        match self.policy {
+        match held.part.policy_at(offset, self.policy) {
             OnBadRecord::Stop => after(offset),
             OnBadRecord::DeadLetter | OnBadRecord::Skip => {
                 read.map_or_else(|| held.part.interval().to, |intake| intake.next)

@@ -78,7 +78,7 @@ impl WriterState {
         let rest = match (error.suspicion, evidence) {
             (Suspicion::Unexplained, Some(Evidence::OthersPass)) => {
                 bad.message.push_str("; this record fails alone while other records are accepted");
-                if self.policy == OnBadRecord::Skip {
+                if held.part.policy_at(offset, self.policy) == OnBadRecord::Skip {
                     bad.message.push_str(
                         ". on_bad_record = \"skip\" does not drop it, because the database did not report \
                          a data error",

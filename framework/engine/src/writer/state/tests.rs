@@ -44,6 +44,7 @@ fn writer_with(policy: OnBadRecord, partitions: i32, records: i64) -> WriterStat
             start: 0,
             alone: false,
             waited: 0,
+            dead_letter_until: 0,
         });
         for offset in 0..records {
             assert_eq!(writer.take(&place(partition), offset), Taken::From(offset));
@@ -467,6 +468,7 @@ fn an_outcome_of_an_earlier_claim_does_not_touch_the_partition_that_came_back() 
         start: 0,
         alone: false,
         waited: 0,
+        dead_letter_until: 0,
     });
     let effects = writer.step(Event::NotMine { matched: vec![false] });
     assert_eq!(gone(&effects), [], "it was released");

@@ -35,6 +35,8 @@ pub(crate) enum Event {
         start: i64,
         alone: bool,
         waited: i64,
+        /// Bad records before this offset are saved as dead letters, whatever the policy is.
+        dead_letter_until: i64,
     },
     /// A partition is taken away. With `finish`, a running transaction may complete instead of being
     /// withdrawn.

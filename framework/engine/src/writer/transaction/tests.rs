@@ -7,6 +7,7 @@ use uuid::Uuid;
 
 use super::*;
 use crate::batch::{Batch, Part, SliceBuilder};
+use crate::config::OnBadRecord;
 use crate::dead_letter::DeadLetter;
 use crate::error::Reason;
 use crate::schemas::{Id, RegistrySettings, Schemas};

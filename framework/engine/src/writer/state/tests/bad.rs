@@ -207,7 +207,15 @@ fn an_orphan_waits_once_with_everything_that_was_read_and_is_set_aside_afterward
     // The wait has ended, and the referenced rows are still missing.
     let again = ClaimNumber(9);
     let fence = fence(2);
-    writer.step(Event::HandedOver { place: place(0), claim: again, fence, start: 2, alone: true, waited: 9 });
+    writer.step(Event::HandedOver {
+        place: place(0),
+        claim: again,
+        fence,
+        start: 2,
+        alone: true,
+        waited: 9,
+        dead_letter_until: 0,
+    });
     (2..5).for_each(|offset| assert_eq!(writer.take(&place(0), offset), Taken::From(offset)));
     writer.step(Event::Gathered { parts: vec![part(0, 2, 5)] });
     writer.step(both());
@@ -226,7 +234,15 @@ fn under_policy_stop_an_orphan_waits_by_itself_and_stops_its_partition_afterward
     let effects = writer.step(Event::Committed);
     assert_eq!(gone(&effects), [(0, Gone::Orphan { bad: orphan.clone(), read: 3 })]);
     let (again, fence) = (ClaimNumber(9), fence(2));
-    writer.step(Event::HandedOver { place: place(0), claim: again, fence, start: 2, alone: true, waited: 3 });
+    writer.step(Event::HandedOver {
+        place: place(0),
+        claim: again,
+        fence,
+        start: 2,
+        alone: true,
+        waited: 3,
+        dead_letter_until: 0,
+    });
     (2..5).for_each(|offset| assert_eq!(writer.take(&place(0), offset), Taken::From(offset)));
     writer.step(Event::Gathered { parts: vec![part(0, 2, 5)] });
     writer.step(event());

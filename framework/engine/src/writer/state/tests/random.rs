@@ -117,6 +117,7 @@ impl World {
             start,
             alone: self.claims.is_multiple_of(5),
             waited: self.waited.get(&partition).copied().unwrap_or(0),
+            dead_letter_until: 0,
         });
     }
 

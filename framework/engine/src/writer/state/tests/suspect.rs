@@ -167,7 +167,15 @@ fn a_finding_for_another_error_blames_no_record() {
 fn a_retried_partition_is_not_searched_again() {
     let mut writer = WriterState::new(OnBadRecord::Skip);
     let (place, claim, fence) = (place(0), claim(0), fence(1));
-    writer.step(Event::HandedOver { place, claim, fence, start: 0, alone: true, waited: 0 });
+    writer.step(Event::HandedOver {
+        place,
+        claim,
+        fence,
+        start: 0,
+        alone: true,
+        waited: 0,
+        dead_letter_until: 0,
+    });
     let served = serve(&mut writer, vec![part(0, 0, 1_000)], &error(Suspicion::MissingObject), |_| true);
     assert_eq!((served.failed, served.gone.len()), (3, 1));
 }

@@ -1,0 +1,206 @@
+//! Pausing partitions, topics and sinks.
+//!
+//! A writer locks a partition's row before it writes anything, and holds the lock until it commits. A pause
+//! takes the same lock and raises the fence, so every transaction of the partition has either committed
+//! before the pause or is refused. A claim keeps the state `paused`, and a paused partition is not read.
+//!
+//! A partition that has no row yet is covered by an event. The transaction that inserts its row reads these
+//! events while it holds the topic's row in `oncesink_topics`, and inserts the row as paused.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use oncesink_engine::store::operator_rules::Moved;
+use oncesink_engine::store::pauses::{PAUSED, Pauses, RESUMED, Scope, stored_reason};
+use oncesink_engine::{Class, Failure, TopicPartition};
+use uuid::Uuid;
+
+use super::events::write_moves;
+use super::operator::PATIENCE;
+use super::rows::list;
+use super::{CHUNK, SqlStore, SqlTransaction, Value};
+
+/// How often a pause is tried. It can lose a deadlock against a writer that has several of its partitions.
+const ATTEMPTS: usize = 5;
+
+/// See [`Controls::pause`](oncesink_engine::store::controls::Controls::pause).
+pub(super) async fn pause<S: SqlStore>(
+    store: &S,
+    scopes: &[Scope],
+    topics: &[Arc<str>],
+    reason: &str,
+) -> Result<Vec<Moved>, Failure> {
+    let mut attempts = 1;
+    loop {
+        let attempt = async {
+            pause_once(store, scopes, reason).await?;
+            // A transaction that was inserting rows may have read the events before ours was committed.
+            wait_for_new_rows(store, topics).await?;
+            pause_once(store, scopes, reason).await
+        };
+        match attempt.await {
+            Err(failure) if failure.class == Class::Transient && attempts < ATTEMPTS => attempts += 1,
+            result => return result,
+        }
+    }
+}
+
+/// Returns all partitions of the scopes that have a row. Doing this twice changes nothing the second time.
+async fn pause_once<S: SqlStore>(store: &S, scopes: &[Scope], reason: &str) -> Result<Vec<Moved>, Failure> {
+    let mut transaction = store.patient(PATIENCE).await?;
+    let state_reason = stored_reason(store.who(), reason);
+    let mut values = vec![store.group().into()];
+    let statement = format!(
+        "SELECT topic, partition_id, last_offset, state, state_reason
+         FROM @offsets@
+         WHERE consumer_group = $1 AND ({})
+         ORDER BY topic, partition_id
+         @lock@",
+        condition(scopes, &mut values)
+    );
+    let (mut all, mut changed) = (Vec::new(), Vec::new());
+    for row in transaction.fetch(&statement, &values).await? {
+        let moved = Moved { place: row.partition(0)?, old: Some(row.int(2)?), new: Some(row.int(2)?) };
+        // A row that was paused with another reason may have been edited by hand, without a new fence.
+        if row.maybe_text(3)?.as_deref() != Some(PAUSED) || row.maybe_text(4)?.as_ref() != Some(&state_reason)
+        {
+            changed.push(moved.clone());
+        }
+        all.push(moved);
+    }
+    let mut pauses = pauses(store, &mut transaction).await?;
+    let has_row =
+        |scope: &Scope| matches!(scope, Scope::Partition(place) if all.iter().any(|row| row.place == *place));
+    let mut events =
+        changed_scopes(&mut pauses, scopes.iter().filter(|scope| !has_row(scope)), Some(&state_reason));
+    events.extend_from_slice(&changed);
+    write_moves(store, &mut transaction, PAUSED, reason, &events).await?;
+    pause_rows(store, &mut transaction, &changed, &state_reason).await?;
+    store.finish(transaction).await?;
+    Ok(all)
+}
+
+fn condition<'v>(scopes: &'v [Scope], values: &mut Vec<Value<'v>>) -> String {
+    let mut topic_is = |topic: &'v str| {
+        values.push(topic.into());
+        format!("topic = ${}", values.len())
+    };
+    let conditions = scopes.iter().map(|scope| match scope {
+        Scope::Sink => "1 = 1".to_owned(),
+        Scope::Topic(topic) => topic_is(topic),
+        Scope::Partition(place) => {
+            format!("{} AND partition_id = {}", topic_is(&place.topic), place.partition)
+        }
+    });
+    conditions.reduce(|any, next| format!("{any} OR {next}")).unwrap_or_else(|| "1 = 0".to_owned())
+}
+
+/// Pauses or resumes the scopes, and returns an event for each that changes something.
+fn changed_scopes<'s>(
+    pauses: &mut Pauses,
+    scopes: impl Iterator<Item = &'s Scope>,
+    reason: Option<&str>,
+) -> Vec<Moved> {
+    let changed = scopes.filter(|scope| pauses.set(scope, reason.map(str::to_owned)));
+    changed.map(|scope| Moved { place: scope.stored(), old: None, new: None }).collect()
+}
+
+async fn pause_rows<S: SqlStore>(
+    store: &S,
+    transaction: &mut S::Transaction,
+    rows: &[Moved],
+    state_reason: &str,
+) -> Result<(), Failure> {
+    let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
+    for row in rows {
+        topics.entry(&row.place.topic).or_default().push(row.place.partition);
+    }
+    for (topic, partitions) in topics {
+        for partitions in partitions.chunks(CHUNK) {
+            let statement = format!(
+                "UPDATE @offsets@
+                 SET state = 'paused',
+                     state_reason = $3,
+                     state_since = @now@,
+                     owner_epoch = owner_epoch + 1,
+                     owner_token = $4,
+                     updated_at = @now@
+                 WHERE consumer_group = $1 AND topic = $2 AND partition_id IN ({})",
+                list(partitions)
+            );
+            let values = [store.group().into(), topic.into(), state_reason.into(), Uuid::new_v4().into()];
+            transaction.execute(&statement, &values).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Waits for every transaction that is inserting rows for these topics. Such a transaction has locked the
+/// topic's row, or has inserted it. Only inserting the same key waits for the latter, so that is done here in
+/// a transaction that is rolled back.
+async fn wait_for_new_rows<S: SqlStore>(store: &S, topics: &[Arc<str>]) -> Result<(), Failure> {
+    let dialect = S::Transaction::DIALECT;
+    if topics.is_empty() || dialect.lock.is_empty() {
+        // Without row locks, only one transaction writes at a time.
+        return Ok(());
+    }
+    let insert = format!(
+        "INSERT INTO @topics@ (consumer_group, topic, partition_count, start_policy)
+         VALUES ($1, $2, 0, '') {}",
+        (dialect.or_keep)("topic")
+    );
+    let lock = "SELECT partition_count FROM @topics@ WHERE consumer_group = $1 AND topic = $2 @lock@";
+    let mut transaction = store.patient(PATIENCE).await?;
+    for topic in topics {
+        let key = [store.group().into(), (&**topic).into()];
+        transaction.execute(&insert, &key).await?;
+        transaction.fetch(lock, &key).await?;
+    }
+    Ok(())
+}
+
+/// See [`Controls::end_pauses`](oncesink_engine::store::controls::Controls::end_pauses).
+pub(super) async fn end_pauses<S: SqlStore>(
+    store: &S,
+    scopes: &[Scope],
+    reason: &str,
+) -> Result<(), Failure> {
+    let mut transaction = store.patient(PATIENCE).await?;
+    let events = changed_scopes(&mut pauses(store, &mut transaction).await?, scopes.iter(), None);
+    write_moves(store, &mut transaction, RESUMED, reason, &events).await?;
+    store.finish(transaction).await
+}
+
+/// Reads the pauses that apply to partitions without a row.
+pub(super) async fn pauses<S: SqlStore>(
+    store: &S,
+    transaction: &mut S::Transaction,
+) -> Result<Pauses, Failure> {
+    // A pause with an offset is that of a single row, and is stored in the row.
+    let statement = format!(
+        "SELECT topic, partition_id, kind, who, reason
+         FROM @events@
+         WHERE consumer_group = $1 AND (kind = '{RESUMED}' OR kind = '{PAUSED}' AND old_offset IS NULL)
+         ORDER BY id"
+    );
+    let mut pauses = Pauses::default();
+    for row in transaction.fetch(&statement, &[store.group().into()]).await? {
+        let reason = stored_reason(&row.text(3)?, &row.text(4)?);
+        pauses.set(&Scope::from_stored(row.partition(0)?), (row.text(2)? == PAUSED).then_some(reason));
+    }
+    Ok(pauses)
+}
+
+/// Groups new rows, given as partition and offset, by the reason of the pause that applies to them.
+pub(super) fn by_pause<'p>(
+    pauses: &'p Pauses,
+    topic: &Arc<str>,
+    rows: &[(i32, i64)],
+) -> BTreeMap<Option<&'p str>, Vec<(i32, i64)>> {
+    let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for row in rows {
+        let scope = Scope::Partition(TopicPartition::new(Arc::clone(topic), row.0));
+        groups.entry(pauses.reason(&scope)).or_default().push(*row);
+    }
+    groups
+}

@@ -1,0 +1,95 @@
+//! `events`: lists who paused, resumed, skipped or reset what, and why.
+
+use oncesink::config::SinkSection;
+use oncesink::store::controls::{Event, EventFilter};
+use serde::Serialize;
+
+use super::pause::unsupported;
+use super::{Context, at};
+use crate::exit::{Exit, Failed};
+use crate::output::timestamp;
+use crate::place;
+use crate::terminal::{Terminal, escaped};
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Events {
+    /// Show only the events of these topics or partitions. If there are several sinks, put the sink's name
+    /// first. The default is all sinks
+    #[arg(value_name = "PLACE")]
+    places: Vec<String>,
+
+    /// Show only events of this kind, such as paused, resumed, skipped or reset. Can be repeated
+    #[arg(long, value_name = "KIND")]
+    kind: Vec<String>,
+
+    /// The number of events to show. The latest ones are shown
+    #[arg(long, value_name = "COUNT", default_value_t = 50)]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..))]
+    limit: u32,
+}
+
+#[derive(Debug, Serialize)]
+struct Line<'s> {
+    sink: &'s str,
+    #[serde(flatten)]
+    event: Event,
+}
+
+pub(crate) async fn run(context: &Context, events: &Events) -> Result<Exit, Failed> {
+    let (sinks, places): (Vec<&SinkSection>, _) = if events.places.is_empty() {
+        (context.config.sinks.iter().collect(), Vec::new())
+    } else {
+        place::several(&events.places, &context.config).map(|(sink, places)| (vec![sink], places))?
+    };
+    // One more event shows whether the list is cut off.
+    let limit = events.limit as usize;
+    let (mut lines, mut without_events) = (Vec::new(), Vec::new());
+    for sink in &sinks {
+        let store = context.store(sink)?;
+        let Some(controls) = store.controls() else {
+            without_events.push(unsupported(sink, "events"));
+            continue;
+        };
+        let mut filter = EventFilter::of_group(Some(&sink.group));
+        filter.places = places.iter().map(|place| (place.topic.clone(), place.partition)).collect();
+        filter.kinds.clone_from(&events.kind);
+        let found = controls.events(&filter, limit + 1).await.map_err(|failure| at(sink, failure))?;
+        lines.extend(found.into_iter().rev().map(|event| Line { sink: &sink.name, event }));
+    }
+    if without_events.len() == sinks.len()
+        && let Some(failed) = without_events.pop()
+    {
+        return Err(failed);
+    }
+    without_events.iter().for_each(|failed| tracing::warn!("{failed}"));
+    if sinks.len() > 1 {
+        // Within one table, the ids give the order.
+        lines.sort_by_key(|line| line.event.at_ms);
+    }
+    let omitted = lines.drain(..lines.len().saturating_sub(limit)).count();
+    let mut text = if lines.is_empty() { "no events".to_owned() } else { table(&lines) };
+    if omitted > 0 {
+        text += "There are earlier events. To see them, raise --limit";
+    }
+    context.output.print(&lines, &text)?;
+    Ok(Exit::Done)
+}
+
+fn table(lines: &[Line<'_>]) -> String {
+    let mut rows =
+        vec![["TIME", "SINK", "PLACE", "EVENT", "OFFSET", "WHO", "REASON"].map(ToOwned::to_owned).to_vec()];
+    rows.extend(lines.iter().map(|Line { sink, event }| {
+        let place = match (&event.topic, event.partition) {
+            (Some(topic), Some(partition)) => format!("{topic}/{partition}"),
+            (topic, _) => topic.clone().unwrap_or_else(|| "-".to_owned()),
+        };
+        let shown = |offset: Option<i64>| offset.map_or_else(|| "-".to_owned(), |offset| offset.to_string());
+        let offset = match (event.old_offset, event.new_offset) {
+            (old, new) if old == new => shown(old),
+            (old, new) => format!("{} -> {}", shown(old), shown(new)),
+        };
+        let cells = [&*timestamp(event.at_ms), sink, &place, &event.kind, &offset, &event.who, &event.reason];
+        cells.map(escaped).to_vec()
+    }));
+    Terminal::stdout().table(&rows)
+}

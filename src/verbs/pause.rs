@@ -1,0 +1,191 @@
+//! `pause`: stops all writing for partitions, topics, or a whole sink or relay, until `resume`.
+//!
+//! The command succeeds only when nothing more can be committed. The store guarantees that for the database.
+//! A relay also writes to Kafka, so its producer is fenced afterwards.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use oncesink::config::{Config, SinkSection};
+use oncesink::store::halts::HaltKind;
+use oncesink::store::operator_rules::{Moved, VerbError};
+use oncesink::store::pauses::Scope;
+use oncesink::{Failure, TopicPartition, Topics, command_hints};
+use serde_json::json;
+
+use super::{Context, MovedRow, answer, at, cluster, label, with_sink};
+use crate::arguments::filled;
+use crate::exit::{Exit, Failed};
+use crate::output::counted;
+use crate::place::{self, Place};
+use crate::registry::AnyStore;
+use crate::terminal::escaped;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Pause {
+    /// The partitions to pause, as TOPIC/PARTITION or TOPIC. The default is the whole sink or relay. If there
+    /// are several, put its name first
+    #[arg(value_name = "PLACE")]
+    places: Vec<String>,
+
+    /// An explanation, which status shows and which is recorded in the table oncesink_events
+    #[arg(long, value_name = "TEXT", value_parser = filled)]
+    reason: String,
+}
+
+pub(crate) async fn run(context: &Context, pause: &Pause) -> Result<Exit, Failed> {
+    let (sink, places) = place::several(&pause.places, &context.config)?;
+    let (store, scopes) = (context.store(sink)?, scopes(&places));
+    if sink.target.cluster().is_some() {
+        return Err(Failed::refused(format!(
+            "{}: a sink that writes to Kafka cannot be paused, because only the members of a consumer \
+             group can change its offsets; nothing was changed. Stop the sink's processes instead",
+            label(sink)
+        )));
+    }
+    let controls = store.controls().ok_or_else(|| unsupported(sink, "pause"))?;
+    require_known(context, sink, &*store, &places).await?;
+    let topics = Topics::parse(&sink.topics).map_err(Failed::configuration)?;
+    let mut names = BTreeSet::from_iter(places.iter().map(|place| Arc::from(place.topic.as_str())));
+    names.extend(topics.names().iter().filter(|_| places.is_empty()).cloned());
+
+    let failed = |failure: Failure| incomplete(at(sink, failure), "The pause may not be in effect");
+    let mut paused = controls.pause(&scopes, &Vec::from_iter(names), &pause.reason).await.map_err(failed)?;
+    if places.is_empty() && !topics.patterns().is_empty() {
+        // A process may have been storing the first offsets of a new match. Such a topic is in Kafka by now.
+        let kafka = &context.config.kafka;
+        let names = cluster::topics(&cluster::monitor(kafka)?, sink).await.map_err(|error| {
+            incomplete(
+                cluster::at(kafka, &error),
+                "The sink is paused, but a topic that has just appeared may not be",
+            )
+        })?;
+        paused = controls.pause(&scopes, &names, &pause.reason).await.map_err(failed)?;
+    }
+    if sink.relay().is_some() {
+        context.relay(sink)?.fence_producer().await.map_err(|failure| {
+            let failed = Failed::preflight(format!("{}: {failure}", label(sink)));
+            incomplete(failed, "The relay is paused, but it may still publish one transaction")
+        })?;
+    }
+
+    let mut lines = Vec::from_iter(scopes.iter().map(|scope| describe(sink, scope, &paused)));
+    lines.push(format!("To continue, run: {}", resume_command(&context.config, sink, &scopes)));
+    let rows = Vec::from_iter(paused.iter().map(MovedRow::from));
+    context.output.print(&json!({ "sink": sink.name, "paused": rows }), &lines.join("\n"))?;
+    Ok(Exit::Done)
+}
+
+/// Returns the scopes that the places of a command line stand for. No place means the whole sink.
+pub(crate) fn scopes(places: &[Place]) -> Vec<Scope> {
+    let scope = |place: &Place| match place.partition {
+        Some(partition) => Scope::Partition(TopicPartition::new(place.topic.as_str(), partition)),
+        None => Scope::Topic(place.topic.as_str().into()),
+    };
+    let scopes = Vec::from_iter(BTreeSet::from_iter(places.iter().map(scope)));
+    if scopes.is_empty() { vec![Scope::Sink] } else { scopes }
+}
+
+/// Returns the refusal of a store that does not have the controls.
+pub(crate) fn unsupported(sink: &SinkSection, command: &str) -> Failed {
+    Failed::refused(format!("{}: its store does not support {command}; nothing was done", label(sink)))
+}
+
+fn incomplete(failed: Failed, outcome: &str) -> Failed {
+    Failed { message: format!("{}. {outcome}, so run the command again", failed.message), ..failed }
+}
+
+/// Refuses a misspelled topic or partition, which would leave the intended one running.
+async fn require_known(
+    context: &Context,
+    sink: &SinkSection,
+    store: &dyn AnyStore,
+    places: &[Place],
+) -> Result<(), Failed> {
+    if places.is_empty() {
+        return Ok(());
+    }
+    let (rows, kafka) = (answer(sink, store.status(&sink.group).await)?, &context.config.kafka);
+    let refused = |why: String| Failed::refused(format!("{}: {why}; nothing was changed", label(sink)));
+    for place in places {
+        let Place { topic, partition, .. } = place;
+        let has_row = rows.iter().any(|row| {
+            *row.place.topic == **topic && partition.is_none_or(|partition| partition == row.place.partition)
+        });
+        if has_row || partition.is_none() && sink.topics.contains(topic) && place::reads(sink, topic) {
+            continue;
+        }
+        if !place::reads(sink, topic) {
+            return Err(refused(format!(
+                "it does not read topic {topic:?}; it reads {}",
+                sink.topics.join(", ")
+            )));
+        }
+        let facts = cluster::monitor(kafka)?.topics(&[topic.as_str().into()]).await;
+        for facts in facts.map_err(|error| cluster::at(kafka, &error))? {
+            let (_, count) = cluster::present(facts).map_err(refused)?;
+            if partition.is_some_and(|partition| partition >= count) {
+                return Err(refused(format!("{place}: the topic has {}", counted(count, "partition"))));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn describe(sink: &SinkSection, scope: &Scope, paused: &[Moved]) -> String {
+    let rows = Vec::from_iter(paused.iter().filter(|moved| scope.contains(&moved.place)));
+    let detail = match (scope, rows.first().and_then(|moved| moved.new)) {
+        _ if sink.relay().is_some() => return format!("{} is paused", label(sink)),
+        (_, None) => "before its first run".to_owned(),
+        (Scope::Partition(_), Some(offset)) => format!("at offset {offset}"),
+        (_, Some(_)) => format!("({})", counted(rows.len(), "partition")),
+    };
+    match scope {
+        Scope::Sink => format!("{} is paused {detail}", label(sink)),
+        _ => with_sink(&sink.name, &scope.stored().topic, &format!("{scope} is paused {detail}")),
+    }
+}
+
+/// Returns the command that resumes these scopes.
+pub(crate) fn resume_command(config: &Config, sink: &SinkSection, scopes: &[Scope]) -> String {
+    // With one sink, its name alone could be read as the topic of the same name.
+    let name = (config.sinks.len() > 1).then(|| sink.name.clone());
+    let places = Vec::from_iter(scopes.iter().filter_map(|scope| match scope {
+        Scope::Sink => None,
+        Scope::Topic(topic) => Some(topic.to_string()),
+        Scope::Partition(place) => Some(place.to_string()),
+    }));
+    // A first word that equals the sink's name is taken for the sink if other words follow.
+    let name = name.or((places.len() > 1 && places.first() == Some(&sink.name)).then(|| sink.name.clone()));
+    command_hints::command(
+        Vec::from_iter(["resume".to_owned()].into_iter().chain(name).chain(places)).join(" "),
+    )
+}
+
+/// Returns a line for each topic with partitions that are still paused after a reset has moved them.
+pub(crate) async fn still_paused(
+    context: &Context,
+    sink: &SinkSection,
+    moved: &[Moved],
+) -> Result<Vec<String>, Failed> {
+    let mut rows = match context.store(sink)?.status(&sink.group).await {
+        Err(VerbError::Unsupported(_)) => return Ok(Vec::new()),
+        rows => answer(sink, rows)?,
+    };
+    let places = BTreeSet::from_iter(moved.iter().map(|moved| &moved.place));
+    rows.retain(|row| places.contains(&row.place) && row.state.as_deref() == Some("paused"));
+    let line = |scope: Scope, state: Option<&str>, reason: Option<&str>| {
+        let word = if HaltKind::of(state, reason) == Some(HaltKind::Paused) { "paused" } else { "stopped" };
+        let reason = reason.map(|reason| format!(" ({})", escaped(reason))).unwrap_or_default();
+        let command = resume_command(&context.config, sink, std::slice::from_ref(&scope));
+        let line = format!("{scope} is still {word}{reason}. To continue, run: {command}");
+        with_sink(&sink.name, &scope.stored().topic, &line)
+    };
+    let is_whole_topic = rows.len() > 1 && rows.len() == moved.len();
+    let lines = rows.iter().take(if is_whole_topic { 1 } else { rows.len() }).map(|row| {
+        let place = row.place.clone();
+        let scope = if is_whole_topic { Scope::Topic(place.topic) } else { Scope::Partition(place) };
+        line(scope, row.state.as_deref(), row.state_reason.as_deref())
+    });
+    Ok(lines.collect())
+}
