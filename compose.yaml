@@ -74,6 +74,15 @@ services:
     depends_on:
       migrate: { condition: service_completed_successfully }
 
+  # It keeps reporting the lag while the sink is down.
+  monitor:
+    <<: *oncesink
+    command: [monitor, --listen, "0.0.0.0:9720"]
+    restart: on-failure
+    ports: ["127.0.0.1:9720:9720"]
+    depends_on:
+      migrate: { condition: service_completed_successfully }
+
   prometheus:
     image: docker.io/prom/prometheus:v3.5.0
     ports: ["127.0.0.1:9090:9090"]

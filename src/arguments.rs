@@ -140,6 +140,16 @@ pub(crate) enum Verb {
     ]))]
     Pause(crate::verbs::pause::Pause),
 
+    /// Serve the lag of every consumer group as metrics and as a status page
+    ///
+    /// Compares the offsets in the database with the brokers, so it works whether or not a sink is running. It
+    /// also reads the plain offsets table of another consumer. It writes nothing and joins no consumer group.
+    #[command(after_help = examples(&[
+        "monitor",
+        "monitor --brokers kafka:9092 --target postgres://monitor@db/shop --listen 0.0.0.0:9720",
+    ]))]
+    Monitor(crate::verbs::monitor::Monitor),
+
     /// Skip the bad record that stopped a partition, or an event that stopped a relay
     #[command(after_help = examples(&["skip orders/3 --expect 18271 --reason \"test record\""]))]
     Skip(Skip),

@@ -29,6 +29,7 @@ fn every_command_of_the_documents_is_one() {
         "import",
         "init",
         "migrate",
+        "monitor",
         "pause",
         "preview",
         "reset",

@@ -1,8 +1,11 @@
-//! `/metrics`, `/healthz`, `/readyz`.
+//! The HTTP server, and `/metrics`, `/healthz` and `/readyz` of a running sink.
 //!
-//! Invariant: answers come from a snapshot and never wait for Kafka or the database, so that a probe tells of this process alone.
+//! Invariant: these three answers come from a snapshot and never wait for Kafka or the database, so that a
+//! probe describes this process alone.
 
 mod first_zero;
+pub(crate) mod group_metrics;
+pub(crate) mod page;
 
 use std::future::Future;
 use std::io::ErrorKind;
@@ -57,9 +60,14 @@ pub(crate) struct Bound {
 impl Bound {
     /// Takes the port; a taken one is found before anything is consumed.
     pub(crate) async fn bind(listen: SocketAddr) -> Result<Self, Failed> {
+        Self::bind_option("http.listen", listen).await
+    }
+
+    /// The same, for an address that another option sets.
+    pub(crate) async fn bind_option(option: &str, listen: SocketAddr) -> Result<Self, Failed> {
         let failed = |error: std::io::Error| {
             Failed::preflight(format!(
-                "http.listen: cannot listen on {listen}: {error}; choose another port, or 0 for a free one"
+                "{option}: cannot listen on {listen}: {error}; choose another port, or 0 for a free one"
             ))
         };
         let began = Instant::now();
@@ -73,7 +81,7 @@ impl Bound {
             }
         };
         let address = listener.local_addr().map_err(failed)?;
-        tracing::info!("metrics and health at http://{address}");
+        tracing::info!("status page, metrics and health at http://{address}");
         Ok(Self { listener })
     }
 
@@ -82,14 +90,19 @@ impl Bound {
         self,
         live: Arc<dyn Live>,
         recorded: PrometheusHandle,
+        page: Router,
         stop: impl Future<Output = ()> + Send + 'static,
     ) {
         let upkeep = tokio::spawn(keep_up(recorded.clone()));
-        let routes = routes(live, recorded);
+        self.serve_routes(routes(live, recorded).merge(page), stop).await;
+        upkeep.abort();
+    }
+
+    /// Serves these routes, and no others, until `stop`.
+    pub(crate) async fn serve_routes(self, routes: Router, stop: impl Future<Output = ()> + Send + 'static) {
         if let Err(error) = axum::serve(self.listener, routes).with_graceful_shutdown(stop).await {
             tracing::error!("http: {error}");
         }
-        upkeep.abort();
     }
 }
 
@@ -209,7 +222,7 @@ mod tests {
             metrics::counter!("oncesink_fenced_total", "group" => "g", "topic" => "t").increment(2);
         });
         let (stop, stopped) = oneshot::channel::<()>();
-        let server = tokio::spawn(bound.serve(Arc::new(One), handle, async move {
+        let server = tokio::spawn(bound.serve(Arc::new(One), handle, Router::new(), async move {
             let _ = stopped.await;
         }));
 

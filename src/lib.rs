@@ -26,6 +26,7 @@ mod options;
 mod output;
 pub use operated::Operated;
 mod http;
+mod overview;
 mod place;
 mod progress;
 mod registry;
@@ -115,7 +116,7 @@ impl Command {
             return demo::run(demo, Output { json });
         }
         // Of the other verbs it is the result that is JSON; a sink that runs has no other output than its log.
-        logging::start(json && matches!(verb, Verb::Run { .. }))?;
+        logging::start(json && matches!(verb, Verb::Run { .. } | Verb::Monitor(_)))?;
         let kinds = self.registry.kinds();
         let known = Known { kafka: &Librdkafka, kinds: &kinds };
         if let Some(program) = std::env::args_os().next() {
@@ -126,6 +127,10 @@ impl Command {
         match &verb {
             Verb::Import(import) => {
                 return verbs::import::run(import, &path, &self.registry, Output { json });
+            }
+            Verb::Monitor(monitor) => {
+                let configured = verbs::monitor::configure(monitor, &path, environment, &known)?;
+                return verbs::monitor::run(monitor, configured, self.registry, Output { json });
             }
             Verb::Init(init) => return verbs::init::run(init, &path, &known, Output { json }),
             Verb::Test(test) => return verbs::test::run(test, &path, &environment, &known, Output { json }),
@@ -170,7 +175,7 @@ async fn verb_of(context: Context, verb: Verb, any_port: bool) -> Result<Exit, F
         Verb::Migrate(migrate) => verbs::migrate::run(&context, &migrate).await,
         Verb::Preview(preview) => verbs::preview::run(&context, &preview).await,
         // These read the configuration in their own ways.
-        Verb::Import(_) | Verb::Init(_) | Verb::Test(_) => Ok(Exit::Done),
+        Verb::Import(_) | Verb::Init(_) | Verb::Monitor(_) | Verb::Test(_) => Ok(Exit::Done),
         Verb::Status(status) => verbs::status::run(&context, &status).await,
         Verb::Events(events) => verbs::events::run(&context, &events).await,
         Verb::Pause(pause) => verbs::pause::run(&context, &pause).await,

@@ -20,6 +20,8 @@ use oncesink::store::operator_rules::{
 use oncesink::store::{Store, TopicIdentity};
 use oncesink::{Class, Failure, TopicPartition};
 
+use crate::overview::observer::Observer;
+
 /// A store that people operate from the command line. A third party's own needs a scheme, an example of a URL and [`Operated::of`]; `run`, `check`, `preview` and
 /// metrics then work. The other verbs are refused, by name, until they are written: what each has to decide is in [`oncesink::store::operate`].
 ///
@@ -36,6 +38,10 @@ pub trait Operated: Store + Sized {
 
     /// Whether one connection writes at a time, so that more writers would only wait for each other.
     const ONE_WRITER: bool = false;
+
+    /// Turns the store into a read-only view of its whole offsets table, if it has one.
+    #[doc(hidden)]
+    const OBSERVER: Option<fn(Self) -> Box<dyn Observer>> = None;
 
     /// Looks at a URL as the driver would, before anything is contacted. The default takes any.
     ///
@@ -199,6 +205,8 @@ pub trait Bundled: BesideRows + Sized {
 
     fn of(sink: &SinkSection, group: &str, who: &str) -> Result<Self, Failure>;
 
+    fn into_observer(self) -> Box<dyn Observer>;
+
     async fn preflight(&self) -> Result<Preflight, Failure>;
 
     async fn apply(&self, adopt: Option<Meaning>) -> Result<Vec<String>, Failure>;
@@ -220,6 +228,7 @@ impl<S: Bundled> Operated for S {
     const SCHEMES: &'static [&'static str] = S::URLS.schemes;
     const EXAMPLE: &'static str = S::URLS.example;
     const ONE_WRITER: bool = !capability::option(Choice::Writers).on(S::TARGET).holds();
+    const OBSERVER: Option<fn(Self) -> Box<dyn Observer>> = Some(S::into_observer);
 
     fn check_url(url: &str) -> Result<(), String> {
         (S::URLS.check)(url)
@@ -306,6 +315,10 @@ impl Bundled for Postgres {
         Ok(Self::new(config, group)?.acting_as(who))
     }
 
+    fn into_observer(self) -> Box<dyn Observer> {
+        Box::new(self.read_only())
+    }
+
     async fn preflight(&self) -> Result<Preflight, Failure> {
         Self::preflight(self).await
     }
@@ -333,6 +346,10 @@ impl Bundled for Mysql {
         config.password.clone_from(&sink.target.password);
         config.timeouts.statement = sink.timeout;
         Ok(Self::new(config, group)?.acting_as(who))
+    }
+
+    fn into_observer(self) -> Box<dyn Observer> {
+        Box::new(self)
     }
 
     async fn preflight(&self) -> Result<Preflight, Failure> {
@@ -363,6 +380,10 @@ impl Bundled for Sqlite {
         let mut config = SqliteConfig::new(url).with_offsets(&sink.target.offsets);
         config.durability = sink.target.durability;
         Ok(Self::new(config, group)?.acting_as(who))
+    }
+
+    fn into_observer(self) -> Box<dyn Observer> {
+        Box::new(self.read_only())
     }
 
     async fn preflight(&self) -> Result<Preflight, Failure> {

@@ -25,6 +25,7 @@ use oncesink::{
 
 use crate::exit::Failed;
 use crate::operated::{Operated, RangesOf};
+use crate::overview::observer::{Observer, OwnGroup};
 use crate::relays::{self, MakeRelay};
 use crate::verbs::reset_rows::{DeletesRows, TableRows};
 
@@ -126,6 +127,12 @@ pub(crate) trait AnyKind: Send + Sync {
     /// The store of this sink, or of another group in the same database.
     fn store(&self, sink: &SinkSection, group: &str, who: &str) -> Result<Box<dyn AnyStore>, Failure>;
 
+    /// Whether its offsets are in a table that other consumer groups may share.
+    fn has_offsets_table(&self) -> bool;
+
+    /// Read-only access to the offsets of this sink, and to all others in the same table.
+    fn observer(&self, sink: &SinkSection) -> Result<Box<dyn Observer>, Failure>;
+
     /// The sink, ready to run.
     fn task(
         &self,
@@ -223,6 +230,19 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
 
     fn store(&self, sink: &SinkSection, group: &str, who: &str) -> Result<Box<dyn AnyStore>, Failure> {
         Ok(Box::new(Erased(S::of(sink, group, who)?, sink.dedupe.is_some())))
+    }
+
+    fn has_offsets_table(&self) -> bool {
+        S::OBSERVER.is_some()
+    }
+
+    fn observer(&self, sink: &SinkSection) -> Result<Box<dyn Observer>, Failure> {
+        // Sessions are named after their group, and these must not be taken for those of a sink.
+        const NAME: &str = "monitor";
+        Ok(match S::OBSERVER {
+            Some(observer) => observer(S::of(sink, NAME, NAME)?),
+            None => Box::new(OwnGroup { store: S::of(sink, &sink.group, NAME)?, group: sink.group.clone() }),
+        })
     }
 
     fn task(

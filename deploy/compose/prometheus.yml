@@ -6,3 +6,6 @@ scrape_configs:
   - job_name: oncesink
     static_configs:
       - targets: ["oncesink:9719"]
+  - job_name: oncesink-monitor
+    static_configs:
+      - targets: ["monitor:9720"]

@@ -170,3 +170,75 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, relay: shop }
             exp_annotations: { summary: "An event of relay shop has been waiting for 15m 0s." }
+
+  - name: the monitor sees a sink that was killed after two minutes, but not one that is idle, busy or paused
+    interval: 1m
+    input_series:
+      - series: oncesink_group_partition_state{group="killed",topic="t",partition="0",state="running"}
+        values: 1 1 1 stale
+      - series: oncesink_group_partition_state{group="killed",topic="t",partition="0",state="no process"}
+        values: _ _ _ 1+0x20
+      - series: oncesink_group_stored_offset{group="killed",topic="t",partition="0"}
+        values: 0 100 200+0x20
+      - series: oncesink_group_lag_records{group="killed",topic="t",partition="0"}
+        values: 0 0 0+100x20
+      - series: oncesink_group_lag_seconds{group="killed",topic="t",partition="0"}
+        values: 0 0 0+60x20
+      - series: oncesink_group_stored_offset{group="idle",topic="t",partition="0"}
+        values: 7+0x22
+      - series: oncesink_group_lag_records{group="idle",topic="t",partition="0"}
+        values: 1+0x22
+      - series: oncesink_group_stored_offset{group="busy",topic="t",partition="0"}
+        values: 0+100x22
+      - series: oncesink_group_lag_records{group="busy",topic="t",partition="0"}
+        values: 0+1x22
+      - series: oncesink_group_partition_state{group="paused",topic="t",partition="0",state="paused"}
+        values: 1+0x22
+      - series: oncesink_group_stored_offset{group="paused",topic="t",partition="0"}
+        values: 7+0x22
+      - series: oncesink_group_lag_records{group="paused",topic="t",partition="0"}
+        values: 0+100x22
+      # Its own process reports the lag of this group.
+      - series: oncesink_group_lag_seconds{group="slow",topic="t",partition="0"}
+        values: 600+0x22
+      - series: oncesink_lag_seconds{group="slow",topic="t",partition="0"}
+        values: 600+0x22
+    alert_rule_test:
+      - { alertname: OncesinkGroupNoProcess, eval_time: 5m, exp_alerts: [] }
+      - { alertname: OncesinkGroupLagGrowing, eval_time: 5m, exp_alerts: [] }
+      - { alertname: OncesinkGroupLag, eval_time: 12m, exp_alerts: [] }
+      - alertname: OncesinkGroupNoProcess
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: { severity: critical, group: killed }
+            exp_annotations: { summary: "Partitions of group killed have no process." }
+      - alertname: OncesinkGroupLagGrowing
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: { severity: critical, group: killed, topic: t }
+            exp_annotations: { summary: "The lag of group killed on t grows, and nothing is committed." }
+      - alertname: OncesinkGroupLag
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, group: killed, topic: t }
+            exp_annotations: { summary: "Group killed is 18m 0s behind on t." }
+
+  - name: a monitor that cannot reach the database, and is then stopped
+    interval: 1m
+    input_series:
+      - series: oncesink_monitor_up{side="database",target="postgres://db/shop"}
+        values: 0+0x10 stale
+      - series: oncesink_monitor_up{side="kafka",target="kafka:9092"}
+        values: 0 0 1+0x8 stale
+    alert_rule_test:
+      - alertname: OncesinkMonitorBlind
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, side: database, target: "postgres://db/shop" }
+            exp_annotations: { summary: "The monitor cannot read from postgres://db/shop, so the lag is unknown." }
+      - { alertname: OncesinkMonitorGone, eval_time: 12m, exp_alerts: [] }
+      - alertname: OncesinkMonitorGone
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations: { summary: "The monitor is not reachable, so the lag is unknown." }

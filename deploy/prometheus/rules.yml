@@ -69,3 +69,52 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "An event of relay {{ $labels.relay }} has been waiting for {{ $value | humanizeDuration }}."
+
+  # These rules need `oncesink monitor`. They also fire while no process of a sink is running.
+  - name: oncesink-monitor
+    rules:
+      - alert: OncesinkGroupNoProcess
+        expr: max by (job, group) (oncesink_group_partition_state{state="no process"}) == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Partitions of group {{ $labels.group }} have no process."
+
+      # This rule does not need the lag in seconds, so it works without the permission to read the topics.
+      - alert: OncesinkGroupLagGrowing
+        expr: >
+          count by (job, group, topic) (
+            delta(oncesink_group_lag_records[5m]) > 0
+            unless changes(oncesink_group_stored_offset[5m]) > 0
+            unless ignoring (state) oncesink_group_partition_state{state="paused"}
+          )
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The lag of group {{ $labels.group }} on {{ $labels.topic }} grows, and nothing is committed."
+
+      # OncesinkLag already covers a topic whose sink is running.
+      - alert: OncesinkGroupLag
+        expr: >
+          max by (job, group, topic) (oncesink_group_lag_seconds) > 300
+          unless on (group, topic) oncesink_lag_seconds > 300
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}."
+
+      - alert: OncesinkMonitorBlind
+        expr: min by (job, side, target) (oncesink_monitor_up) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The monitor cannot read from {{ $labels.target }}, so the lag is unknown."
+
+      - alert: OncesinkMonitorGone
+        expr: >
+          count by (job) (last_over_time(oncesink_monitor_up[1d]))
+          unless count by (job) (oncesink_monitor_up)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The monitor is not reachable, so the lag is unknown."

@@ -37,7 +37,7 @@ pub(crate) fn present(facts: TopicFacts) -> Result<(Arc<str>, i32), String> {
 }
 
 /// A topic beside an offset that is stored for it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum TopicNow {
     /// Nothing speaks against its being the one that the offset belongs to.

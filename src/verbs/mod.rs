@@ -14,6 +14,7 @@ pub(crate) mod events;
 pub(crate) mod import;
 pub(crate) mod init;
 pub(crate) mod migrate;
+pub(crate) mod monitor;
 pub(crate) mod obstacles;
 pub(crate) mod pause;
 pub(crate) mod preview;

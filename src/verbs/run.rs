@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use oncesink::metrics::{Live, PartitionSeries, SinkSeries};
 use oncesink::{Ended, LiveSink};
@@ -9,8 +10,12 @@ use oncesink::{Ended, LiveSink};
 use super::{Context, who};
 use crate::exit::{Exit, Failed};
 use crate::http::{self, Bound};
+use crate::overview::{Collector, Scope};
 use crate::progress::Progress;
 use crate::{signals, systemd};
+
+/// How often the status page is refreshed while it has a viewer.
+const PAGE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// `any_port`: another than the configured one will do, where that is taken.
 pub(crate) async fn run(context: Context, until_end: bool, any_port: bool) -> Result<Exit, Failed> {
@@ -34,7 +39,10 @@ pub(crate) async fn run(context: Context, until_end: bool, any_port: bool) -> Re
     let live = Arc::new(All(tasks.iter().map(oncesink::SinkTask::live).collect()));
     tokio::spawn(systemd::notify(live.clone(), stopped.clone()));
     let sinks = live.0.clone();
-    let serving = tokio::spawn(bound.serve(live, recorded, std::future::pending()));
+    let groups = context.config.sinks.iter().map(|sink| sink.group.clone());
+    let scope = Scope::Process(groups.zip(live.0.clone()).collect());
+    let page = http::page::routes(Collector::spawn(context, scope, PAGE_INTERVAL));
+    let serving = tokio::spawn(bound.serve(live, recorded, page, std::future::pending()));
     let running = oncesink::run(tasks, signals::stopped(stopped));
     let ended = match until_end {
         true => Progress::start("processing", "records", None).follow(running, || progress(&sinks)).await,

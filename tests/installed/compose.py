@@ -48,6 +48,8 @@ class Compose(unittest.TestCase):
         url = "postgres://{POSTGRES_USER}@postgres/{POSTGRES_DB}".format(**postgres)
         self.assertEqual(file["sinks"]["orders"]["target"]["url"], url)
         self.assertIn(file["http"]["listen"].replace("0.0.0.0", "oncesink"), (FILES / "prometheus.yml").read_text())
+        monitor = self.services["monitor"]["command"][-1]
+        self.assertIn(monitor.replace("0.0.0.0", "monitor"), (FILES / "prometheus.yml").read_text())
 
     def test_its_orders_become_rows_in_every_compression(self):
         name = f"compose_{uuid.uuid4().hex}"

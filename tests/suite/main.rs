@@ -26,6 +26,7 @@ mod kafka;
 mod logins;
 mod logs;
 mod metrics;
+mod monitor;
 mod mysql;
 mod operator;
 mod payloads;

@@ -4,7 +4,7 @@
 
 mod create;
 mod files;
-mod target;
+pub(crate) mod target;
 mod topics;
 
 use std::path::{Path, PathBuf};

@@ -11,15 +11,15 @@ use crate::exit::Failed;
 pub(super) const PASSWORD: &str = "DATABASE_PASSWORD";
 
 /// Two values for the key `target`.
-pub(super) struct Target {
+pub(crate) struct Target {
     /// For this process.
-    pub(super) given: String,
+    pub(crate) given: String,
     /// For the file.
     pub(super) written: String,
 }
 
 impl Target {
-    pub(super) fn of(url: &str, known: &Known<'_>) -> Result<Self, Failed> {
+    pub(crate) fn of(url: &str, known: &Known<'_>) -> Result<Self, Failed> {
         let wrong = |why: String| Failed::configuration(format!("--target: {why}"));
         let resolved = Secret::parse(url).map_err(wrong)?;
         let scheme = resolved.expose().split(':').next().unwrap_or_default();

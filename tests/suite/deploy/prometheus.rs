@@ -42,8 +42,10 @@ async fn every_query_of_the_dashboard_has_data() {
     all.rig.sink_lines = "on_bad_record = 'dead-letter'".to_owned();
     let process = all.command("run").start();
     all.flow(&process).await;
-    let prometheus = Prometheus::start(&Http::of(&process).await, &path(RULES)).await;
-    has_data(&prometheus, "up == 1").await;
+    let monitor = all.command("monitor").start();
+    let targets = [&Http::of(&process).await, &Http::of(&monitor).await];
+    let prometheus = Prometheus::scraping(&targets, &path(RULES)).await;
+    has_data(&prometheus, "sum(up) == 2").await;
     all.flow(&process).await;
 
     let dashboard: Value = serde_json::from_str(&text("grafana/dashboard.json")).unwrap();
@@ -55,7 +57,7 @@ async fn every_query_of_the_dashboard_has_data() {
         has_data(&prometheus, &query.replace("$__rate_interval", "5m").replace("$__range", "1h")).await;
     }
     let groups = dashboard["templating"]["list"][1]["query"].as_str().unwrap();
-    has_data(&prometheus, &groups.replace("label_values", "").replace(", group", "{group!=''}")).await;
+    has_data(&prometheus, &groups.replace("label_values", "").replace(", group", "")).await;
     // The tests of the rules would not notice a name that the command does not have.
     for word in
         text(RULES).split([' ', '\n', '(', ')', '{', '[', ',']).filter(|word| word.contains("oncesink_"))
@@ -100,4 +102,24 @@ async fn real_trouble_raises_its_alerts() {
     }
     process.kill9();
     alerts(&prometheus, "SinkGone").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_monitor_raises_its_alerts_for_a_killed_sink() {
+    let mut rig = Rig::new("monitor_alerts", 1).await;
+    rig.kafka_lines = "session.timeout.ms = 3000".to_owned();
+    rig.produce(1).await;
+    let (sink, monitor) = (rig.run(), rig.command(&["monitor", "--interval", "1"]).start());
+    rig.all_once().await;
+    sink.kill9();
+    let prometheus = Prometheus::start(&Http::of(&monitor).await, &path(RULES)).await;
+    has_data(&prometheus, "oncesink_group_lag_records == 0").await;
+    rig.kafka.produce(&rig.topic, [Record::to(0).value("{}").timestamp(1_000_000)]).await;
+    for alert in ["GroupNoProcess", "GroupLagGrowing", "GroupLag"] {
+        alerts(&prometheus, alert).await;
+    }
+    rig.schema.execute("ALTER TABLE kafka_offsets RENAME TO away").await;
+    alerts(&prometheus, "MonitorBlind").await;
+    monitor.kill9();
+    alerts(&prometheus, "MonitorGone").await;
 }

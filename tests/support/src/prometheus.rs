@@ -1,4 +1,4 @@
-//! A Prometheus on loopback that scrapes one process and talks to nobody else, and its `promtool`.
+//! A Prometheus on loopback that scrapes the given processes and talks to nobody else, and its `promtool`.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -49,11 +49,17 @@ pub struct Prometheus {
 impl Prometheus {
     /// Scrapes, and evaluates these rules, every second.
     pub async fn start(target: &Http, rules: &Path) -> Self {
+        Self::scraping(&[target], rules).await
+    }
+
+    /// The same for several processes.
+    pub async fn scraping(targets: &[&Http], rules: &Path) -> Self {
+        let targets: Vec<&str> = targets.iter().map(|target| target.0.as_str()).collect();
         let address = format!("127.0.0.1:{}", ports::free());
         let config = json!({
             "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
             "rule_files": [rules],
-            "scrape_configs": [{"job_name": "oncesink", "static_configs": [{"targets": [target.0]}]}],
+            "scrape_configs": [{"job_name": "oncesink", "static_configs": [{"targets": targets}]}],
         });
         let launch = Launch::new(program("prometheus")).file("prometheus.yml", &config.to_string());
         // Debian's default is the folder of the system's own Prometheus.

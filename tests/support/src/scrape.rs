@@ -61,6 +61,11 @@ impl Http {
         Some(Scrape::read(&text))
     }
 
+    /// The URL of its status page.
+    pub fn url(&self) -> String {
+        format!("http://{}", self.0)
+    }
+
     /// Status and body.
     pub async fn get(&self, path: &str) -> (u16, String) {
         self.try_get(path).await.expect("an answer of the listener")

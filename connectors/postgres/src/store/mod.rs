@@ -115,6 +115,15 @@ impl Postgres {
         self
     }
 
+    /// Makes the transactions read-only, and accepts a role that has `default_transaction_read_only`. A
+    /// standby is still refused, because its offsets may be out of date.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn read_only(mut self) -> Self {
+        self.pins.is_read_only = true;
+        self
+    }
+
     /// Frozen sessions of this group that this store has ended.
     pub fn sessions_ended(&self) -> u64 {
         self.sessions_ended.load(Ordering::Relaxed)
@@ -160,7 +169,9 @@ impl Postgres {
         let servers = url::servers(&self.config, &self.group)?;
         let connect = |server, options| async move {
             let (timeouts, pooler) = (&self.config.timeouts, self.config.pooler.then_some(&self.pins));
-            session::connect(server, &options, timeouts, pooler, &self.table, self.names.get()).await
+            let must_write = !self.pins.is_read_only;
+            session::connect(server, &options, timeouts, pooler, &self.table, self.names.get(), must_write)
+                .await
         };
         let mut session = self.writable.find(servers, connect).await?;
         session.names = Arc::clone(self.names.get_or_init(|| Arc::clone(&session.names)));

@@ -101,6 +101,7 @@ pub(super) async fn connect(
     pooler: Option<&SessionSettings>,
     wanted: &Wanted,
     resolved: Option<&Arc<Names>>,
+    must_write: bool,
 ) -> Result<Session, Failure> {
     let place = format!("{}:{}", options.get_host(), options.get_port());
     let introduced = async {
@@ -129,7 +130,7 @@ pub(super) async fn connect(
             ));
         }
     };
-    if row.try_get("recovering")? || row.try_get("read_only")? {
+    if row.try_get("recovering")? || (must_write && row.try_get("read_only")?) {
         let what = format!(
             "{place} is read-only (a standby, or default_transaction_read_only is on). Name the primary in the target's url"
         );

@@ -25,12 +25,14 @@ pub(super) struct SessionSettings {
     durability: Durability,
     /// Behind a pooler what else a session of ours would have begun with.
     session: Option<String>,
+    /// Whether the server must reject every write.
+    pub(super) is_read_only: bool,
 }
 
 impl SessionSettings {
     pub(super) fn new(config: &PostgresConfig, group: &str) -> Result<Self, Failure> {
         let session = if config.pooler { Some(session(config, group)?) } else { None };
-        Ok(Self { timeouts: config.timeouts, durability: config.durability, session })
+        Ok(Self { timeouts: config.timeouts, durability: config.durability, session, is_read_only: false })
     }
 
     /// Of a transaction of rows, its BEGIN included. Without a pooler not READ WRITE: a server that was made read-only while we are connected
@@ -38,6 +40,7 @@ impl SessionSettings {
     pub(super) fn of_rows(&self) -> String {
         let pins = self.text(self.timeouts.lock, self.durability);
         match self.session {
+            _ if self.is_read_only => format!("BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; {pins}"),
             None => format!("BEGIN ISOLATION LEVEL READ COMMITTED; {pins}"),
             Some(_) => format!("BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE; {pins}; {TAKES_WRITES}"),
         }
@@ -51,7 +54,7 @@ impl SessionSettings {
 
     /// Of a transaction of our own, its BEGIN included.
     pub(super) fn of_ours(&self) -> String {
-        self.patient(self.timeouts.lock)
+        if self.is_read_only { self.of_rows() } else { self.patient(self.timeouts.lock) }
     }
 
     /// The same with another patience for locks.

@@ -96,6 +96,33 @@ impl<S: OutboxStore> Sink<S> for Published<S> {
 }
 
 impl<S: OutboxStore> Published<S> {
+    /// Counts the events in an outbox. Unlike opening it, this needs no privilege other than SELECT.
+    ///
+    /// # Errors
+    /// The database fails, or the table cannot be an outbox.
+    #[doc(hidden)]
+    pub async fn count_events(store: &S, keys: &OutboxKeys) -> Result<Backlog, Failure> {
+        let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
+        let tables = Tables::new::<S>(&S::names(&tx), keys);
+        let [schema, name] = &tables.place;
+        let definition = Self::definition(&mut tx, &tables).await?;
+        let found = S::describe(&mut tx, schema, name).await?;
+        let outbox = Self {
+            relay: Self::literal(&keys.relay),
+            table: Table::of::<S>(keys, &tables, &found).map_err(unfit)?,
+            tables,
+            definition,
+            own_deletes: OwnDeletes::default(),
+            deleted_before: 0,
+            source: None,
+            blind: None,
+            store: PhantomData,
+        };
+        let backlog = outbox.backlog(&mut tx).await;
+        store.rollback(tx).await;
+        backlog
+    }
+
     fn literal(text: &str) -> String {
         (dialect::<S>().text)(text)
     }

@@ -80,6 +80,7 @@ pub struct Sqlite {
     /// A session for looks, which come every second. Taken out while in use, so that a dropped call drops it too.
     spare: Mutex<Option<Session>>,
     named: Mutex<Option<Instant>>,
+    read_only: bool,
 }
 
 /// Has the errors of this driver read as what they are, also for who asks the database before there is a store.
@@ -108,6 +109,7 @@ impl Sqlite {
             queue: OnceLock::new(),
             spare: Mutex::new(None),
             named: Mutex::new(None),
+            read_only: false,
         })
     }
 
@@ -115,6 +117,14 @@ impl Sqlite {
     #[must_use]
     pub fn acting_as(mut self, who: &str) -> Self {
         self.who = who.into();
+        self
+    }
+
+    /// Opens the file for reading only, so that even its journal mode stays unchanged.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn read_only(mut self) -> Self {
+        self.read_only = true;
         self
     }
 
@@ -133,8 +143,8 @@ impl Sqlite {
     }
 
     async fn open(&self, lock: Duration, patience: Duration, create: bool) -> Result<Session, Failure> {
-        let durability = Durability::Synchronous;
-        session::open(&Opening { path: &self.path, lock, patience, create, durability }).await
+        let (durability, read_only) = (Durability::Synchronous, self.read_only);
+        session::open(&Opening { path: &self.path, lock, patience, create, read_only, durability }).await
     }
 
     /// Begins a transaction that reads from one snapshot, on a new session.
@@ -229,7 +239,8 @@ impl Store for Sqlite {
     async fn connect(&self) -> Result<Session, Failure> {
         let (path, durability) = (&*self.path, self.durability);
         let (lock, patience) = (write_queue::ATTEMPT, self.patience);
-        session::open(&Opening { path, lock, patience, create: false, durability }).await
+        session::open(&Opening { path, lock, patience, create: false, read_only: self.read_only, durability })
+            .await
     }
 
     async fn verify(&self) -> Result<String, Failure> {

@@ -155,6 +155,8 @@ pub(super) struct Opening<'a> {
     pub(super) patience: Duration,
     /// Whether a file that is not there is made.
     pub(super) create: bool,
+    /// Whether the file is opened for reading only. Its journal mode then stays as it is.
+    pub(super) read_only: bool,
     /// What its commits wait for. One that waits for the disk writes out what others did not wait for, since the log is one file.
     pub(super) durability: Durability,
 }
@@ -173,6 +175,7 @@ pub(super) async fn open(opening: &Opening<'_>) -> Result<Session, Failure> {
     let options = SqliteConnectOptions::new()
         .filename(path)
         .create_if_missing(opening.create)
+        .read_only(opening.read_only)
         .busy_timeout(opening.lock)
         .foreign_keys(true)
         .synchronous(match opening.durability {
@@ -201,7 +204,9 @@ pub(super) async fn open(opening: &Opening<'_>) -> Result<Session, Failure> {
     let file = found.or_else(|| FileId::at(path));
     let mut session =
         Session { ending: Ending(Arc::clone(&gate)), number, path: path.to_owned(), file, connection };
-    log_ahead(&mut session.connection, opening).await?;
+    if !opening.read_only {
+        log_ahead(&mut session.connection, opening).await?;
+    }
     let mut quiet = Quiet::of(&mut session.connection).await?;
     quiet.refuse_attach();
     let commits = Arc::clone(&gate);

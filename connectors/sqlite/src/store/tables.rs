@@ -113,7 +113,8 @@ impl SqlStore for Sqlite {
     async fn finish(&self, control: OwnTransaction) -> Result<(), Failure> {
         let writes = control.writes();
         let session = control.commit().await?;
-        if writes {
+        // A reader that kept its connection would not notice that the file has been replaced.
+        if writes || self.read_only {
             session.close().await;
         } else {
             self.keep(session);

@@ -211,7 +211,8 @@ mod tests {
         let path = file.path();
         let patience = Duration::from_millis(100);
         let durability = oncesink_engine::config::Durability::default();
-        let opening = Opening { path: &path, lock: patience, patience, create: false, durability };
+        let opening =
+            Opening { path: &path, lock: patience, patience, create: false, read_only: false, durability };
         let mut session = open(&opening).await.unwrap();
         // In the mode that every session sets, a reader is never in the way of a COMMIT; with a rollback journal it is.
         session.gate().open();

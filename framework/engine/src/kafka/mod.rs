@@ -55,7 +55,7 @@ pub use monitor::{
 };
 pub(crate) use monitor::{GroupClient, LogReader};
 #[doc(hidden)]
-pub use monitor::{GroupMember, GroupMembers, Transactions};
+pub use monitor::{GroupMember, GroupMembers, NextRecord, RecordTimes, Transactions};
 mod store;
 pub use producer::Outgoing;
 #[cfg(feature = "testing")]

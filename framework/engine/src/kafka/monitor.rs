@@ -14,6 +14,7 @@ mod members;
 mod offsets;
 mod oversized;
 mod read_back;
+mod record_times;
 mod sample;
 mod topics;
 mod writing;
@@ -27,6 +28,8 @@ pub(crate) use log_reader::LogReader;
 pub use members::{GroupMember, GroupMembers};
 pub use offsets::Ends;
 pub use oversized::Oversized;
+#[doc(hidden)]
+pub use record_times::{NextRecord, RecordTimes};
 pub use topics::{TopicFacts, TopicState};
 pub use writing::{IdAnswer, Output};
 

@@ -324,6 +324,18 @@ impl Live for LiveSink {
 }
 
 impl LiveSink {
+    /// Returns the reason of each ongoing stall, with its partition if it concerns only one.
+    #[doc(hidden)]
+    pub fn stalls(&self) -> Vec<(Option<TopicPartition>, String)> {
+        let standstills = self.standstills();
+        let stalls = standstills.lasting(Instant::now()).map(|(scope, _, reason)| match scope {
+            Scope::Sink => (None, reason.to_owned()),
+            Scope::Topic(_) => (None, format!("{scope}: {reason}")),
+            Scope::Partition(place) => (Some(place.clone()), reason.to_owned()),
+        });
+        stalls.collect()
+    }
+
     /// A line for each thing that does not move, the sink as a whole first.
     fn standing_at(&self, now: Instant) -> Vec<String> {
         let standstills = self.standstills();

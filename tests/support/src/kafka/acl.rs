@@ -39,7 +39,7 @@ impl Drop for Event {
 }
 
 impl Kafka {
-    /// Does what `kafka-acls.sh` does with these arguments: it knows those of a right to read or write a group, a topic or a transactional.id, and no others.
+    /// Does what `kafka-acls.sh` does with these arguments: it knows those of a right to describe, read or write a group, a topic or a transactional.id, and no others.
     ///
     /// # Panics
     /// For any other argument, and when the broker refuses.
@@ -56,6 +56,9 @@ impl Kafka {
                 "--allow-principal" => principal = Some(value()),
                 "--operation" => match &*value() {
                     "Write" => operation = native::rd_kafka_AclOperation_t::RD_KAFKA_ACL_OPERATION_WRITE,
+                    "Describe" => {
+                        operation = native::rd_kafka_AclOperation_t::RD_KAFKA_ACL_OPERATION_DESCRIBE
+                    }
                     other => assert_eq!(other, "Read"),
                 },
                 "--resource-pattern-type" => {

@@ -47,6 +47,15 @@ impl Monitor {
         self.describe_topics(names, Permissions::Check).await
     }
 
+    /// Like [`topics`](Self::topics), but does not require the permission to read them.
+    ///
+    /// # Errors
+    /// As [`MonitorError`] says, when there is no answer at all.
+    #[doc(hidden)]
+    pub async fn visible_topics(&self, names: &[Arc<str>]) -> Result<Vec<TopicFacts>, MonitorError> {
+        self.describe_topics(names, Permissions::Skip).await
+    }
+
     /// Like [`topics`](Self::topics), for callers that poll. Permissions are checked only while one of the
     /// topics is known to be forbidden. A revoked permission fails the next fetch, and the claim that follows
     /// checks it.

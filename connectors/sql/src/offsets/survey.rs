@@ -1,0 +1,118 @@
+//! Reads everything that the status page and `oncesink monitor` show of one offsets table.
+//!
+//! Only SELECT statements are used, and none of them reads the content of a dead letter.
+
+use oncesink_engine::store::controls::{Event, EventFilter};
+use oncesink_engine::store::operator_rules::StatusRow;
+use oncesink_engine::{Failure, TopicPartition};
+
+use super::{Row, SqlStore, SqlTransaction, Value, recent_events, status};
+
+/// How many of the latest events are read.
+const EVENTS: usize = 10;
+
+/// The contents of an offsets table and of the tables next to it.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Survey {
+    /// The name of the offsets table, with its schema.
+    pub table: String,
+    /// The rows of oncesink's own offsets table.
+    pub rows: Vec<StatusRow>,
+    /// The rows of a table that another consumer maintains.
+    pub plain_rows: Vec<PlainRow>,
+    /// The pending dead letters.
+    pub dead_letters: Vec<DeadLetterCount>,
+    /// The latest events, the newest first.
+    pub events: Vec<Event>,
+}
+
+/// A row of a plain table `(topic, partition_id, last_offset)`.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct PlainRow {
+    /// The value of the column `consumer_group`, if the table has one.
+    pub group: Option<String>,
+    /// The partition.
+    pub place: TopicPartition,
+    /// The value of `last_offset`. The table does not say whether that record has been processed.
+    pub offset: i64,
+}
+
+/// The number of pending dead letters with the same group, topic and reason code.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct DeadLetterCount {
+    /// The consumer group.
+    pub group: String,
+    /// The topic.
+    pub topic: String,
+    /// The reason code.
+    pub reason: String,
+    /// The number of dead letters.
+    pub count: i64,
+}
+
+/// Reads the rows of one consumer group, or of all groups.
+pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Survey, Failure> {
+    let mut transaction = store.reading().await?;
+    let names = transaction.names();
+    let mut survey = Survey { table: names.display(), ..Survey::default() };
+    let columns = transaction.columns(&names.table).await?;
+    let has = |wanted: &str| columns.iter().any(|column| column == wanted);
+    if !["topic", "partition_id", "last_offset"].into_iter().all(has) {
+        store.finish(transaction).await?;
+        let cause = match columns.is_empty() {
+            true => "does not exist, or this account may not read it",
+            false => "does not have the columns topic, partition_id and last_offset",
+        };
+        return Err(Failure::fatal(format!("the offsets table {} {cause}", survey.table)));
+    }
+    if has("owner_token") {
+        survey.dead_letters = dead_letters(&mut transaction, group).await?;
+        store.finish(transaction).await?;
+        survey.rows = status(store, group).await?;
+        survey.events = recent_events(store, &EventFilter::of_group(group), EVENTS).await?;
+    } else {
+        survey.plain_rows = plain_rows(&mut transaction, has("consumer_group")).await?;
+        store.finish(transaction).await?;
+        survey.plain_rows.retain(|row| row.group.as_deref().zip(group).is_none_or(|(own, only)| own == only));
+    }
+    Ok(survey)
+}
+
+/// A row without an offset is left out, because its consumer has not read anything yet.
+async fn plain_rows<T: SqlTransaction>(
+    transaction: &mut T,
+    has_group: bool,
+) -> Result<Vec<PlainRow>, Failure> {
+    let (columns, group) = (T::DIALECT.recipe, if has_group { ", consumer_group" } else { "" });
+    let query = format!("SELECT {columns}{group} FROM @offsets@ WHERE last_offset IS NOT NULL");
+    let plain_row = |row: &Row| {
+        let group = if has_group { row.maybe_text(3)? } else { None };
+        Ok(PlainRow { group, place: row.partition(0)?, offset: row.int(2)? })
+    };
+    transaction.fetch(&query, &[]).await?.iter().map(plain_row).collect()
+}
+
+async fn dead_letters<T: SqlTransaction>(
+    transaction: &mut T,
+    group: Option<&str>,
+) -> Result<Vec<DeadLetterCount>, Failure> {
+    let query = format!(
+        "SELECT consumer_group, topic, reason, count(*) FROM @dead_letters@
+         WHERE status = 'new' {}
+         GROUP BY consumer_group, topic, reason",
+        if group.is_some() { "AND consumer_group = $1" } else { "" }
+    );
+    let values: Vec<Value<'_>> = group.into_iter().map(Value::from).collect();
+    let count = |row: &Row| {
+        Ok(DeadLetterCount {
+            group: row.text(0)?,
+            topic: row.text(1)?,
+            reason: row.text(2)?,
+            count: row.int(3)?,
+        })
+    };
+    transaction.fetch(&query, &values).await?.iter().map(count).collect()
+}

@@ -1,0 +1,371 @@
+//! Turns the answers of the database and the brokers into a snapshot. This module does no I/O.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
+
+use oncesink::TopicPartition;
+use oncesink::kafka::NextRecord;
+use oncesink::position::StartPolicy;
+use oncesink::store::operator_rules::StatusRow;
+
+use super::brokers::Cluster;
+use super::databases::Stored;
+use super::history::{self, History, Reading};
+use super::problems;
+use super::snapshot::{
+    Connection, DeadLetters, Event, Flow, Kind, Level, Outbox, Partition, Point, Sink, Snapshot, Trend,
+};
+use crate::diagnosis::{Facts, State, diagnose};
+
+/// A partition is stalled if readable records have waited this long, plus the sink's linger, for a commit.
+const STALLED_AFTER: Duration = Duration::from_secs(60);
+const EVENTS_SHOWN: usize = 10;
+
+/// The reasons that this process gives for not making progress, each with its partition if it has one.
+pub(super) type Stalls = Vec<(Option<TopicPartition>, String)>;
+
+/// Everything that was read for one snapshot.
+#[derive(Debug, Default)]
+pub(super) struct Observation {
+    pub(super) at_ms: i64,
+    pub(super) connections: Vec<Connection>,
+    pub(super) groups: Vec<Stored>,
+    /// `None` if the brokers did not answer.
+    pub(super) cluster: Option<Cluster>,
+    /// By consumer group. It has an entry for every sink that runs in this process.
+    pub(super) stalls: HashMap<String, Stalls>,
+    pub(super) dead_letters: Vec<DeadLetters>,
+    pub(super) events: Vec<Event>,
+}
+
+/// For a consumer group and a partition with readable records: the stored offset, and since when.
+type Waiting = HashMap<(String, TopicPartition), (i64, i64)>;
+
+/// Remembers what is needed from earlier observations.
+pub(super) struct Assessor {
+    served_by: &'static str,
+    process: String,
+    interval: Duration,
+    stale_after: Duration,
+    history: History,
+    waiting: Waiting,
+}
+
+impl Assessor {
+    pub(super) fn new(served_by: &'static str, interval: Duration, stale_after: Duration) -> Self {
+        let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_else(|_| "host".to_owned());
+        let process = format!("{}/{}", host.trim(), std::process::id());
+        Self {
+            served_by,
+            process,
+            interval,
+            stale_after,
+            history: History::default(),
+            waiting: Waiting::new(),
+        }
+    }
+
+    pub(super) fn add_local_readings(&mut self, at_ms: i64, readings: HashMap<String, Reading>) {
+        self.history.add(at_ms, readings);
+        self.waiting.clear();
+    }
+
+    pub(super) fn assess(&mut self, mut seen: Observation) -> Snapshot {
+        let no_answer = Cluster::default();
+        let cluster = seen.cluster.as_ref().unwrap_or(&no_answer);
+        let earlier = std::mem::take(&mut self.waiting);
+        let mut clock = Clock { now_ms: seen.at_ms, earlier: &earlier, waiting: &mut self.waiting };
+        let mut sinks: Vec<Sink> =
+            seen.groups.iter().map(|stored| sink(stored, cluster, &mut clock)).collect();
+        self.history.add(seen.at_ms, sinks.iter().map(|sink| (sink.group.clone(), reading(sink))).collect());
+
+        let mut all_problems = problems::of_connections(&seen.connections);
+        for (sink, stored) in sinks.iter_mut().zip(&seen.groups) {
+            add_trend(sink, &self.history);
+            let found =
+                problems::of_sink(sink, stored, seen.cluster.as_ref(), seen.stalls.get(&stored.group));
+            sink.level = found.iter().map(|problem| problem.level).fold(sink.level, Level::max);
+            all_problems.extend(found);
+        }
+        all_problems.sort_by_key(|problem| Reverse(problem.level));
+        sinks.sort_by(|a, b| (b.level, &a.name).cmp(&(a.level, &b.name)));
+
+        for sink in &sinks {
+            let outbox = sink.outbox.as_ref().filter(|outbox| outbox.dead_events > 0);
+            seen.dead_letters.extend(outbox.map(|outbox| DeadLetters {
+                group: sink.group.clone(),
+                topic: outbox.table.clone(),
+                reason: "dead_event".to_owned(),
+                count: outbox.dead_events,
+            }));
+        }
+        seen.dead_letters.sort_by(|a, b| (b.count, &a.topic, &a.reason).cmp(&(a.count, &b.topic, &b.reason)));
+        seen.events.sort_by_key(|event| Reverse(event.at_ms));
+        seen.events.truncate(EVENTS_SHOWN);
+
+        let flow = total(&sinks);
+        let (level, summary) = problems::summary(&seen.connections, &sinks, &all_problems, flow.trend);
+        let millis = |duration: Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
+        Snapshot {
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            served_by: self.served_by.to_owned(),
+            process: self.process.clone(),
+            collected_at_ms: seen.at_ms,
+            interval_ms: millis(self.interval),
+            stale_after_ms: millis(self.stale_after),
+            level,
+            summary,
+            connections: seen.connections,
+            problems: all_problems,
+            flow,
+            sinks,
+            dead_letters: seen.dead_letters,
+            events: seen.events,
+        }
+    }
+}
+
+/// Measures how long stored offsets stay the same while records are waiting.
+struct Clock<'c> {
+    now_ms: i64,
+    earlier: &'c Waiting,
+    waiting: &'c mut Waiting,
+}
+
+impl Clock<'_> {
+    fn waited(&mut self, row: &StatusRow) -> Duration {
+        let key = (row.group.clone(), row.place.clone());
+        let unchanged = self.earlier.get(&key).filter(|(offset, _)| *offset == row.offset);
+        let since = unchanged.map_or(self.now_ms, |(_, since)| *since);
+        self.waiting.insert(key, (row.offset, since));
+        Duration::from_millis(u64::try_from(self.now_ms - since).unwrap_or(0))
+    }
+}
+
+/// Returns each partition of a group with its row, and the offset at which the group reads next. A partition
+/// without a row is included, because a sink that is down cannot add the rows of new partitions.
+pub(super) fn positions<'s>(
+    stored: &'s Stored,
+    cluster: &Cluster,
+) -> Vec<(TopicPartition, Option<&'s StatusRow>, Option<i64>)> {
+    let rows = stored.rows.as_deref().unwrap_or_default();
+    let mut all: BTreeMap<_, _> =
+        rows.iter().map(|row| (row.place.clone(), (Some(row), Some(row.offset)))).collect();
+    for topic in cluster.subscriptions.get(&stored.group).into_iter().flatten() {
+        // The option `start` applies only to a topic that has no stored offset at all.
+        let policy = match &stored.section {
+            Some(section) if rows.iter().all(|row| row.place.topic != *topic) => {
+                section.start_group.is_none().then_some(section.start)
+            }
+            _ => Some(StartPolicy::Earliest),
+        };
+        for place in cluster.partitions(topic) {
+            let start = cluster.ends_of(&place).and_then(|ends| match policy? {
+                StartPolicy::Earliest => Some(ends.log_start),
+                StartPolicy::Latest => Some(ends.last_stable),
+                StartPolicy::Timestamp(_) => None,
+            });
+            all.entry(place).or_insert((None, start));
+        }
+    }
+    all.into_iter().map(|(place, (row, offset))| (place, row, offset)).collect()
+}
+
+fn sink(stored: &Stored, cluster: &Cluster, clock: &mut Clock<'_>) -> Sink {
+    let positions = positions(stored, cluster).into_iter();
+    let mut partitions: Vec<Partition> = positions
+        .map(|(place, row, offset)| partition(stored, cluster, clock, &place, row, offset))
+        .collect();
+    partitions.sort_by_key(|partition| Reverse(partition.level));
+    let outbox = stored.section.as_ref().and_then(|section| {
+        let backlog = stored.outbox.as_ref()?.as_ref().ok()?;
+        Some(Outbox {
+            table: section.relay()?.outbox.table.clone(),
+            waiting_events: backlog.events,
+            oldest_event_seconds: backlog
+                .age_ms
+                .map(|age| age.max(0) / 1000)
+                .or((backlog.events == 0).then_some(0)),
+            dead_events: backlog.dead,
+        })
+    });
+    let mut flow = Flow::default();
+    if stored.kind == Kind::Relay {
+        // The lag of its ledger says nothing about the events that are waiting.
+        flow.lag_records = outbox.as_ref().map(|outbox| outbox.waiting_events);
+        flow.lag_seconds = outbox.as_ref().and_then(|outbox| Some(outbox.oldest_event_seconds? as f64));
+    } else {
+        flow.lag_records =
+            partitions.iter().filter_map(|partition| partition.lag_records).reduce(i64::saturating_add);
+        flow.lag_is_partial =
+            flow.lag_records.is_some() && partitions.iter().any(|partition| partition.lag_records.is_none());
+        flow.lag_seconds =
+            oldest(partitions.iter().map(|partition| (partition.lag_records, partition.lag_seconds)));
+    }
+    let worst = partitions.iter().map(|partition| (Reverse(partition.level), partition.state)).min();
+    let (Reverse(level), state) = worst.unwrap_or((Reverse(Level::Warning), State::Unknown));
+    let members = cluster.members.get(&stored.group).and_then(|members| members.as_ref().ok());
+    Sink {
+        name: stored.name.clone().unwrap_or_else(|| stored.group.clone()),
+        kind: stored.kind,
+        group: stored.group.clone(),
+        target: stored.target.clone(),
+        level,
+        state,
+        members: members.map(|found| found.members.len()),
+        flow,
+        outbox,
+        partitions,
+    }
+}
+
+/// Returns the greatest lag in seconds. It is not 0 while records of an unknown age are waiting.
+fn oldest(lags: impl Iterator<Item = (Option<i64>, Option<f64>)> + Clone) -> Option<f64> {
+    let has_undated = lags.clone().any(|(records, seconds)| seconds.is_none() && records != Some(0));
+    lags.filter_map(|(_, seconds)| seconds).reduce(f64::max).filter(|seconds| *seconds > 0.0 || !has_undated)
+}
+
+fn partition(
+    stored: &Stored,
+    cluster: &Cluster,
+    clock: &mut Clock<'_>,
+    place: &TopicPartition,
+    row: Option<&StatusRow>,
+    offset: Option<i64>,
+) -> Partition {
+    let ends = cluster.ends_of(place);
+    let unread = offset.and_then(|offset| cluster.unread(place, offset));
+    let next = unread.as_ref().and_then(|position| cluster.next_records.get(position)).copied();
+    let has_records = match next {
+        Some(next) => next != NextRecord::Nothing,
+        // A single offset may be a transaction marker, which other consumers do not count.
+        None => unread.as_ref().zip(ends).is_some_and(|((_, offset), ends)| ends.last_stable - offset > 1),
+    };
+    let members = cluster.members.get(&stored.group).and_then(|members| members.as_ref().ok());
+    let has_owner = stored.is_unnamed || members.is_some_and(|members| members.owner(place).is_some());
+    let limit =
+        STALLED_AFTER + stored.section.as_ref().map_or(Duration::ZERO, |section| section.batch.linger);
+    let running = row.filter(|row| has_records && has_owner && row.state.as_deref() == Some("running"));
+    let stalled_for = running.map(|row| clock.waited(row)).filter(|waited| *waited >= limit);
+    let mut found = diagnose(&Facts {
+        sink: stored.name.as_deref(),
+        row,
+        start: offset,
+        topic: cluster.topics.get(&place.topic),
+        ends,
+        group: members,
+        stalled_for,
+        can_dead_letter: stored.kind == Kind::Sink
+            && stored.section.as_ref().is_none_or(|section| section.target.cluster().is_none()),
+        ..Facts::new(place)
+    });
+    let mut level = Level::of(found.state);
+    if stored.kind == Kind::Consumer {
+        // Our commands do not apply to another program, and it never claims a partition.
+        (found.advice, found.alternatives) = (None, Vec::new());
+        match (found.state, stalled_for) {
+            (State::Claiming, _) => (found.state, level) = (State::Running, Level::Ok),
+            (State::Unknown, Some(waited)) => {
+                found.state = State::Stalled;
+                found.reason =
+                    Some(format!("records are waiting, but none was committed for {} s", waited.as_secs()));
+            }
+            (State::Unknown, None) if stored.is_unnamed && ends.is_some() => {
+                level = Level::Ok;
+                found.reason = Some("its consumer group is not known. Name it with --group".to_owned());
+            }
+            _ => {}
+        }
+    }
+    let lag_seconds = found.lag.and(match (&unread, next) {
+        (None, _) | (_, Some(NextRecord::Nothing)) => Some(0.0),
+        (_, Some(NextRecord::At(then))) => Some(clock.now_ms.saturating_sub(then).max(0) as f64 / 1000.0),
+        _ => None,
+    });
+    let member = members.and_then(|members| members.owner(place));
+    let owner = match stored.kind {
+        Kind::Consumer => member.map(|member| format!("{} at {}", member.client_id, member.host)),
+        // The row keeps the name of a process that is gone.
+        _ if members.is_some_and(|members| member.is_none() && !members.is_rebalancing) => None,
+        _ => row.and_then(|row| row.owner.clone()),
+    };
+    Partition {
+        topic: place.topic.to_string(),
+        partition: place.partition,
+        level,
+        state: found.state,
+        state_reason: found.reason,
+        advice: found.advice,
+        alternatives: found.alternatives,
+        topic_now: found.topic_now,
+        stored_offset: row.map(|row| row.offset),
+        high_watermark_offset: found.high_watermark,
+        lag_records: found.lag,
+        lag_seconds,
+        is_behind: found.lag.is_some_and(|lag| history::is_behind(lag, lag_seconds)),
+        owner,
+        owner_epoch: row.map(|row| row.epoch),
+        updated_at_ms: row.map(|row| row.updated_at).filter(|at| *at > 0),
+        new_dead_letters: row.map_or(0, |row| row.new_dead_letters),
+    }
+}
+
+fn reading(sink: &Sink) -> Reading {
+    let offsets = sink.partitions.iter().filter_map(|partition| partition.stored_offset);
+    Reading {
+        lag: sink.flow.lag_records,
+        position: offsets.clone().reduce(i64::saturating_add).filter(|_| sink.kind != Kind::Relay),
+        partitions: offsets.count(),
+        is_local: false,
+    }
+}
+
+fn add_trend(sink: &mut Sink, history: &History) {
+    let points = history.points(&sink.group, reading(sink).partitions);
+    let flow = &mut sink.flow;
+    flow.records_per_second = points.last().and_then(|point| point.records_per_second);
+    (flow.trend, flow.catch_up_seconds) = history::trend(&points, flow.lag_seconds);
+    flow.history = points;
+    let holds_records = |partition: &Partition| {
+        let lag = if sink.kind == Kind::Relay { flow.lag_records } else { partition.lag_records };
+        let may_move =
+            matches!(partition.state, State::Running | State::Claiming | State::Rebalancing | State::Unknown);
+        !may_move && lag.is_some_and(|lag| lag > 0)
+    };
+    if sink.partitions.iter().any(holds_records) {
+        (flow.trend, flow.catch_up_seconds) = (Trend::NotMoving, None);
+    }
+}
+
+fn total(sinks: &[Sink]) -> Flow {
+    // Without its configuration, the outbox of a relay is not watched at all.
+    let flows =
+        sinks.iter().filter(|sink| sink.kind != Kind::Relay || sink.outbox.is_some()).map(|sink| &sink.flow);
+    let point = |(index, first): (usize, &Point)| {
+        let points = flows.clone().filter_map(move |flow| flow.history.get(index));
+        Point {
+            at_ms: first.at_ms,
+            lag_records: points.clone().filter_map(|point| point.lag_records).reduce(i64::saturating_add),
+            records_per_second: points.filter_map(|point| point.records_per_second).reduce(|a, b| a + b),
+        }
+    };
+    let history: Vec<Point> =
+        sinks.first().iter().flat_map(|sink| &sink.flow.history).enumerate().map(point).collect();
+    let lag_records = history.last().and_then(|point| point.lag_records);
+    let trend = flows.clone().map(|flow| flow.trend).max().unwrap_or_default();
+    let catch_up_seconds = flows.clone().filter_map(|flow| flow.catch_up_seconds).reduce(f64::max);
+    Flow {
+        lag_records,
+        lag_is_partial: lag_records.is_some()
+            && flows.clone().any(|flow| flow.lag_is_partial || flow.lag_records.is_none()),
+        lag_seconds: oldest(flows.clone().map(|flow| (flow.lag_records, flow.lag_seconds))),
+        records_per_second: history.last().and_then(|point| point.records_per_second),
+        trend,
+        catch_up_seconds: catch_up_seconds.filter(|_| trend == Trend::CatchingUp),
+        history,
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests;

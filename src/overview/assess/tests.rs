@@ -1,0 +1,169 @@
+use std::collections::BTreeSet;
+
+use oncesink::kafka::{Ends, GroupMember, GroupMembers, TopicState};
+
+use super::*;
+use crate::overview::databases::bare_row;
+use crate::overview::snapshot::Side;
+
+fn place(partition: i32) -> TopicPartition {
+    TopicPartition::new("t", partition)
+}
+
+fn connection(side: Side, error: Option<&str>) -> Connection {
+    Connection { side, target: side.name().to_owned(), up: error.is_none(), error: error.map(str::to_owned) }
+}
+
+/// One process has all partitions of the topic `t`. Each is stored at offset 10, and ends at `end`.
+fn observation(name: &str, partitions: i32, end: i64, at_ms: i64) -> Observation {
+    let places = || (0..partitions).map(place);
+    let row =
+        |place| StatusRow { owner: Some(name.to_owned()), ..bare_row(name.to_owned(), place, 10, "running") };
+    let stored = Stored {
+        group: name.to_owned(),
+        name: Some(name.to_owned()),
+        rows: Some(places().map(row).collect()),
+        ..Stored::default()
+    };
+    let (mut member, mut members) = (GroupMember::default(), GroupMembers::default());
+    member.partitions.extend(places());
+    members.members.push(member);
+    let ends = Ends { log_start: 0, high_watermark: end, last_stable: end, leader_epoch: None };
+    let cluster = Cluster {
+        subscriptions: HashMap::from([(name.to_owned(), BTreeSet::from(["t".into()]))]),
+        topics: HashMap::from([("t".into(), TopicState::Exists { id: None, partitions })]),
+        ends: places().map(|place| (place, Ok(ends))).collect(),
+        members: HashMap::from([(name.to_owned(), Ok(members))]),
+        next_records: places().map(|place| ((place, 10), NextRecord::At(0))).collect(),
+    };
+    Observation {
+        at_ms,
+        connections: vec![connection(Side::Kafka, None), connection(Side::Database, None)],
+        groups: vec![stored],
+        cluster: Some(cluster),
+        ..Observation::default()
+    }
+}
+
+fn assessor() -> Assessor {
+    Assessor::new("monitor", Duration::from_secs(5), Duration::from_secs(600))
+}
+
+fn rows(seen: &mut Observation) -> &mut Vec<StatusRow> {
+    seen.groups[0].rows.as_mut().unwrap()
+}
+
+/// Returns a snapshot with a stopped partition, in which every text that a user controls is `text`.
+pub(crate) fn troubled(text: &str) -> Snapshot {
+    let mut seen = observation(text, 20, 15, 4000);
+    let row = &mut rows(&mut seen)[2];
+    (row.state, row.state_reason) = (Some("stopped".to_owned()), Some(text.to_owned()));
+    let [group, topic, reason, place, kind, who] = [text; 6].map(str::to_owned);
+    seen.dead_letters.push(DeadLetters { group: group.clone(), topic, reason: reason.clone(), count: 3 });
+    seen.events.push(Event {
+        at_ms: 0,
+        group,
+        place,
+        kind,
+        old_offset: Some(1),
+        new_offset: Some(2),
+        who,
+        reason,
+    });
+    assessor().assess(seen)
+}
+
+#[test]
+fn an_idle_sink_has_no_problem() {
+    let snapshot = assessor().assess(observation("s", 2, 10, 0));
+    assert_eq!((snapshot.level, snapshot.summary.as_str()), (Level::Ok, "Everything is flowing"));
+    let flow = &snapshot.flow;
+    assert_eq!((flow.lag_records, flow.lag_seconds, flow.trend), (Some(0), Some(0.0), Trend::CaughtUp));
+    assert!(snapshot.problems.is_empty());
+}
+
+#[test]
+fn a_stopped_partition_comes_first_with_its_command() {
+    let snapshot = troubled("s");
+    assert_eq!((snapshot.level, snapshot.summary.as_str()), (Level::Critical, "1 partition is stopped"));
+    assert_eq!(snapshot.sinks[0].partitions[0].partition, 2);
+    assert_eq!(snapshot.problems[0].title, "t/2 is stopped");
+    assert!(snapshot.problems[0].fixes[0].command.ends_with("resume s t/2"), "{:?}", snapshot.problems);
+    assert_eq!((snapshot.flow.lag_records, snapshot.flow.lag_seconds), (Some(100), Some(4.0)));
+    assert_eq!(snapshot.flow.trend, Trend::NotMoving);
+}
+
+#[test]
+fn a_thousand_partitions_without_a_process_are_one_problem() {
+    let mut seen = observation("s", 1000, 15, 0);
+    seen.cluster.as_mut().unwrap().members.insert("s".to_owned(), Ok(GroupMembers::default()));
+    let snapshot = assessor().assess(seen);
+    assert_eq!(snapshot.summary, "1,000 partitions have no process");
+    assert_eq!((snapshot.problems.len(), snapshot.problems[0].fixes.len()), (1, 1));
+    assert_eq!((snapshot.sinks[0].members, &snapshot.sinks[0].partitions[0].owner), (Some(0), &None));
+}
+
+#[test]
+fn a_side_that_does_not_answer_makes_the_lag_unknown() {
+    let mut assessor = assessor();
+    assert_eq!(assessor.assess(observation("s", 2, 15, 0)).flow.lag_records, Some(10));
+
+    let mut seen = observation("s", 2, 15, 5000);
+    (seen.cluster, seen.connections[0]) = (None, connection(Side::Kafka, Some("refused")));
+    let snapshot = assessor.assess(seen);
+    assert_eq!((snapshot.summary.as_str(), snapshot.problems.len()), ("Kafka is unavailable", 1));
+    assert_eq!((snapshot.flow.lag_records, snapshot.flow.lag_seconds), (None, None));
+    assert_eq!(snapshot.sinks[0].partitions[0].state, State::Unknown);
+
+    let mut seen = observation("s", 2, 15, 10_000);
+    (seen.groups[0].rows, seen.connections[1]) = (None, connection(Side::Database, Some("refused")));
+    seen.cluster.as_mut().unwrap().subscriptions.clear();
+    let snapshot = assessor.assess(seen);
+    assert_eq!((snapshot.summary.as_str(), snapshot.flow.lag_records), ("The database is unavailable", None));
+    let lags: Vec<Option<i64>> = snapshot.flow.history.iter().map(|point| point.lag_records).collect();
+    assert_eq!(lags, [Some(10), None, None]);
+}
+
+#[test]
+fn a_partition_without_a_leader_is_a_problem_and_makes_the_total_partial() {
+    let mut seen = observation("s", 2, 15, 0);
+    seen.cluster.as_mut().unwrap().ends.insert(place(1), Err("no leader".to_owned()));
+    let snapshot = assessor().assess(seen);
+    assert_eq!((snapshot.flow.lag_records, snapshot.flow.lag_is_partial), (Some(5), true));
+    assert_eq!(
+        (snapshot.level, snapshot.problems[0].title.as_str()),
+        (Level::Warning, "The lag of t/1 is unknown")
+    );
+}
+
+#[test]
+fn a_new_partition_counts_from_its_first_record() {
+    let mut seen = observation("s", 2, 15, 0);
+    rows(&mut seen).pop();
+    assert_eq!(assessor().assess(seen).flow.lag_records, Some(5 + 15));
+}
+
+#[test]
+fn waiting_records_without_a_commit_are_a_stall_but_markers_are_not() {
+    for (next, expected) in [(NextRecord::At(0), State::Stalled), (NextRecord::Nothing, State::Running)] {
+        let mut assessor = assessor();
+        let states = [0, 59_000, 61_000].map(|at_ms| {
+            let mut seen = observation("s", 1, 15, at_ms);
+            seen.cluster.as_mut().unwrap().next_records.insert((place(0), 10), next);
+            assessor.assess(seen).sinks[0].state
+        });
+        assert_eq!(states, [State::Running, State::Running, expected]);
+    }
+}
+
+#[test]
+fn what_only_the_process_knows_is_shown_once() {
+    let mut seen = observation("s", 2, 10, 0);
+    rows(&mut seen)[0].state = Some("stopped".to_owned());
+    let stalls = vec![(Some(place(0)), "bad record".to_owned()), (None, "topic u: no table".to_owned())];
+    seen.stalls.insert("s".to_owned(), stalls);
+    let snapshot = assessor().assess(seen);
+    let reasons: Vec<Option<&str>> =
+        snapshot.problems.iter().map(|problem| problem.reason.as_deref()).collect();
+    assert_eq!(reasons, [None, Some("topic u: no table")]);
+}

@@ -1,0 +1,190 @@
+//! Asks the brokers for the ends of the partitions, the members of the groups and the age of unread records.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures_util::future::join_all;
+use oncesink::TopicPartition;
+use oncesink::config::KafkaSection;
+use oncesink::kafka::{Ends, GroupMembers, Monitor, MonitorError, NextRecord, RecordTimes, TopicState};
+
+use super::databases::Stored;
+use super::snapshot::Kind;
+use crate::verbs::cluster;
+
+/// How many groups are described at once. Each request occupies a thread.
+const GROUPS_AT_ONCE: usize = 32;
+/// How long one snapshot may spend on reading timestamps.
+const TIMESTAMPS_LIMIT: Duration = Duration::from_secs(3);
+
+/// A partition and an offset in it.
+pub(super) type Position = (TopicPartition, i64);
+
+/// The answers of the brokers.
+#[derive(Debug, Default)]
+pub(super) struct Cluster {
+    /// The topics of each consumer group, including configured ones that have no stored offset yet.
+    pub(super) subscriptions: HashMap<String, BTreeSet<Arc<str>>>,
+    pub(super) topics: HashMap<Arc<str>, TopicState>,
+    pub(super) ends: HashMap<TopicPartition, Result<Ends, String>>,
+    pub(super) members: HashMap<String, Result<GroupMembers, String>>,
+    pub(super) next_records: HashMap<Position, NextRecord>,
+}
+
+impl Cluster {
+    pub(super) fn ends_of(&self, place: &TopicPartition) -> Option<&Ends> {
+        self.ends.get(place)?.as_ref().ok()
+    }
+
+    /// Returns all partitions of a topic, or none if it does not exist.
+    pub(super) fn partitions(&self, topic: &str) -> Vec<TopicPartition> {
+        match self.topics.get(topic) {
+            Some(TopicState::Exists { partitions, .. }) => cluster::partitions(topic, *partitions),
+            _ => Vec::new(),
+        }
+    }
+
+    /// Returns where a consumer at this offset reads next, unless nothing is readable there.
+    pub(super) fn unread(&self, place: &TopicPartition, offset: i64) -> Option<Position> {
+        let ends = self.ends_of(place)?;
+        let offset = offset.max(ends.log_start);
+        (offset < ends.last_stable).then(|| (place.clone(), offset))
+    }
+
+    /// Returns what must stay the same for an earlier lookup to remain valid.
+    fn version(&self, place: &TopicPartition, found: NextRecord) -> Version {
+        let end = self.ends_of(place).filter(|_| found == NextRecord::Nothing).map(|ends| ends.last_stable);
+        match self.topics.get(&place.topic) {
+            Some(TopicState::Exists { id, .. }) => (id.clone(), end),
+            _ => (None, end),
+        }
+    }
+}
+
+/// The id of the topic and, if no record was found, the last stable offset.
+type Version = (Option<String>, Option<i64>);
+
+/// The clients, which are created when they are first needed.
+#[derive(Default)]
+pub(super) struct Brokers {
+    monitor: Option<Monitor>,
+    times: Option<RecordTimes>,
+    /// A partition that does not move is fetched only once.
+    looked_up: HashMap<Position, (NextRecord, Version)>,
+}
+
+impl Brokers {
+    /// Closes the clients, which may block while they are dropped.
+    pub(super) fn disconnect(&mut self) {
+        let clients = std::mem::take(self);
+        if clients.monitor.is_some() {
+            tokio::task::spawn_blocking(move || drop(clients));
+        }
+    }
+
+    /// Call this after the offsets were read, so that no stored offset is beyond the end of its partition.
+    pub(super) async fn read(&mut self, kafka: &KafkaSection, groups: &[Stored]) -> Result<Cluster, String> {
+        let monitor = match &mut self.monitor {
+            Some(monitor) => monitor,
+            none => {
+                let kafka = kafka.clone();
+                none.insert(
+                    Monitor::renewing(Arc::new(move || kafka.current()))
+                        .map_err(|error| error.to_string())?,
+                )
+            }
+        };
+        let answer =
+            describe(monitor, groups).await.map_err(|error| monitor.explain(&error, kafka.brokers()));
+        if answer.is_err() {
+            // A new client finds a cluster that has moved, and explains a refused login.
+            self.disconnect();
+        }
+        answer
+    }
+
+    /// Looks up the records at these positions. `group` is shown to the brokers, and is not joined.
+    pub(super) async fn read_next_records(
+        &mut self,
+        cluster: &mut Cluster,
+        group: &str,
+        wanted: BTreeSet<Position>,
+    ) {
+        self.looked_up.retain(|position, (found, version)| {
+            wanted.contains(position) && cluster.version(&position.0, *found) == *version
+        });
+        let missing: Vec<Position> =
+            wanted.into_iter().filter(|at| !self.looked_up.contains_key(at)).collect();
+        if !missing.is_empty()
+            && let Some(mut times) = self.times.take().or_else(|| self.connect_consumer(group))
+            && let Ok((found, times)) =
+                tokio::task::spawn_blocking(move || (look_up(&mut times, missing), times)).await
+        {
+            self.times = Some(times);
+            for (position, next) in found {
+                let version = cluster.version(&position.0, next);
+                self.looked_up.insert(position, (next, version));
+            }
+        }
+        cluster.next_records = self.looked_up.iter().map(|(at, (next, _))| (at.clone(), *next)).collect();
+    }
+
+    fn connect_consumer(&self, group: &str) -> Option<RecordTimes> {
+        let times = self.monitor.as_ref()?.record_times(group);
+        times.inspect_err(|error| tracing::warn!("the lag in seconds is unknown: {error}")).ok()
+    }
+}
+
+/// A consumer has one position in each partition, so groups that share a partition need several passes.
+fn look_up(times: &mut RecordTimes, mut missing: Vec<Position>) -> Vec<(Position, NextRecord)> {
+    let deadline = Instant::now() + TIMESTAMPS_LIMIT;
+    let mut found = Vec::new();
+    while !missing.is_empty() && Instant::now() < deadline {
+        let mut taken = BTreeSet::new();
+        let (pass, later): (Vec<Position>, _) =
+            missing.into_iter().partition(|(place, _)| taken.insert(place.clone()));
+        let mut records = times.read(&pass, deadline.saturating_duration_since(Instant::now()));
+        found.extend(pass.into_iter().filter_map(|at| records.remove(&at.0).map(|next| (at, next))));
+        missing = later;
+    }
+    found
+}
+
+async fn describe(monitor: &Monitor, groups: &[Stored]) -> Result<Cluster, MonitorError> {
+    let mut found = Cluster::default();
+    for stored in groups {
+        let Some(rows) = &stored.rows else { continue };
+        let mut topics: BTreeSet<Arc<str>> = rows.iter().map(|row| Arc::clone(&row.place.topic)).collect();
+        if let Some(section) = stored.section.as_ref().filter(|_| stored.kind != Kind::Consumer) {
+            topics.extend(cluster::topics(monitor, section).await?);
+        }
+        found.subscriptions.insert(stored.group.clone(), topics);
+    }
+    let names = Vec::from_iter(BTreeSet::from_iter(found.subscriptions.values().flatten().cloned()));
+    if names.is_empty() {
+        // Nothing else would show whether the brokers answer.
+        monitor.cluster().await?;
+    }
+    let topics = monitor.visible_topics(&names).await?;
+    found.topics = topics.into_iter().map(|facts| (facts.name, facts.state)).collect();
+    let places: Vec<TopicPartition> = names.iter().flat_map(|name| found.partitions(name)).collect();
+    let ends = monitor.ends(&places).await?;
+    found.ends = places.into_iter().zip(ends).collect();
+    found.members.extend(members(monitor, groups).await);
+    Ok(found)
+}
+
+async fn members(monitor: &Monitor, groups: &[Stored]) -> BTreeMap<String, Result<GroupMembers, String>> {
+    let names: Vec<String> =
+        groups.iter().filter(|stored| !stored.is_unnamed).map(|stored| stored.group.clone()).collect();
+    let mut answers = Vec::new();
+    for chunk in names.chunks(GROUPS_AT_ONCE) {
+        let requests: Vec<_> = chunk.iter().map(|group| monitor.group_members(group)).collect();
+        answers.extend(join_all(requests).await);
+    }
+    names
+        .into_iter()
+        .zip(answers.into_iter().map(|answer| answer.map_err(|error| error.to_string())))
+        .collect()
+}

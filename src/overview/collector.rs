@@ -1,0 +1,215 @@
+//! The background task that builds a snapshot at a fixed interval.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use oncesink::LiveSink;
+use oncesink::config::SinkSection;
+use oncesink::metrics::{Live, PartitionSeries};
+use oncesink::store::operator_rules::Meaning;
+use tokio::time::Instant;
+
+use super::assess::{Assessor, Observation, positions};
+use super::board::Board;
+use super::brokers::Brokers;
+use super::databases::{Source, Stored};
+use super::history::Reading;
+use super::now_ms;
+use super::snapshot::{Connection, Kind, Side, Snapshot};
+use crate::verbs::Context;
+
+/// Collecting may take this long when servers answer slowly or not at all.
+const SLOWEST_COLLECTION: Duration = Duration::from_secs(30);
+
+/// Which consumer groups are watched.
+pub(crate) enum Scope {
+    /// The sinks of this process, each with its consumer group. The database and the brokers are asked
+    /// only while the page has a viewer.
+    Process(Vec<(String, Arc<LiveSink>)>),
+    /// Every group in the offsets tables, all the time.
+    Tables {
+        /// Restricts it to one group, which is also the group of a plain table.
+        group: Option<String>,
+        /// What the offsets in a plain table mean.
+        meaning: Meaning,
+        /// Whether the configuration has real sinks, and not only the address of a database.
+        has_sinks: bool,
+    },
+}
+
+impl Scope {
+    pub(super) fn includes(&self, group: &str) -> bool {
+        !matches!(self, Self::Tables { group: Some(only), .. } if only != group)
+    }
+
+    /// Returns whether a section of the configuration is a sink that is watched.
+    pub(super) fn configures(&self, sink: &SinkSection) -> bool {
+        self.includes(&sink.group) && !matches!(self, Self::Tables { has_sinks: false, .. })
+    }
+
+    /// Returns the sinks that run in this process, each with its consumer group.
+    fn live_sinks(&self) -> &[(String, Arc<LiveSink>)] {
+        match self {
+            Self::Process(sinks) => sinks,
+            Self::Tables { .. } => &[],
+        }
+    }
+
+    pub(super) fn local_partitions(&self, group: &str) -> Vec<PartitionSeries> {
+        let sink = self.live_sinks().iter().find(|(own, _)| own == group);
+        sink.map(|(_, sink)| sink.partition_series()).unwrap_or_default()
+    }
+}
+
+pub(crate) struct Collector {
+    context: Context,
+    scope: Scope,
+    interval: Duration,
+    sources: Vec<Source>,
+    brokers: Brokers,
+    assessor: Assessor,
+    /// The connections that were down at the last snapshot.
+    down: HashSet<String>,
+    has_explained_plain_table: bool,
+}
+
+impl Collector {
+    /// Starts the task, which runs until the runtime shuts down.
+    pub(crate) fn spawn(context: Context, scope: Scope, interval: Duration) -> Arc<Board> {
+        let served_by = if matches!(scope, Scope::Process(_)) { "run" } else { "monitor" };
+        let collector = Self {
+            sources: Source::all(&context),
+            context,
+            scope,
+            interval,
+            brokers: Brokers::default(),
+            assessor: Assessor::new(served_by, interval, interval + SLOWEST_COLLECTION),
+            down: HashSet::new(),
+            has_explained_plain_table: false,
+        };
+        let board = Arc::new(Board::default());
+        tokio::spawn(collector.run(Arc::clone(&board)));
+        board
+    }
+
+    async fn run(mut self, board: Arc<Board>) {
+        loop {
+            let next = Instant::now() + self.interval;
+            if matches!(self.scope, Scope::Tables { .. }) || board.is_watched() {
+                board.publish(self.collect().await);
+                // A slow server gets a pause even if the interval has already passed.
+                tokio::time::sleep_until(next.max(Instant::now() + self.interval / 4)).await;
+            } else {
+                board.clear();
+                self.idle();
+                let _ = tokio::time::timeout_at(next, board.requested()).await;
+            }
+        }
+    }
+
+    /// Keeps the charts going with what the process knows anyway, and holds no connection.
+    fn idle(&mut self) {
+        self.sources.iter_mut().for_each(Source::disconnect);
+        self.brokers.disconnect();
+        let sinks = self.context.config.sinks.iter().filter(|sink| sink.relay().is_none());
+        let reading = |sink: &SinkSection| {
+            let partitions = self.scope.local_partitions(&sink.group);
+            let reading = Reading {
+                lag: partitions.iter().map(|partition| partition.lag_records).sum(),
+                position: partitions.iter().map(|partition| partition.stored_offset).sum(),
+                partitions: partitions.len(),
+                is_local: true,
+            };
+            (!partitions.is_empty()).then(|| (sink.group.clone(), reading))
+        };
+        let readings = sinks.filter_map(reading).collect();
+        self.assessor.add_local_readings(now_ms(), readings);
+    }
+
+    async fn collect(&mut self) -> Snapshot {
+        let (context, scope) = (&self.context, &self.scope);
+        let reads: Vec<_> = self.sources.iter_mut().map(|source| source.read(context, scope)).collect();
+        let mut seen = Observation::default();
+        let mut all_contents = join_all(reads).await;
+        seen.at_ms = now_ms();
+
+        // Two sources may have a group of the same name. The one in which it is configured comes first.
+        let mut source_of: HashMap<String, usize> = HashMap::new();
+        for (index, contents) in all_contents.iter().enumerate() {
+            for stored in &contents.groups {
+                if stored.section.is_some() || !source_of.contains_key(&stored.group) {
+                    source_of.insert(stored.group.clone(), index);
+                }
+            }
+        }
+        for (index, contents) in all_contents.drain(..).enumerate() {
+            let is_here = |group: &String| source_of.get(group) == Some(&index);
+            seen.groups.extend(contents.groups.into_iter().filter(|stored| is_here(&stored.group)));
+            seen.dead_letters.extend(contents.dead_letters.into_iter().filter(|found| is_here(&found.group)));
+            seen.events.extend(contents.events.into_iter().filter(|event| is_here(&event.group)));
+            // A sink that writes to Kafka has no connection of its own, unless reading its offsets fails.
+            if contents.connection.side == Side::Database || !contents.connection.up {
+                add_connection(&mut seen.connections, contents.connection);
+            }
+        }
+
+        let kafka = &self.context.config.kafka;
+        let answer = self.brokers.read(kafka, &seen.groups).await;
+        let (target, error) = (kafka.brokers().to_owned(), answer.as_ref().err().cloned());
+        if error.is_some() {
+            seen.connections.retain(|connection| connection.side != Side::Kafka);
+        }
+        seen.connections.insert(0, Connection { side: Side::Kafka, target, up: error.is_none(), error });
+        if let Ok(mut cluster) = answer {
+            let unread = |stored: &Stored| {
+                let positions = positions(stored, &cluster).into_iter();
+                Vec::from_iter(positions.filter_map(|(place, _, offset)| cluster.unread(&place, offset?)))
+            };
+            let wanted: BTreeSet<_> = seen.groups.iter().flat_map(unread).collect();
+            let group = seen.groups.first().map_or("", |stored| stored.group.as_str());
+            self.brokers.read_next_records(&mut cluster, group, wanted).await;
+            seen.cluster = Some(cluster);
+        }
+        seen.stalls =
+            self.scope.live_sinks().iter().map(|(group, sink)| (group.clone(), sink.stalls())).collect();
+        self.log_changes(&seen);
+        self.assessor.assess(seen)
+    }
+
+    /// A running sink logs its own outages, so only the monitor logs them here.
+    fn log_changes(&mut self, seen: &Observation) {
+        let Scope::Tables { meaning, .. } = self.scope else { return };
+        for connection in &seen.connections {
+            let name = format!("{} {}", connection.side.name(), connection.target);
+            match &connection.error {
+                Some(error) if self.down.insert(name.clone()) => {
+                    tracing::warn!("{name}: {error}. No lag is reported until it answers");
+                }
+                None if self.down.remove(&name) => tracing::info!("{name}: available again"),
+                _ => {}
+            }
+        }
+        if !self.has_explained_plain_table && seen.groups.iter().any(|stored| stored.kind == Kind::Consumer) {
+            self.has_explained_plain_table = true;
+            tracing::info!(
+                "the offsets table belongs to another consumer; last_offset is taken to be {}",
+                match meaning {
+                    Meaning::Next =>
+                        "the next offset to read. If it is the last one processed, add --last-offset processed",
+                    Meaning::Processed => "the last offset that was processed",
+                }
+            );
+        }
+    }
+}
+
+/// Two offsets tables in one database share a connection, which is up only if both can be read.
+fn add_connection(connections: &mut Vec<Connection>, new: Connection) {
+    match connections.iter_mut().find(|known| known.target == new.target) {
+        Some(known) if known.up => *known = new,
+        Some(_) => {}
+        None => connections.push(new),
+    }
+}

@@ -1,0 +1,240 @@
+//! Reads the stored offsets, and sorts them by consumer group. Each offsets table is read once for all sinks.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use oncesink::config::SinkSection;
+use oncesink::offsets::Survey;
+use oncesink::relay::{Backlog, LEDGER_PREFIX};
+use oncesink::store::operator_rules::{StatusRow, VerbError};
+use oncesink::{Failure, TopicPartition};
+
+use super::collector::Scope;
+use super::observer::Observer;
+use super::snapshot::{Connection, DeadLetters, Event, Kind, Side};
+use crate::verbs::Context;
+
+/// How long a database may take to answer.
+const TIMEOUT: Duration = Duration::from_secs(8);
+
+/// What the database says about one consumer group.
+#[derive(Debug, Default)]
+pub(super) struct Stored {
+    pub(super) group: String,
+    /// Whether `group` is only a label, because a plain table does not name its consumer group.
+    pub(super) is_unnamed: bool,
+    /// The name of the sink or relay in its configuration file.
+    pub(super) name: Option<String>,
+    pub(super) kind: Kind,
+    /// Its section in our own configuration file.
+    pub(super) section: Option<SinkSection>,
+    pub(super) target: String,
+    /// `None` if the offsets could not be read.
+    pub(super) rows: Option<Vec<StatusRow>>,
+    pub(super) outbox: Option<Result<Backlog, String>>,
+}
+
+/// Everything that was read from one offsets table.
+pub(super) struct Contents {
+    pub(super) connection: Connection,
+    pub(super) groups: Vec<Stored>,
+    pub(super) dead_letters: Vec<DeadLetters>,
+    pub(super) events: Vec<Event>,
+}
+
+/// One offsets table, or one store of another kind.
+pub(super) struct Source {
+    /// The sinks and relays that keep their offsets here. The first one says how to connect.
+    sinks: Vec<SinkSection>,
+    observer: Option<Box<dyn Observer>>,
+    /// The groups of the last answer, which stay on the page while the database is unavailable.
+    known: BTreeMap<String, (Option<String>, Kind, bool)>,
+}
+
+impl Source {
+    pub(super) fn all(context: &Context) -> Vec<Self> {
+        let has_table =
+            |sink: &SinkSection| context.registry.of(sink).is_ok_and(|kind| kind.has_offsets_table());
+        let mut sources: Vec<Self> = Vec::new();
+        for sink in &context.config.sinks {
+            let is_same = |other: &SinkSection| {
+                (&other.target.url, &other.target.offsets) == (&sink.target.url, &sink.target.offsets)
+                    && has_table(other)
+                    && has_table(sink)
+            };
+            match sources.iter_mut().find(|source| is_same(&source.sinks[0])) {
+                Some(source) => source.sinks.push(sink.clone()),
+                None => {
+                    sources.push(Self { sinks: vec![sink.clone()], observer: None, known: BTreeMap::new() })
+                }
+            }
+        }
+        sources
+    }
+
+    /// Closes the connection. A Kafka client may block while it is dropped.
+    pub(super) fn disconnect(&mut self) {
+        if let Some(observer) = self.observer.take() {
+            tokio::task::spawn_blocking(move || drop(observer));
+        }
+    }
+
+    pub(super) async fn read(&mut self, context: &Context, scope: &Scope) -> Contents {
+        let answer = tokio::time::timeout(TIMEOUT, self.survey(context, scope)).await;
+        let answer = answer.unwrap_or_else(|_| Err(no_answer()));
+        let first = &self.sinks[0];
+        let side = if first.target.cluster().is_some() { Side::Kafka } else { Side::Database };
+        let error = answer.as_ref().err().cloned();
+        let connection = Connection { side, target: first.target.shown(), up: error.is_none(), error };
+        let (mut dead_letters, mut events) = (Vec::new(), Vec::new());
+        let mut groups = match answer {
+            Ok(survey) => {
+                dead_letters.extend(survey.dead_letters.iter().map(|found| DeadLetters {
+                    group: found.group.clone(),
+                    topic: found.topic.clone(),
+                    reason: found.reason.clone(),
+                    count: found.count,
+                }));
+                events.extend(survey.events.iter().map(event));
+                self.groups_of(survey, scope)
+            }
+            Err(_) => {
+                self.disconnect();
+                self.known_groups()
+            }
+        };
+        for sink in self.sinks.iter().filter(|sink| scope.configures(sink)) {
+            let stored = groups.entry(sink.group.clone()).or_default();
+            (stored.name, stored.section) = (Some(sink.name.clone()), Some(sink.clone()));
+            if connection.up {
+                stored.rows.get_or_insert_default();
+            }
+            if let Some(relay) = sink.relay() {
+                stored.kind = Kind::Relay;
+                if let Some(observer) = &self.observer {
+                    let backlog = tokio::time::timeout(TIMEOUT, observer.backlog(&relay.outbox)).await;
+                    let backlog = backlog.map(|found| found.map_err(|failure| failure.to_string()));
+                    stored.outbox = Some(backlog.unwrap_or_else(|_| Err(no_answer())));
+                }
+            }
+        }
+        if matches!(scope, Scope::Process(_)) {
+            groups.retain(|_, stored| stored.section.is_some());
+            dead_letters.retain(|found| groups.contains_key(&found.group));
+            events.retain(|event| groups.contains_key(&event.group));
+        }
+        let remember = |(group, stored): (&String, &Stored)| {
+            (group.clone(), (stored.name.clone(), stored.kind, stored.is_unnamed))
+        };
+        self.known = groups.iter().map(remember).collect();
+        let target = &connection.target;
+        let groups =
+            groups.into_iter().map(|(group, stored)| Stored { group, target: target.clone(), ..stored });
+        Contents { groups: groups.collect(), connection, dead_letters, events }
+    }
+
+    async fn survey(&mut self, context: &Context, scope: &Scope) -> Result<Survey, String> {
+        let sink = &self.sinks[0];
+        let observer = match &mut self.observer {
+            Some(observer) => observer,
+            none => {
+                let kind = context.registry.of(sink).map_err(|failed| failed.message)?;
+                none.insert(kind.observer(sink).map_err(|failure: Failure| failure.to_string())?)
+            }
+        };
+        let only = match scope {
+            Scope::Process(_) => (self.sinks.len() == 1).then_some(sink.group.as_str()),
+            Scope::Tables { group, .. } => group.as_deref(),
+        };
+        match (observer.survey(only).await, scope) {
+            (Err(VerbError::Unsupported(_)), Scope::Process(_)) => Ok(own_partitions(sink, scope)),
+            (survey, _) => survey.map_err(|error| error.to_string()),
+        }
+    }
+
+    fn known_groups(&self) -> BTreeMap<String, Stored> {
+        let stored = |(name, kind, is_unnamed)| Stored { name, kind, is_unnamed, ..Stored::default() };
+        self.known.iter().map(|(group, known)| (group.clone(), stored(known.clone()))).collect()
+    }
+
+    fn groups_of(&self, survey: Survey, scope: &Scope) -> BTreeMap<String, Stored> {
+        let mut groups: BTreeMap<String, Stored> = BTreeMap::new();
+        for row in survey.rows.into_iter().filter(|row| scope.includes(&row.group)) {
+            let stored = groups.entry(row.group.clone()).or_default();
+            if row.place.topic.starts_with(LEDGER_PREFIX) {
+                stored.kind = Kind::Relay;
+            }
+            // The column holds `NAME: TARGET`.
+            let name = row.sink.as_deref().and_then(|sink| sink.split_once(": "));
+            stored.name = stored.name.take().or(name.map(|(name, _)| name.to_owned()));
+            stored.rows.get_or_insert_default().push(row);
+        }
+        let Scope::Tables { group: named, meaning, .. } = scope else { return groups };
+        let mut seen = BTreeSet::new();
+        for row in survey.plain_rows {
+            let named = row.group.as_ref().or(named.as_ref());
+            let group = named.unwrap_or(&self.sinks[0].target.offsets).clone();
+            // A plain table may lack a primary key, and a series must not appear twice.
+            if seen.insert((group.clone(), row.place.clone())) {
+                let stored = groups.entry(group.clone()).or_default();
+                (stored.kind, stored.is_unnamed) = (Kind::Consumer, named.is_none());
+                let offset = row.offset.saturating_add(meaning.shortfall()).max(0);
+                stored.rows.get_or_insert_default().push(bare_row(group, row.place, offset, "running"));
+            }
+        }
+        groups
+    }
+}
+
+fn no_answer() -> String {
+    format!("no answer within {} s", TIMEOUT.as_secs())
+}
+
+/// A store without `status` cannot list its offsets, so only the partitions of this process are known.
+fn own_partitions(sink: &SinkSection, scope: &Scope) -> Survey {
+    let mut survey = Survey::default();
+    for series in scope.local_partitions(&sink.group) {
+        let place = TopicPartition::new(series.topic, series.partition);
+        survey
+            .rows
+            .extend(series.stored_offset.map(|offset| bare_row(series.group, place, offset, series.state)));
+    }
+    survey
+}
+
+/// Returns a row that has an offset and a state, and nothing else.
+pub(super) fn bare_row(group: String, place: TopicPartition, offset: i64, state: &str) -> StatusRow {
+    StatusRow {
+        group,
+        place,
+        offset,
+        owner: None,
+        epoch: 0,
+        topic_id: None,
+        sink: None,
+        state: Some(state.to_owned()),
+        state_reason: None,
+        state_since: None,
+        record_timestamp: None,
+        updated_at: 0,
+        new_dead_letters: 0,
+    }
+}
+
+fn event(event: &oncesink::store::controls::Event) -> Event {
+    let place = match (&event.topic, event.partition) {
+        (Some(topic), Some(partition)) => format!("{topic}/{partition}"),
+        (Some(topic), None) => topic.clone(),
+        (None, _) => event.group.clone(),
+    };
+    Event {
+        at_ms: event.at_ms,
+        group: event.group.clone(),
+        place,
+        kind: event.kind.clone(),
+        old_offset: event.old_offset,
+        new_offset: event.new_offset,
+        who: event.who.clone(),
+        reason: event.reason.clone(),
+    }
+}

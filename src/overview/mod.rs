@@ -1,0 +1,27 @@
+//! An overview of sinks and relays, seen from the database and the brokers.
+//!
+//! One [`Collector`] in the background builds a [`snapshot::Snapshot`] at a fixed interval, and publishes it on
+//! the [`Board`]. The status page, `/status` and the metrics of `oncesink monitor` only render that snapshot.
+//!
+//! Invariants: nothing is written and no consumer group is joined. Every value in a snapshot was read for that
+//! snapshot, so a side that does not answer makes the lag unknown and never leaves it stale.
+
+pub(crate) mod assess;
+mod board;
+mod brokers;
+mod collector;
+mod databases;
+pub(crate) mod history;
+pub(crate) mod observer;
+mod problems;
+pub(crate) mod snapshot;
+pub(crate) mod wording;
+
+pub(crate) use self::board::Board;
+pub(crate) use self::collector::{Collector, Scope};
+
+/// Returns the milliseconds since the epoch.
+pub(crate) fn now_ms() -> i64 {
+    let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
+    i64::try_from(now.as_millis()).unwrap_or(i64::MAX)
+}

@@ -1,0 +1,69 @@
+//! Read-only access to the stored offsets of each kind of store.
+
+use async_trait::async_trait;
+use oncesink::Failure;
+use oncesink::mysql::Mysql;
+use oncesink::offsets::{self, Survey};
+use oncesink::postgres::Postgres;
+use oncesink::relay::{Backlog, OutboxKeys, Published};
+use oncesink::sqlite::Sqlite;
+use oncesink::store::operator_rules::VerbError;
+
+use crate::operated::Operated;
+
+/// Reads a store without changing it.
+#[doc(hidden)]
+#[async_trait]
+pub trait Observer: Send + Sync {
+    /// Reads the offsets of one consumer group, or of all groups that the store can see.
+    async fn survey(&self, group: Option<&str>) -> Result<Survey, VerbError>;
+
+    /// Counts the events in the outbox of a relay.
+    async fn backlog(&self, _: &OutboxKeys) -> Result<Backlog, Failure> {
+        Err(Failure::fatal("this database cannot have an outbox"))
+    }
+}
+
+#[async_trait]
+impl Observer for Postgres {
+    async fn survey(&self, group: Option<&str>) -> Result<Survey, VerbError> {
+        Ok(offsets::survey(self, group).await?)
+    }
+
+    async fn backlog(&self, keys: &OutboxKeys) -> Result<Backlog, Failure> {
+        Published::count_events(self, keys).await
+    }
+}
+
+#[async_trait]
+impl Observer for Mysql {
+    async fn survey(&self, group: Option<&str>) -> Result<Survey, VerbError> {
+        Ok(offsets::survey(self, group).await?)
+    }
+
+    async fn backlog(&self, keys: &OutboxKeys) -> Result<Backlog, Failure> {
+        Published::count_events(self, keys).await
+    }
+}
+
+#[async_trait]
+impl Observer for Sqlite {
+    async fn survey(&self, group: Option<&str>) -> Result<Survey, VerbError> {
+        Ok(offsets::survey(self, group).await?)
+    }
+}
+
+/// Any other store, which knows only the offsets of its own consumer group.
+pub(crate) struct OwnGroup<S> {
+    pub(crate) store: S,
+    pub(crate) group: String,
+}
+
+#[async_trait]
+impl<S: Operated> Observer for OwnGroup<S> {
+    async fn survey(&self, _: Option<&str>) -> Result<Survey, VerbError> {
+        let mut survey = Survey::default();
+        survey.rows = self.store.status(&self.group).await?;
+        Ok(survey)
+    }
+}

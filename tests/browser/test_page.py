@@ -1,0 +1,142 @@
+"""The status page in a browser. The page is opened once, so every change must arrive by itself."""
+
+import os
+import time
+import unittest
+from contextlib import ExitStack
+from pathlib import Path
+
+from chromium import ENTER, TAB, Chromium
+from shop import Shop, eventually
+
+LAYOUTS = {"light": (1200, "light"), "dark": (1200, "dark"), "phone": (390, "light")}
+MARKUP = "<img src=x onerror=document.title='attacked'>"
+CONTENT = "content-of-a-record"
+
+
+class StatusPage(unittest.TestCase):
+    def setUp(self) -> None:
+        self.cleanup = self.enterContext(ExitStack())
+        self.browser = Chromium(self.cleanup)
+
+    def shows(self, selector: str, text: str) -> None:
+        eventually(lambda: self.browser.text(selector), lambda shown: text in shown)
+
+    def inspect(self, situation: str) -> None:
+        """Saves the screenshots, and checks what must hold in every situation."""
+        backgrounds = {}
+        for layout, (width, scheme) in LAYOUTS.items():
+            self.browser.emulate(width, scheme)
+            self.browser.screenshot(Path(os.environ["ONCESINK_TEST_SCREENSHOTS"], f"{situation}-{layout}.png"))
+            self.assertLessEqual(self.browser.evaluate("document.documentElement.scrollWidth"), width, layout)
+            backgrounds[layout] = self.browser.evaluate("getComputedStyle(document.body).backgroundColor")
+        self.browser.emulate(*LAYOUTS["light"])
+        self.assertNotEqual(backgrounds["light"], backgrounds["dark"])
+        self.assertEqual(self.browser.console(), [])
+        self.assertNotIn(CONTENT, self.browser.evaluate("document.documentElement.outerHTML"))
+        origins = self.browser.evaluate("performance.getEntriesByType('resource').map(r => new URL(r.name).origin)")
+        self.assertEqual(set(origins), {self.browser.evaluate("location.origin")})
+
+    def wait_for_updates(self, count: int) -> None:
+        seen: set[str] = set()
+
+        def look() -> int:
+            seen.add(self.browser.evaluate("document.querySelector('main').dataset.collected"))
+            return len(seen)
+
+        eventually(look, lambda snapshots: snapshots > count)
+
+    def tab_to(self, selector: str) -> None:
+        for _ in range(30):
+            self.browser.press(TAB)
+            if self.browser.evaluate("document.activeElement.matches(arguments[0])", selector):
+                return
+        self.fail(f"{selector} cannot be reached by keyboard")
+
+    def test_a_sink_through_a_backlog_a_bad_record_and_an_outage(self) -> None:
+        shop = Shop(self.cleanup, {"orders": 4, "payments": 2})
+        process, url = shop.start("run")
+        self.browser.open(url)
+        self.shows("h1", "Everything is flowing")
+        self.wait_for_updates(2)
+        self.assertEqual((self.browser.text("#lag"), self.browser.text("#freshness")), ("0 records", "Live"))
+        self.inspect("idle")
+
+        shop.slow_down("orders")
+        shop.fill("orders", 120_000)
+        shop.fill("payments", 2_000)
+        self.shows("h1", "Catching up")
+        self.wait_for_updates(8)
+        self.assertRegex(self.browser.text("#catch-up"), r"^in \d+ (s|min)")
+        self.assertGreater(self.browser.evaluate("document.querySelector('.chart.lag .line').getBBox().height"), 20)
+        self.inspect("catching-up")
+        shop.database.execute("DROP TRIGGER slow ON orders")
+        self.shows("h1", "Everything is flowing")
+
+        shop.send("payments", 0, *[CONTENT] * 12, *[f'{{"id": 1, "amount": "{CONTENT}"}}'] * 5)
+        shop.send("orders", 2, f'{{"id": 1, "amount": "{CONTENT}"}}')
+        shop.fill("orders", 8_000)
+        self.shows("h1", "1 partition is stopped")
+        self.shows("#dead-letters", "invalid_json")
+        self.shows("#problems", "oncesink resume orders shop.orders/2")
+        self.wait_for_updates(2)
+        self.inspect("stopped")
+
+        # The suggested command works as it is shown, and the operator's reason stays text.
+        self.tab_to("button.copy")
+        self.browser.press(ENTER)
+        self.assertIn("oncesink resume", self.browser.evaluate("getSelection().toString()"))
+        (skip,) = (line for line in self.browser.text(".fix code").splitlines() if " skip " in line)
+        shop.command(*skip.split()[1:-1], MARKUP)
+        self.shows("#events", MARKUP)
+        self.assertEqual(self.browser.evaluate("document.querySelectorAll('main img').length"), 0)
+        self.shows("h1", "Everything is flowing")
+
+        shop.proxy.is_up = False
+        self.shows("h1", "The database is unavailable")
+        self.wait_for_updates(3)
+        self.assertEqual(self.browser.text("#lag"), "\N{EN DASH} records")
+        self.inspect("database-down")
+        shop.proxy.is_up = True
+        self.shows("h1", "Everything is flowing")
+
+        process.kill()
+        self.shows("#stale", "This data is stale")
+        self.browser.screenshot(Path(os.environ["ONCESINK_TEST_SCREENSHOTS"], "stale-light.png"))
+
+    def test_the_monitor_with_a_thousand_partitions(self) -> None:
+        shop = Shop(self.cleanup, {"clicks": 1000})
+        shop.fill("clicks", 5_000)
+        sinks = [shop.start("run")[0] for _ in range(2)]
+        _, url = shop.start("monitor", "--interval", "2")
+        self.browser.open(url)
+        self.shows(".legend", "1,000 running")
+        for partition in (41, 318, 777):
+            shop.send("clicks", partition, CONTENT)
+        self.shows("h1", "3 partitions are stopped")
+        self.inspect("1000-partitions")
+
+        self.tab_to(".sink summary")
+        self.browser.press(ENTER)
+        self.wait_for_updates(2)
+        self.assertTrue(self.browser.evaluate("document.activeElement.matches('details[open] > summary')"))
+        self.assertEqual(len(self.browser.text("tbody th").splitlines()), 1000)
+        owners = set(self.browser.text("tbody td:nth-child(6)").splitlines())
+        self.assertEqual({owner.rpartition("/")[2] for owner in owners}, {str(sink.pid) for sink in sinks})
+        self.browser.press("/stopped")
+        self.wait_for_updates(2)
+        self.assertEqual(self.browser.text("tbody th").split(), [f"shop.clicks/{n}" for n in (41, 318, 777)])
+
+        began = time.monotonic()
+        self.browser.open(url)
+        seconds = time.monotonic() - began
+        print(f"loading the page with 1,000 partitions took {seconds:.2f} s")
+        self.assertLess(seconds, 5)
+
+        for sink in sinks:
+            sink.kill()
+        self.shows("#problems", "997 partitions have no process")
+        shop.fill("clicks", 3_000)
+        self.shows("#lag", "3,003")
+        self.wait_for_updates(2)
+        self.inspect("no-process")

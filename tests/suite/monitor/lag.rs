@@ -1,0 +1,115 @@
+//! The lag of a sink that is not running, and of a consumer that is not oncesink.
+
+use oncesink_test_support::kafka::Record;
+
+use super::*;
+use crate::harness::{Directions, Sqlite, on_all};
+
+on_all!(the_lag_of_a_killed_sink_keeps_growing, a_plain_table_is_read_and_left_unchanged);
+
+async fn the_lag_of_a_killed_sink_keeps_growing<P: Home>() {
+    let mut rig = Rig::<P>::of("monitor_killed", 2).await;
+    rig.kafka_lines = "session.timeout.ms = 3000".to_owned();
+    rig.produce(3).await;
+    let sink = rig.run();
+    let (process, http) = monitor(&rig, &[]).await;
+    rig.all_once().await;
+    let topic = rig.topic.clone();
+    let first = [("group", &*topic), ("topic", &*topic), ("partition", "0")];
+    let scrape = scraped(&http, |scrape| {
+        scrape.sum(STATE, &[("state", "running")]) == 2.0 && scrape.value(LAG, &first) == Some(0.0)
+    })
+    .await;
+    assert_eq!(scrape.value(MEMBERS, &[("group", &topic)]), Some(1.0));
+    assert_eq!(scrape.value(LAG_SECONDS, &first), Some(0.0));
+
+    sink.kill9();
+    rig.kafka.produce(&topic, [Record::to(0).value("{}").timestamp(ago(3600))]).await;
+    scraped(&http, |scrape| scrape.value(LAG, &first) == Some(1.0)).await;
+    rig.produce(5).await;
+    let scrape = scraped(&http, |scrape| {
+        scrape.sum(LAG, &[]) == 11.0
+            && scrape.of(LAG_SECONDS, &[]).count() == 2
+            && scrape.sum(STATE, &[("state", "no process")]) == 2.0
+    })
+    .await;
+    assert_eq!((scrape.value(LAG, &first), scrape.value(MEMBERS, &[])), (Some(6.0), Some(0.0)));
+    let seconds = scrape.value(LAG_SECONDS, &first).unwrap();
+    assert!((3600.0..4000.0).contains(&seconds), "{seconds}");
+    assert!(scrape.value(LAG_SECONDS, &[("partition", "1")]).unwrap() < 400.0);
+    scraped(&http, |later| later.value(LAG_SECONDS, &first) > Some(seconds)).await;
+
+    let found = status(&http, |status| status["summary"] == "2 partitions have no process").await;
+    assert_eq!(found["sinks"][0]["name"], "ledger");
+    assert_eq!(found["problems"][0]["fixes"][0]["command"], "oncesink run");
+    process.terminate();
+    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+}
+
+async fn a_plain_table_is_read_and_left_unchanged<P: Home>() {
+    let mut rig = Rig::<P>::of("monitor_plain", 3).await;
+    rig.produce(10).await;
+    let topic = &rig.topic;
+    rig.schema
+        .execute(&format!(
+            "CREATE TABLE plain (topic varchar(255), partition_id integer, last_offset bigint);
+             INSERT INTO plain VALUES ('{topic}', 0, 4), ('{topic}', 1, 9)"
+        ))
+        .await;
+    let (_next, next) = monitor(&rig, &["--offsets", "plain"]).await;
+    let (_processed, processed) =
+        monitor(&rig, &["--offsets", "plain", "--last-offset", "processed", "--group", topic]).await;
+
+    let lags = |scrape: &Scrape, group: &str| {
+        ["0", "1", "2"].map(|partition| scrape.value(LAG, &[("group", group), ("partition", partition)]))
+    };
+    let scrape = scraped(&next, |scrape| scrape.of(LAG, &[]).count() == 3).await;
+    assert_eq!((lags(&scrape, "plain"), scrape.value(MEMBERS, &[])), ([6.0, 1.0, 10.0].map(Some), None));
+    let scrape = scraped(&processed, |scrape| scrape.value(MEMBERS, &[]) == Some(0.0)).await;
+    assert_eq!(lags(&scrape, topic), [5.0, 0.0, 10.0].map(Some));
+    let page = processed.get("/").await.1;
+    assert!(page.contains("3 partitions have no process") && !page.contains("oncesink run"), "{page}");
+    assert_eq!(rig.schema.number("SELECT count(*) FROM plain WHERE last_offset IN (4, 9)").await, 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_sqlite_file_of_another_consumer_keeps_every_byte() {
+    let mut rig = Rig::<Sqlite>::of("monitor_file", 1).await;
+    rig.produce(3).await;
+    let other = Sqlite::make("monitor_other").await;
+    other
+        .execute(&format!(
+            "CREATE TABLE kafka_offsets (topic, partition_id, last_offset, consumer_group);
+             INSERT INTO kafka_offsets VALUES ('{0}', 0, 1, 'a-{0}'), ('{0}', 0, 2, 'b-{0}')",
+            rig.topic
+        ))
+        .await;
+    let before = std::fs::read(other.file.path()).unwrap();
+    rig.url = other.url().to_owned();
+    let (_process, http) = monitor(&rig, &[]).await;
+    let scrape = scraped(&http, |scrape| scrape.of(LAG_SECONDS, &[]).count() == 2).await;
+    assert_eq!(scrape.value(LAG, &[("group", &format!("a-{}", rig.topic))]), Some(2.0));
+    assert!(std::fs::read(other.file.path()).unwrap() == before, "the file was changed");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn with_a_configuration_file_it_watches_relays_and_sinks_to_kafka() {
+    let mut all = Directions::new(Rig::new("monitor_all", 1).await).await;
+    all.send().await;
+    let monitor = all.command("monitor").args(["--interval", "1"]).start();
+    let http = Http::of(&monitor).await;
+    let scrape = scraped(&http, |scrape| scrape.sum(STATE, &[("state", "no process")]) == 3.0).await;
+    assert_eq!((scrape.sum(LAG, &[]), scrape.value("oncesink_group_outbox_events", &[])), (2.0, Some(1.0)));
+
+    let process = all.command("run").start();
+    all.flow(&process).await;
+    for http in [http, Http::of(&process).await] {
+        let found = status(&http, |status| {
+            status["summary"] == "Everything is flowing" && status["flow"]["lag_records"] == 0
+        })
+        .await;
+        let kinds = found["sinks"].as_array().unwrap().iter().map(|sink| sink["kind"].as_str().unwrap());
+        assert_eq!(kinds.collect::<Vec<_>>(), ["sink", "sink", "relay"], "{found}");
+        assert!(http.get("/").await.1.contains("In the outbox"));
+    }
+}

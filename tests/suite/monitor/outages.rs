@@ -1,0 +1,67 @@
+//! A side that does not answer is reported, and its lag is withdrawn.
+
+use oncesink_test_support::kafka::Network;
+use oncesink_test_support::proxy::Proxy;
+
+use super::*;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_lag_is_served_while_a_side_does_not_answer() {
+    let mut rig = Rig::new("monitor_outage", 1).await;
+    rig.produce(1).await;
+    rig.run_until_end().await;
+    rig.produce(2).await;
+    let (proxy, network) = (Proxy::start(&rig.url), Network::in_front_of(rig.kafka.bootstrap()));
+    (rig.url, rig.brokers) = (proxy.url().to_owned(), network.bootstrap());
+
+    // It also starts during an outage.
+    proxy.refuse();
+    let (process, http) = monitor(&rig, &[]).await;
+    let is_down = async |side: &str, summary: &str| {
+        let scrape = scraped(&http, |scrape| {
+            scrape.value(UP, &[("side", side)]) == Some(0.0) && scrape.sum(UP, &[]) == 1.0
+        })
+        .await;
+        assert_eq!(scrape.of(LAG, &[]).chain(scrape.of(LAG_SECONDS, &[])).count(), 0, "{scrape:?}");
+        let found = status(&http, |status| status["summary"] == summary).await;
+        assert!(
+            found["flow"]["lag_records"].is_null() && found["problems"][0]["reason"].is_string(),
+            "{found}"
+        );
+        assert_eq!((http.get("/readyz").await.0, http.get("/healthz").await.0), (503, 200));
+    };
+    let has_recovered = async || {
+        scraped(&http, |scrape| scrape.value(LAG, &[]) == Some(2.0) && scrape.sum(UP, &[]) == 2.0).await;
+    };
+    is_down("database", "The database is unavailable").await;
+    proxy.pass();
+    has_recovered().await;
+
+    network.cut("oncesink");
+    is_down("kafka", "Kafka is unavailable").await;
+    network.pass("oncesink");
+    has_recovered().await;
+
+    proxy.refuse();
+    proxy.cut_sessions();
+    is_down("database", "The database is unavailable").await;
+    assert!(process.text().contains("available again"), "{}", process.text());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn bad_flags_get_one_clear_error() {
+    for (flags, message) in [
+        ("", "To monitor without a file, use --target"),
+        ("--target http://db/shop", "--target: write a URL like"),
+        ("--target sqlite:a.db --listen 9720", "expected an IP address and a port"),
+        ("--brokers 127.0.0.1:1", "--target"),
+    ] {
+        let launch =
+            Launch::new(env!("CARGO_BIN_EXE_oncesink")).arg("monitor").args(flags.split_whitespace());
+        let (code, lines) = launch.run(PATIENCE).await;
+        assert!(
+            code == 2 && lines.iter().any(|line| line.text.contains(message)),
+            "{flags}: {code} {lines:?}"
+        );
+    }
+}
