@@ -17,7 +17,7 @@ use crate::dead_letter::DeadLetter;
 use crate::error::BadRecord;
 use crate::position::{Interval, after};
 use crate::record::{Headers, Record, TopicPartition};
-use crate::schemas::Lookups;
+use crate::schemas::SchemaLookups;
 
 /// A range of bytes in a slice's arena.
 #[derive(Clone, Copy, Debug)]
@@ -68,7 +68,7 @@ pub struct Slice {
     entries: Vec<Entry>,
     headers: Vec<HeaderSpan>,
     arena: Vec<u8>,
-    lookups: Lookups,
+    lookups: SchemaLookups,
 }
 
 impl Slice {
@@ -168,7 +168,7 @@ impl SliceBuilder {
             entries: Vec::new(),
             headers: Vec::new(),
             arena: Vec::new(),
-            lookups: Lookups::default(),
+            lookups: SchemaLookups::default(),
         };
         Self { slice }
     }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 
 use crate::error::{BadRecord, Reason, SinkError};
-use crate::schemas::Lookups;
+use crate::schemas::SchemaLookups;
 
 /// The maximum length, in bytes, of a field name that an error message may quote.
 const FIELD_MAX: usize = 64;
@@ -45,7 +45,7 @@ pub struct Record<'a> {
     pub(crate) key: Option<&'a [u8]>,
     pub(crate) value: Option<&'a [u8]>,
     pub(crate) headers: Headers<'a>,
-    pub(crate) lookups: &'a Lookups,
+    pub(crate) lookups: &'a SchemaLookups,
 }
 
 impl<'a> Record<'a> {

@@ -22,7 +22,7 @@ pub enum Suspicion {
     MissingObject,
 }
 
-struct Mark {
+struct SuspicionMark {
     suspicion: Suspicion,
     /// The error code, which distinguishes one error from another.
     code: String,
@@ -32,19 +32,19 @@ struct Mark {
     is_active: bool,
 }
 
-impl fmt::Debug for Mark {
+impl fmt::Debug for SuspicionMark {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:?}({})", self.suspicion, self.code)
     }
 }
 
-impl fmt::Display for Mark {
+impl fmt::Display for SuspicionMark {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "database error {}", self.code)
     }
 }
 
-impl Error for Mark {}
+impl Error for SuspicionMark {}
 
 impl Failure {
     /// Marks a database error that a record may have caused. `code` tells one error from another. If the
@@ -53,21 +53,22 @@ impl Failure {
     #[must_use]
     pub fn suspecting(self, suspicion: Suspicion, code: &str, redacted: Option<String>) -> Self {
         let redaction = redacted.map(|redacted| (self.message.clone(), redacted));
-        self.with_source(Mark { suspicion, code: code.to_owned(), redaction, is_active: false })
+        self.with_source(SuspicionMark { suspicion, code: code.to_owned(), redaction, is_active: false })
     }
 
     /// Removes the mark, for a statement whose failure must never be blamed on a record.
     #[doc(hidden)]
     #[must_use]
     pub fn without_suspicion(mut self) -> Self {
-        self.source.take_if(|source| source.is::<Mark>());
+        self.source.take_if(|source| source.is::<SuspicionMark>());
         self
     }
 
     /// Declares that the failure came from writing records. This activates the mark and takes the server's
     /// text out of the message.
     pub(crate) fn caused_by_writing(mut self) -> Self {
-        let Some(mark) = self.source.as_mut().and_then(|source| source.downcast_mut::<Mark>()) else {
+        let Some(mark) = self.source.as_mut().and_then(|source| source.downcast_mut::<SuspicionMark>())
+        else {
             return self;
         };
         mark.is_active = true;
@@ -83,7 +84,7 @@ impl Failure {
 
     /// Returns the suspicion and the error's code if a record may have caused this failure.
     pub(crate) fn suspicion(&self) -> Option<(Suspicion, &str)> {
-        let mark = self.source.as_ref()?.downcast_ref::<Mark>()?;
+        let mark = self.source.as_ref()?.downcast_ref::<SuspicionMark>()?;
         mark.is_active.then_some((mark.suspicion, mark.code.as_str()))
     }
 }

@@ -9,7 +9,7 @@ use tokio::sync::mpsc;
 
 use crate::batch::{Batch, Part};
 use crate::error::{BadRecord, Failure};
-use crate::inbox::{Dedupe, Ids, Sighting};
+use crate::inbox::{BatchIds, Dedupe, Sighting};
 use crate::kafka::{Ends, LogReader, Monitor, MonitorError};
 use crate::position::Interval;
 use crate::record::TopicPartition;
@@ -128,5 +128,5 @@ impl Pieces {
 /// # Errors
 /// The records that have no event ID.
 pub fn event_ids(part: &Part, dedupe: &Dedupe, group: &str) -> Result<Vec<Sighting>, Vec<BadRecord>> {
-    Ids::of(&Batch::new(vec![part.clone()]), dedupe, group).map(|ids| ids.0)
+    BatchIds::of(&Batch::new(vec![part.clone()]), dedupe, group).map(|ids| ids.0)
 }

@@ -15,7 +15,7 @@ use crate::config::OnBadRecord;
 use crate::error::BadRecord;
 use crate::position::{Interval, after};
 use crate::record::{Record, TopicPartition};
-use crate::schemas::Lookups;
+use crate::schemas::SchemaLookups;
 
 /// A range of a slice's records, and the interval of offsets that it covers. A part is the whole slice unless
 /// the writer has split it, for example to find a bad record.
@@ -223,7 +223,7 @@ impl Part {
         Some(rest.cut(rest.first + 1, after(offset)).0)
     }
 
-    pub(crate) fn lookups(&self) -> &Lookups {
+    pub(crate) fn lookups(&self) -> &SchemaLookups {
         &self.slice.lookups
     }
 

@@ -58,7 +58,7 @@ impl LastWords {
     }
 
     /// Whether a question that was asked at this time is not worth waiting for.
-    pub(crate) fn hopeless(&self, asked: Instant) -> bool {
+    pub(crate) fn is_hopeless(&self, asked: Instant) -> bool {
         let last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         last.as_ref().is_some_and(|(at, words)| {
             // Said once and then not again for 30 s: what was said just before counts.

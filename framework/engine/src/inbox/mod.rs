@@ -7,7 +7,7 @@
 
 mod id;
 mod paths;
-mod sieve;
+mod plan;
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -20,7 +20,7 @@ pub use self::paths::IdPaths;
 pub(crate) use self::paths::require_same_paths;
 #[doc(hidden)]
 pub use self::paths::{StoredIds, change_paths};
-pub(crate) use self::sieve::{Ids, Sifted};
+pub(crate) use self::plan::{BatchIds, DedupePlan};
 use crate::error::{Class, Failure};
 use crate::record::TopicPartition;
 use crate::store::Store;

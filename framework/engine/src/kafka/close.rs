@@ -12,18 +12,18 @@ use std::time::{Duration, Instant};
 
 use rdkafka::consumer::Consumer;
 
-use super::consumer::Turner;
-use super::context::Note;
+use super::assignment;
+use super::consumer::ConsumerThread;
+use super::context::CallbackEvent;
 use super::events::{Command, Event};
-use super::starts;
 
 /// The minimum time for leaving the group, even if the writers have used up the deadline.
-const LAST: Duration = Duration::from_secs(1);
+const LEAVE_MIN: Duration = Duration::from_secs(1);
 
-impl Turner {
+impl ConsumerThread {
     /// Closes the client, or leaks it if the deadline passes. [`Event::Stopped`] reports which happened.
     pub(super) fn close(mut self, mut deadline: Instant) {
-        starts::answer_revoke(&self.client, &starts::assigned(&self.client));
+        assignment::answer_revoke(&self.client, &assignment::assigned(&self.client));
         let events = self.events.clone();
         let clean = self.wait_for_writers(&mut deadline) && self.leave_in_time(deadline);
         if !clean {
@@ -35,7 +35,7 @@ impl Turner {
     /// Leaves the group on a separate thread, and waits for that thread until the deadline. Some librdkafka
     /// calls, such as dropping a client, have no timeout.
     fn leave_in_time(self, deadline: Instant) -> bool {
-        let deadline = deadline.max(Instant::now() + LAST);
+        let deadline = deadline.max(Instant::now() + LEAVE_MIN);
         let (done, left) = mpsc::channel();
         let leaving = move || {
             let clean = self.leave(deadline) && self.drop_client();
@@ -95,12 +95,12 @@ impl Turner {
             let polled = self.poll();
             while let Some(note) = self.client.context().take() {
                 match note {
-                    Note::Assigned(_) => starts::answer_assign_with_nothing(&self.client),
-                    Note::Revoked(_) | Note::Lost(_) | Note::Panicked => {
-                        starts::answer_revoke_with_nothing(&self.client);
+                    CallbackEvent::Assigned(_) => assignment::answer_assign_with_nothing(&self.client),
+                    CallbackEvent::Revoked(_) | CallbackEvent::Lost(_) | CallbackEvent::Panicked => {
+                        assignment::answer_revoke_with_nothing(&self.client);
                     }
-                    Note::Mirrored(_) => {}
-                    Note::Error { code, reason } => self.send(Event::Error { code, reason }),
+                    CallbackEvent::Mirrored(_) => {}
+                    CallbackEvent::Error { code, reason } => self.send(Event::Error { code, reason }),
                 }
             }
             if !polled && self.queue.is_empty() {

@@ -15,22 +15,22 @@ use rdkafka::consumer::Consumer;
 use rdkafka::error::KafkaResult;
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::context::{Context, Note};
+use super::context::{CallbackEvent, Context};
 use super::events::{Command, Event, FatalKind};
 use super::ffi::{self, ConsumerQueue, DrainQueue, EventFd, SharedClient, SharedQueue};
-use super::login::{self, Tokens};
-use super::membership::{Action, Input, Membership};
-use super::mirror::{self, Mirror, Teller};
-use super::seat::{Seat, Tenancy};
+use super::login::{self, TokenStatus};
+use super::membership::{Action, Input, RebalanceState};
+use super::mirror::{self, MirrorCommitter, MirroredOffsets};
+use super::seat::{GroupMembership, Seat};
 use super::settings::ConsumerSettings;
-use super::{ErrorCode, Oversized, starts};
+use super::{ErrorCode, Oversized, assignment};
 use crate::partition_log::log_partition;
 use crate::record::TopicPartition;
 
 /// The longest time that the thread sleeps. It is only a safeguard against a lost wake-up.
-const TURN: Duration = Duration::from_millis(100);
+const SLEEP_MAX: Duration = Duration::from_millis(100);
 /// The shutdown deadline when nobody has given one, because the handle was dropped or the client has failed.
-const ABANDONED: Duration = Duration::from_secs(30);
+const DEFAULT_CLOSE_DEADLINE: Duration = Duration::from_secs(30);
 /// How long a shutdown waits for the last mirrored offsets to be committed.
 const MIRROR_MAX: Duration = Duration::from_secs(3);
 
@@ -50,9 +50,9 @@ impl ClientError {
 pub struct ConsumerHandle {
     commands: mpsc::Sender<Command>,
     wake: Arc<EventFd>,
-    clock: Arc<Clock>,
+    clock: Arc<LoopClock>,
     thread: Option<JoinHandle<()>>,
-    tokens: Tokens,
+    tokens: TokenStatus,
 }
 
 impl ConsumerHandle {
@@ -71,7 +71,7 @@ impl ConsumerHandle {
 
     /// Returns why the client has no token to log in with, if that is the case.
     pub(crate) fn lack_of_token(&self) -> Option<String> {
-        self.tokens.lack().map(|lack| lack.to_string())
+        self.tokens.error().map(|lack| lack.to_string())
     }
 
     /// Blocks until the thread ends. That never happens unless it was told to stop.
@@ -85,18 +85,18 @@ impl ConsumerHandle {
 
 impl Drop for ConsumerHandle {
     fn drop(&mut self) {
-        self.send(Command::Stop { deadline: ABANDONED });
+        self.send(Command::Stop { deadline: DEFAULT_CLOSE_DEADLINE });
     }
 }
 
 /// The time of the last iteration of the consumer thread's loop.
 #[derive(Debug)]
-struct Clock {
+struct LoopClock {
     begin: Instant,
     last: AtomicU64,
 }
 
-impl Clock {
+impl LoopClock {
     fn tick(&self) {
         self.last.store(self.begin.elapsed().as_millis() as u64, Ordering::Relaxed);
     }
@@ -141,7 +141,7 @@ pub(crate) fn start_mirrored(
     writers: usize,
     events: UnboundedSender<Event>,
     seat: Option<Seat>,
-    mirror: Option<Mirror>,
+    mirror: Option<MirroredOffsets>,
 ) -> Result<(ConsumerHandle, Vec<DrainQueue>), ClientError> {
     let client = login::create(&settings.client_config(), Context::default())
         .map_err(|error| ClientError::new(&error))?;
@@ -158,10 +158,10 @@ pub(crate) fn start_mirrored(
     }
 
     let (commands, received) = mpsc::channel();
-    let clock = Arc::new(Clock { begin: Instant::now(), last: AtomicU64::new(0) });
-    let membership = Membership::new(settings.revoke_deadline);
+    let clock = Arc::new(LoopClock { begin: Instant::now(), last: AtomicU64::new(0) });
+    let membership = RebalanceState::new(settings.revoke_deadline);
     let wakeup = Arc::clone(&wake);
-    let turner = Turner {
+    let consumer_thread = ConsumerThread {
         client,
         queue,
         queues,
@@ -169,21 +169,21 @@ pub(crate) fn start_mirrored(
         clock: Arc::clone(&clock),
         membership,
         seat,
-        teller: mirror.map(|mirror| Teller::new(mirror, settings.group_id.clone())),
+        committer: mirror.map(|mirror| MirrorCommitter::new(mirror, settings.group_id.clone())),
         commands: received,
         events,
     };
     let thread = std::thread::Builder::new()
         .name("oncesink-consumer".into())
-        .spawn(move || run(turner))
+        .spawn(move || run(consumer_thread))
         .map_err(|error| ClientError::new(&error))?;
     Ok((ConsumerHandle { commands, wake, clock, thread: Some(thread), tokens }, drains))
 }
 
-fn run(turner: Turner) {
-    let events = turner.events.clone();
+fn run(consumer_thread: ConsumerThread) {
+    let events = consumer_thread.events.clone();
     // Unwinding never drops the client, so a panic leaks it intact.
-    if catch_unwind(AssertUnwindSafe(|| turner.run())).is_err() {
+    if catch_unwind(AssertUnwindSafe(|| consumer_thread.run())).is_err() {
         let kind = FatalKind::Other("panic".into());
         let _ = events.send(Event::Fatal { kind, reason: "the consumer thread panicked".into() });
         let _ = events.send(Event::Stopped { clean: false });
@@ -191,26 +191,26 @@ fn run(turner: Turner) {
 }
 
 /// Why the consumer thread's loop ends.
-pub(super) enum End {
+pub(super) enum LoopExit {
     Stop(Duration),
     Fatal,
 }
 
 /// The state that the consumer thread owns.
-pub(super) struct Turner {
+pub(super) struct ConsumerThread {
     pub(super) client: SharedClient,
     pub(super) queue: ConsumerQueue,
     pub(super) queues: Vec<Arc<SharedQueue>>,
     pub(super) wake: Arc<EventFd>,
-    clock: Arc<Clock>,
-    membership: Membership,
+    clock: Arc<LoopClock>,
+    membership: RebalanceState,
     seat: Option<Seat>,
-    teller: Option<Teller>,
+    committer: Option<MirrorCommitter>,
     pub(super) commands: mpsc::Receiver<Command>,
     pub(super) events: UnboundedSender<Event>,
 }
 
-impl Turner {
+impl ConsumerThread {
     fn run(mut self) {
         let end = loop {
             if let Err(end) = self.turn() {
@@ -222,57 +222,59 @@ impl Turner {
             seat.set(None);
         }
         match end {
-            End::Stop(deadline) => {
+            LoopExit::Stop(deadline) => {
                 let deadline = Instant::now() + deadline;
                 self.finish_mirror();
                 self.close(deadline);
             }
             // The writers see the fatal event and end. A stop command may shorten the wait for them.
-            End::Fatal => self.close(Instant::now() + ABANDONED),
+            LoopExit::Fatal => self.close(Instant::now() + DEFAULT_CLOSE_DEADLINE),
         }
     }
 
-    fn turn(&mut self) -> Result<(), End> {
+    fn turn(&mut self) -> Result<(), LoopExit> {
         self.clock.tick();
         self.serve()?;
         while let Some(command) = self.next_command()? {
-            let input = Input::from_command(command).map_err(End::Stop)?;
+            let input = Input::from_command(command).map_err(LoopExit::Stop)?;
             self.step(input);
             // Handle any rebalance that arrived meanwhile, so that the next command does not act on stale
             // state.
             self.serve()?;
         }
         self.step(Input::Tick);
-        self.tell_seat();
-        self.tell_group();
+        self.publish_membership();
+        self.commit_mirrored_offsets();
         Ok(())
     }
 
-    fn tell_group(&mut self) {
+    fn commit_mirrored_offsets(&mut self) {
         // An event that is still in the queue may be the loss of these partitions.
         let is_member = || ffi::member(&self.client).is_some() && self.queue.is_empty();
-        let Some(teller) = self.teller.as_mut().filter(|_| is_member()) else { return };
-        let Some(offsets) = teller.due(&self.membership.places().collect(), Instant::now()) else { return };
+        let Some(committer) = self.committer.as_mut().filter(|_| is_member()) else { return };
+        let Some(offsets) = committer.due(&self.membership.places().collect(), Instant::now()) else {
+            return;
+        };
         if let Err(error) = mirror::list(offsets).and_then(|list| self.queue.commit(&list)) {
-            teller.answered(Err(error));
+            committer.answered(Err(error));
         }
     }
 
     /// Commits the last mirrored offsets. This must precede leaving the group, because only a member may
     /// commit to a group that has members.
     fn finish_mirror(&mut self) {
-        let Some(teller) = &mut self.teller else { return };
-        teller.hurry();
+        let Some(committer) = &mut self.committer else { return };
+        committer.hurry();
         let until = Instant::now() + MIRROR_MAX;
         while Instant::now() < until
             && self.serve().is_ok()
-            && self.teller.as_ref().is_some_and(Teller::is_behind)
+            && self.committer.as_ref().is_some_and(MirrorCommitter::is_behind)
         {
-            self.tell_group();
+            self.commit_mirrored_offsets();
             self.sleep();
         }
-        if let Some(teller) = self.teller.take() {
-            teller.end();
+        if let Some(committer) = self.committer.take() {
+            committer.end();
         }
     }
 
@@ -280,35 +282,36 @@ impl Turner {
     /// can change without an event. The group reassigns one of our partitions only in a generation that we
     /// enter after its revocation or loss was queued. Once that event is handled, the partition is not listed
     /// as ours.
-    fn tell_seat(&self) {
+    fn publish_membership(&self) {
         let Some(seat) = &self.seat else { return };
         let member = ffi::member(&self.client);
         // A queued event may be such a rebalance. In that case the next iteration follows at once.
         if self.queue.is_empty() {
-            seat.set(
-                member.map(|member| Tenancy { member, places: self.membership.places().cloned().collect() }),
-            );
+            seat.set(member.map(|member| GroupMembership {
+                member,
+                places: self.membership.places().cloned().collect(),
+            }));
         }
     }
 
-    fn next_command(&self) -> Result<Option<Command>, End> {
+    fn next_command(&self) -> Result<Option<Command>, LoopExit> {
         match self.commands.try_recv() {
             Ok(command) => Ok(Some(command)),
             Err(mpsc::TryRecvError::Empty) => Ok(None),
-            Err(mpsc::TryRecvError::Disconnected) => Err(End::Stop(ABANDONED)),
+            Err(mpsc::TryRecvError::Disconnected) => Err(LoopExit::Stop(DEFAULT_CLOSE_DEADLINE)),
         }
     }
 
     pub(super) fn sleep(&self) {
         let until =
             self.membership.deadline().map(|deadline| deadline.saturating_duration_since(Instant::now()));
-        self.wake.wait(until.unwrap_or(TURN).min(TURN));
+        self.wake.wait(until.unwrap_or(SLEEP_MAX).min(SLEEP_MAX));
         self.wake.clear();
         self.clock.tick();
     }
 
     /// Handles the events in the consumer's queue until it is empty.
-    fn serve(&mut self) -> Result<(), End> {
+    fn serve(&mut self) -> Result<(), LoopExit> {
         loop {
             let polled = self.poll();
             while let Some(note) = self.client.context().take() {
@@ -318,7 +321,7 @@ impl Turner {
                 // Under KIP-848, a rejection by the group is fatal for the client.
                 self.send(Event::Error { code, reason: reason.clone() });
                 self.send(Event::Fatal { kind: fatal_kind(code), reason });
-                return Err(End::Fatal);
+                return Err(LoopExit::Fatal);
             }
             // A poll that ran a callback also returns nothing, so check the queue too.
             if !polled && self.queue.is_empty() {
@@ -351,24 +354,24 @@ impl Turner {
         }
     }
 
-    fn handle(&mut self, note: Note) {
+    fn handle(&mut self, note: CallbackEvent) {
         match note {
-            Note::Assigned(places) => self.step(Input::Assigned(places)),
-            Note::Revoked(places) => self.step(Input::Revoked(places)),
-            Note::Lost(places) => self.step(Input::Lost(places)),
-            Note::Error { code, reason } => self.send(match Oversized::in_words(&reason) {
+            CallbackEvent::Assigned(places) => self.step(Input::Assigned(places)),
+            CallbackEvent::Revoked(places) => self.step(Input::Revoked(places)),
+            CallbackEvent::Lost(places) => self.step(Input::Lost(places)),
+            CallbackEvent::Error { code, reason } => self.send(match Oversized::in_words(&reason) {
                 Some(refused) => Event::Oversized(refused),
                 None => Event::Error { code, reason },
             }),
-            Note::Mirrored(answer) => {
-                if let Some(teller) = &mut self.teller {
-                    teller.answered(answer);
+            CallbackEvent::Mirrored(answer) => {
+                if let Some(committer) = &mut self.committer {
+                    committer.answered(answer);
                 }
             }
-            Note::Panicked => {
+            CallbackEvent::Panicked => {
                 // The affected partitions are unknown, so all count as lost. The next assignment starts
                 // afresh.
-                let places = starts::assigned(&self.client);
+                let places = assignment::assigned(&self.client);
                 self.step(Input::Lost(places));
             }
         }
@@ -382,11 +385,11 @@ impl Turner {
 
     fn act(&self, action: Action) {
         match action {
-            Action::AnswerAssign => starts::answer_assign(&self.client),
-            Action::AnswerRevoke(places) => starts::answer_revoke(&self.client, &places),
-            Action::Unassign(places) => starts::unassign(&self.client, &places),
+            Action::AnswerAssign => assignment::answer_assign(&self.client),
+            Action::AnswerRevoke(places) => assignment::answer_revoke(&self.client, &places),
+            Action::Unassign(places) => assignment::unassign(&self.client, &places),
             Action::Assign(list) => {
-                for answer in starts::assign(&self.client, &self.queues, list) {
+                for answer in assignment::assign(&self.client, &self.queues, list) {
                     self.send(answer);
                 }
             }

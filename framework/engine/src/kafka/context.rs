@@ -21,7 +21,7 @@ use crate::record::TopicPartition;
 
 /// An event that one of librdkafka's callbacks has recorded.
 #[derive(Debug)]
-pub(super) enum Note {
+pub(super) enum CallbackEvent {
     Assigned(Vec<TopicPartition>),
     Revoked(Vec<TopicPartition>),
     Lost(Vec<TopicPartition>),
@@ -38,21 +38,21 @@ pub(super) enum Note {
 /// The consumer's librdkafka context. It queues the events of the callbacks in order.
 #[derive(Debug, Default)]
 pub(super) struct Context {
-    notes: Mutex<VecDeque<Note>>,
-    warned: Warned,
+    notes: Mutex<VecDeque<CallbackEvent>>,
+    warned: RecentWarnings,
 }
 
 impl Context {
-    fn notes(&self) -> MutexGuard<'_, VecDeque<Note>> {
+    fn notes(&self) -> MutexGuard<'_, VecDeque<CallbackEvent>> {
         self.notes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn note(&self, note: Note) {
+    fn note(&self, note: CallbackEvent) {
         self.notes().push_back(note);
     }
 
     /// Removes and returns the oldest event.
-    pub(super) fn take(&self) -> Option<Note> {
+    pub(super) fn take(&self) -> Option<CallbackEvent> {
         self.notes().pop_front()
     }
 }
@@ -77,7 +77,7 @@ impl ClientContext for Context {
         // This is also called at the end of each partition, which is not an error.
         let code = error.rdkafka_error_code();
         if let Some(code) = code.filter(|code| *code != RDKafkaErrorCode::PartitionEOF) {
-            self.note(Note::Error { code, reason: reason.to_owned() });
+            self.note(CallbackEvent::Error { code, reason: reason.to_owned() });
         }
     }
 }
@@ -85,7 +85,7 @@ impl ClientContext for Context {
 impl ConsumerContext for Context {
     fn commit_callback(&self, result: KafkaResult<()>, list: &TopicPartitionList) {
         let of_each = |()| list.elements().iter().try_for_each(|element| element.error());
-        self.note(Note::Mirrored(result.and_then(of_each)));
+        self.note(CallbackEvent::Mirrored(result.and_then(of_each)));
     }
 
     /// Records a rebalance. The default implementation would assign the partitions without our stored
@@ -94,12 +94,12 @@ impl ConsumerContext for Context {
         let noted = catch_unwind(AssertUnwindSafe(|| {
             let places = places(list);
             match code {
-                RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS => Note::Assigned(places),
-                _ if consumer.assignment_lost() => Note::Lost(places),
-                _ => Note::Revoked(places),
+                RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS => CallbackEvent::Assigned(places),
+                _ if consumer.assignment_lost() => CallbackEvent::Lost(places),
+                _ => CallbackEvent::Revoked(places),
             }
         }));
-        self.note(noted.unwrap_or(Note::Panicked));
+        self.note(noted.unwrap_or(CallbackEvent::Panicked));
     }
 }
 
@@ -119,9 +119,9 @@ const REPEAT: Duration = Duration::from_secs(300);
 /// The warnings that were logged recently. librdkafka retries forever, and repeats its warning every 30 s for
 /// each broker.
 #[derive(Debug, Default)]
-struct Warned(Mutex<HashMap<String, Instant>>);
+struct RecentWarnings(Mutex<HashMap<String, Instant>>);
 
-impl Warned {
+impl RecentWarnings {
     /// Returns whether this warning is new, or has not been logged for [`REPEAT`].
     fn is_due(&self, words: &str) -> bool {
         let mut warned = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -158,7 +158,7 @@ mod tests {
 
     #[test]
     fn the_same_trouble_is_told_once_in_a_while() {
-        let warned = Warned::default();
+        let warned = RecentWarnings::default();
         let line = |ms: u32| {
             format!("[thrd:b:1/1]: b:1/1: Connect failed: Connection refused (after {ms}ms in state CONNECT)")
         };

@@ -59,46 +59,46 @@ pub(super) enum Action {
 }
 
 #[derive(Debug)]
-struct Waiting {
+struct PendingRevocation {
     places: Vec<TopicPartition>,
     deadline: Instant,
 }
 
 #[derive(Debug)]
-enum Held {
+enum DeferredCommand {
     Assign(Vec<Start>),
     Unassign(Vec<TopicPartition>),
 }
 
 /// The partitions that the group has assigned to us, and the rebalance in progress.
 #[derive(Debug)]
-pub(super) struct Membership {
-    patience: Duration,
+pub(super) struct RebalanceState {
+    revoke_deadline: Duration,
     owned: BTreeMap<TopicPartition, Tenure>,
     tenures: u64,
-    waiting: Option<Waiting>,
-    held: VecDeque<Held>,
+    waiting: Option<PendingRevocation>,
+    deferred: VecDeque<DeferredCommand>,
     /// The topics to subscribe to once that is safe. A later list includes all topics of an earlier one.
     subscription: Option<Vec<String>>,
     /// After a loss, the time until which subscription changes are deferred. The next assignment clears it.
     /// The time limit is needed because an empty assignment may come without a callback.
-    shaken: Option<Instant>,
+    rejoining_until: Option<Instant>,
 }
 
 /// How long a changed subscription waits for the assignment that follows a loss.
-const SHAKEN_MAX: Duration = Duration::from_secs(30);
+const REJOIN_MAX: Duration = Duration::from_secs(30);
 
-impl Membership {
-    /// Creates the state of a member without partitions. A revocation may wait for its answer for `patience`.
-    pub(super) fn new(patience: Duration) -> Self {
+impl RebalanceState {
+    /// Creates the state of a member without partitions. A revocation may wait for its answer for `revoke_deadline`.
+    pub(super) fn new(revoke_deadline: Duration) -> Self {
         Self {
-            patience,
+            revoke_deadline,
             owned: BTreeMap::new(),
             tenures: 0,
             waiting: None,
-            held: VecDeque::new(),
+            deferred: VecDeque::new(),
             subscription: None,
-            shaken: None,
+            rejoining_until: None,
         }
     }
 
@@ -118,7 +118,7 @@ impl Membership {
     /// Handles one input, and returns the actions to carry out.
     pub(super) fn step(&mut self, input: Input, now: Instant) -> Vec<Action> {
         let mut actions = self.react(input, now);
-        if self.waiting.is_none() && self.shaken.is_none_or(|until| until <= now) {
+        if self.waiting.is_none() && self.rejoining_until.is_none_or(|until| until <= now) {
             actions.extend(self.subscription.take().map(Action::Subscribe));
         }
         actions
@@ -129,17 +129,19 @@ impl Membership {
             Input::Assigned(places) => self.assigned(places),
             Input::Revoked(places) => self.revoked(places, now),
             Input::Lost(places) => {
-                self.shaken = Some(now + SHAKEN_MAX);
+                self.rejoining_until = Some(now + REJOIN_MAX);
                 self.give_up(places)
             }
             Input::Subscribe(topics) => {
                 self.subscription = Some(topics);
                 Vec::new()
             }
-            Input::Assign(starts) if self.waiting.is_some() => self.hold(Held::Assign(starts)),
+            Input::Assign(starts) if self.waiting.is_some() => self.defer(DeferredCommand::Assign(starts)),
             Input::Assign(starts) => self.assign(starts),
             Input::Unassign { places, revoke: true } if self.is_answer(&places) => self.answer(places),
-            Input::Unassign { places, .. } if self.waiting.is_some() => self.hold(Held::Unassign(places)),
+            Input::Unassign { places, .. } if self.waiting.is_some() => {
+                self.defer(DeferredCommand::Unassign(places))
+            }
             Input::Unassign { places, .. } => unassign(places),
             Input::Tick => match &self.waiting {
                 Some(waiting) if waiting.deadline <= now => {
@@ -152,7 +154,7 @@ impl Membership {
     }
 
     fn assigned(&mut self, places: Vec<TopicPartition>) -> Vec<Action> {
-        self.shaken = None;
+        self.rejoining_until = None;
         if places.is_empty() {
             return vec![Action::AnswerAssign, Action::Send(Event::Joined)];
         }
@@ -166,7 +168,8 @@ impl Membership {
         if places.is_empty() {
             return vec![Action::AnswerRevoke(places)];
         }
-        self.waiting = Some(Waiting { places: places.clone(), deadline: now + self.patience });
+        self.waiting =
+            Some(PendingRevocation { places: places.clone(), deadline: now + self.revoke_deadline });
         vec![Action::Send(Event::Revoked(places))]
     }
 
@@ -198,16 +201,16 @@ impl Membership {
         }
     }
 
-    fn hold(&mut self, held: Held) -> Vec<Action> {
-        self.held.push_back(held);
+    fn defer(&mut self, deferred: DeferredCommand) -> Vec<Action> {
+        self.deferred.push_back(deferred);
         Vec::new()
     }
 
     fn release(&mut self, mut actions: Vec<Action>) -> Vec<Action> {
-        while let Some(held) = self.held.pop_front() {
-            actions.extend(match held {
-                Held::Assign(starts) => self.assign(starts),
-                Held::Unassign(places) => unassign(places),
+        while let Some(deferred) = self.deferred.pop_front() {
+            actions.extend(match deferred {
+                DeferredCommand::Assign(starts) => self.assign(starts),
+                DeferredCommand::Unassign(places) => unassign(places),
             });
         }
         actions

@@ -18,9 +18,9 @@ use crate::record::TopicPartition;
 /// The metadata of a mirrored offset, which distinguishes it from an offset that another program committed.
 pub(crate) const MIRRORED: &str = "oncesink: mirrored";
 /// The minimum time between two commits.
-const REST: Duration = Duration::from_secs(1);
+const INTERVAL: Duration = Duration::from_secs(1);
 /// The minimum time between two commits during shutdown.
-const LAST_REST: Duration = Duration::from_millis(100);
+const SHUTDOWN_INTERVAL: Duration = Duration::from_millis(100);
 /// Unchanged offsets are committed again after this time, because a former owner's commit may have arrived
 /// late.
 const AGAIN_AFTER: Duration = Duration::from_secs(30);
@@ -31,9 +31,9 @@ type Offsets = BTreeMap<TopicPartition, i64>;
 
 /// The offsets that the supervisor wants mirrored. It shares them with the consumer thread.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Mirror(Arc<Mutex<Offsets>>);
+pub(crate) struct MirroredOffsets(Arc<Mutex<Offsets>>);
 
-impl Mirror {
+impl MirroredOffsets {
     pub(crate) fn places(&self) -> Vec<TopicPartition> {
         locked(&self.0).keys().cloned().collect()
     }
@@ -58,39 +58,50 @@ impl Mirror {
 
 /// Decides, on the consumer thread, which mirrored offsets to commit and when.
 #[derive(Debug)]
-pub(super) struct Teller {
-    wanted: Mirror,
+pub(super) struct MirrorCommitter {
+    wanted: MirroredOffsets,
     group: String,
     /// The offsets that the group has confirmed.
-    told: Offsets,
+    confirmed: Offsets,
     /// The offsets of the commit in flight. There is at most one.
-    sent: Option<Offsets>,
+    in_flight: Option<Offsets>,
     last: Option<Instant>,
-    rest: Duration,
+    interval: Duration,
     failures: u32,
 }
 
-impl Teller {
-    pub(super) fn new(wanted: Mirror, group: String) -> Self {
-        Self { wanted, group, told: Offsets::new(), sent: None, last: None, rest: REST, failures: 0 }
+impl MirrorCommitter {
+    pub(super) fn new(wanted: MirroredOffsets, group: String) -> Self {
+        Self {
+            wanted,
+            group,
+            confirmed: Offsets::new(),
+            in_flight: None,
+            last: None,
+            interval: INTERVAL,
+            failures: 0,
+        }
     }
 
     /// Returns the offsets to commit now, if any, given the partitions that this member owns.
     pub(super) fn due(&mut self, ours: &BTreeSet<&TopicPartition>, now: Instant) -> Option<&Offsets> {
         let mut wanted = locked(&self.wanted.0);
         wanted.retain(|place, _| ours.contains(place));
-        self.told.retain(|place, _| wanted.contains_key(place));
-        let rest = if *wanted == self.told { AGAIN_AFTER } else { self.rest };
-        if wanted.is_empty() || self.sent.is_some() || self.last.is_some_and(|last| now < last + rest) {
+        self.confirmed.retain(|place, _| wanted.contains_key(place));
+        let interval = if *wanted == self.confirmed { AGAIN_AFTER } else { self.interval };
+        if wanted.is_empty()
+            || self.in_flight.is_some()
+            || self.last.is_some_and(|last| now < last + interval)
+        {
             return None;
         }
         self.last = Some(now);
-        Some(self.sent.insert(wanted.clone()))
+        Some(self.in_flight.insert(wanted.clone()))
     }
 
     pub(super) fn answered(&mut self, answer: KafkaResult<()>) {
-        let (sent, group) = (self.sent.take(), &self.group);
-        self.told = sent.filter(|_| answer.is_ok()).unwrap_or_default();
+        let (in_flight, group) = (self.in_flight.take(), &self.group);
+        self.confirmed = in_flight.filter(|_| answer.is_ok()).unwrap_or_default();
         let Err(error) = answer else {
             if std::mem::take(&mut self.failures) >= FAILURES_MAX {
                 tracing::info!("group {group}: offsets are mirrored again");
@@ -106,16 +117,16 @@ impl Teller {
     }
 
     pub(super) fn hurry(&mut self) {
-        self.rest = LAST_REST;
+        self.interval = SHUTDOWN_INTERVAL;
     }
 
     pub(super) fn is_behind(&self) -> bool {
-        *locked(&self.wanted.0) != self.told
+        *locked(&self.wanted.0) != self.confirmed
     }
 
     pub(super) fn end(self) {
         if self.is_behind() {
-            Mirror::warn_behind(&self.group);
+            MirroredOffsets::warn_behind(&self.group);
         }
     }
 }
@@ -139,29 +150,29 @@ mod tests {
     #[test]
     fn a_partition_that_was_taken_away_is_not_told_nor_when_it_comes_back() {
         let (kept, lost) = (TopicPartition::new("t", 0), TopicPartition::new("t", 1));
-        let (mirror, now) = (Mirror::default(), Instant::now());
-        let mut teller = Teller::new(mirror.clone(), "g".into());
+        let (mirror, now) = (MirroredOffsets::default(), Instant::now());
+        let mut committer = MirrorCommitter::new(mirror.clone(), "g".into());
         mirror.set(&kept, Some(5));
         mirror.set(&lost, Some(7));
         let only = Offsets::from([(kept.clone(), 5)]);
-        assert_eq!(teller.due(&[&kept].into(), now), Some(&only));
-        teller.answered(Ok(()));
-        assert_eq!(teller.due(&[&kept, &lost].into(), now + AGAIN_AFTER), Some(&only));
+        assert_eq!(committer.due(&[&kept].into(), now), Some(&only));
+        committer.answered(Ok(()));
+        assert_eq!(committer.due(&[&kept, &lost].into(), now + AGAIN_AFTER), Some(&only));
     }
 
     #[test]
     fn commits_go_one_at_a_time_and_are_repeated_until_they_are_confirmed() {
-        let (place, mirror, now) = (TopicPartition::new("t", 0), Mirror::default(), Instant::now());
-        let (mut teller, ours) = (Teller::new(mirror.clone(), "g".into()), [&place].into());
+        let (place, mirror, now) = (TopicPartition::new("t", 0), MirroredOffsets::default(), Instant::now());
+        let (mut committer, ours) = (MirrorCommitter::new(mirror.clone(), "g".into()), [&place].into());
         mirror.set(&place, Some(5));
-        assert!(teller.due(&ours, now).is_some());
-        assert!(teller.due(&ours, now + REST).is_none(), "one is under way");
-        teller.answered(Err(KafkaError::Canceled));
-        assert!(teller.is_behind() && teller.due(&ours, now + REST).is_some());
-        teller.answered(Ok(()));
-        assert!(!teller.is_behind() && teller.due(&ours, now + REST * 2).is_none());
+        assert!(committer.due(&ours, now).is_some());
+        assert!(committer.due(&ours, now + INTERVAL).is_none(), "one is under way");
+        committer.answered(Err(KafkaError::Canceled));
+        assert!(committer.is_behind() && committer.due(&ours, now + INTERVAL).is_some());
+        committer.answered(Ok(()));
+        assert!(!committer.is_behind() && committer.due(&ours, now + INTERVAL * 2).is_none());
         mirror.set(&place, Some(3));
-        assert!(teller.due(&ours, now + REST).is_none(), "it rests");
-        assert!(teller.due(&ours, now + REST * 2).is_some(), "a reset is told too");
+        assert!(committer.due(&ours, now + INTERVAL).is_none(), "it rests");
+        assert!(committer.due(&ours, now + INTERVAL * 2).is_some(), "a reset is told too");
     }
 }

@@ -23,20 +23,20 @@ use super::ffi;
 
 /// How long to wait for a full queue or a flush. It normally takes milliseconds, because the cluster is in
 /// this process.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// The versions of the metadata request that have no topic ids, as on brokers before Kafka 2.8.
 const METADATA_WITHOUT_IDS: (i16, i16) = (0, 9);
 const METADATA_WITH_IDS: (i16, i16) = (10, 12);
 
-struct Quiet;
+struct SilentContext;
 
-impl ClientContext for Quiet {
+impl ClientContext for SilentContext {
     fn log(&self, _level: RDKafkaLogLevel, _facility: &str, _message: &str) {}
 
     fn error(&self, _error: KafkaError, _reason: &str) {}
 }
 
-impl ProducerContext for Quiet {
+impl ProducerContext for SilentContext {
     type DeliveryOpaque = ();
 
     fn delivery(&self, _: &rdkafka::message::DeliveryResult<'_>, (): ()) {}
@@ -45,7 +45,7 @@ impl ProducerContext for Quiet {
 /// An in-process Kafka cluster of two brokers. Dropping it shuts it down.
 pub struct MockCluster {
     // The producer owns the cluster, because librdkafka creates both together.
-    producer: BaseProducer<Quiet>,
+    producer: BaseProducer<SilentContext>,
     brokers: String,
 }
 
@@ -64,8 +64,8 @@ impl MockCluster {
     pub fn start() -> Result<Self, ClientError> {
         let mut config = ClientConfig::new();
         config.set("test.mock.num.brokers", "1").set("linger.ms", "5").set("batch.size", "100000");
-        let producer: BaseProducer<Quiet> =
-            config.create_with_context(Quiet).map_err(|error| ClientError::new(&error))?;
+        let producer: BaseProducer<SilentContext> =
+            config.create_with_context(SilentContext).map_err(|error| ClientError::new(&error))?;
         let brokers = producer.client().mock_cluster().map(|cluster| cluster.bootstrap_servers());
         match brokers {
             Some(brokers) if ffi::make_usable(producer.client()) => Ok(Self { producer, brokers }),
@@ -153,7 +153,7 @@ impl MockCluster {
             match self.producer.send(record) {
                 Ok(()) => return Ok(()),
                 Err((KafkaError::MessageProduction(RDKafkaErrorCode::QueueFull), _))
-                    if began.elapsed() < PATIENCE =>
+                    if began.elapsed() < TIMEOUT =>
                 {
                     self.producer.poll(Duration::from_millis(10));
                 }
@@ -168,12 +168,12 @@ impl MockCluster {
     ///
     /// Fails if that takes longer than 30 seconds.
     pub fn flush(&self) -> Result<(), ClientError> {
-        self.producer.flush(PATIENCE).map_err(|error| ClientError::new(&error))
+        self.producer.flush(TIMEOUT).map_err(|error| ClientError::new(&error))
     }
 
     fn with(
         &self,
-        act: impl FnOnce(&rdkafka::mocking::MockCluster<'_, Quiet>) -> Result<(), KafkaError>,
+        act: impl FnOnce(&rdkafka::mocking::MockCluster<'_, SilentContext>) -> Result<(), KafkaError>,
     ) -> Result<(), ClientError> {
         match self.producer.client().mock_cluster() {
             Some(cluster) => act(&cluster).map_err(|error| ClientError::new(&error)),

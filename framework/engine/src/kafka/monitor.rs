@@ -40,9 +40,9 @@ use std::time::{Duration, Instant};
 use self::client::{Client, Inner, client_of, config, create};
 use super::consumer::ClientError;
 use super::ffi::{self, AdminError};
-use super::login::NoToken;
-use super::silence::Silence;
-use super::{ErrorCode, Secrets};
+use super::last_timeout::LastTimeout;
+use super::login::TokenError;
+use super::{ErrorCode, SecretsFingerprint};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -117,27 +117,28 @@ impl Monitor {
     }
 
     /// The same as one of the clients of a store.
-    pub(super) fn heeding(source: PropertySource, silence: &Silence) -> Result<Self, ClientError> {
-        Self::made_of(source().map_err(ClientError)?, Some(source), Some(silence))
+    pub(super) fn heeding(source: PropertySource, last_timeout: &LastTimeout) -> Result<Self, ClientError> {
+        Self::made_of(source().map_err(ClientError)?, Some(source), Some(last_timeout))
     }
 
     fn made_of(
         properties: BTreeMap<String, String>,
         source: Option<PropertySource>,
-        silence: Option<&Silence>,
+        last_timeout: Option<&LastTimeout>,
     ) -> Result<Self, ClientError> {
-        let secrets = Mutex::new(Secrets::of(&properties));
+        let secrets = Mutex::new(SecretsFingerprint::of(&properties));
         let client = Mutex::new(Arc::new(create(&properties)?));
         let properties = Mutex::new(properties);
-        let silence = silence.map(|silence| (silence.clone(), Mutex::new(Instant::now())));
+        let last_timeout =
+            last_timeout.map(|last_timeout| (last_timeout.clone(), Mutex::new(Instant::now())));
         let (unknown, forbidden) = (Mutex::default(), Mutex::default());
-        Ok(Self(Arc::new(Inner { source, properties, secrets, client, unknown, forbidden, silence })))
+        Ok(Self(Arc::new(Inner { source, properties, secrets, client, unknown, forbidden, last_timeout })))
     }
 
     /// Describes the error of a first request together with its fix. If the client has no token to log in
     /// with, that is the cause, and the address of the brokers is not to blame.
     pub fn explain(&self, error: &MonitorError, brokers: &str) -> String {
-        let missing_token = locked(&self.0.client).tokens.lack();
+        let missing_token = locked(&self.0.client).tokens.error();
         match (error, missing_token) {
             (MonitorError::Transient(_), Some(missing_token)) => missing_token.to_string(),
             _ => error.with_remedy(brokers),
@@ -175,8 +176,8 @@ fn missing<T>() -> Result<T, AdminError> {
     Err(AdminError { code: ErrorCode::Fail, reason: "it is missing from the broker's response".into() })
 }
 
-impl From<NoToken> for MonitorError {
-    fn from(lack: NoToken) -> Self {
+impl From<TokenError> for MonitorError {
+    fn from(lack: TokenError) -> Self {
         if lack.is_refusal {
             Self::Authentication(lack.to_string())
         } else {

@@ -13,8 +13,8 @@
 
 mod client;
 mod leftovers;
+mod types;
 mod unconfirmed;
-mod words;
 
 use std::collections::{BTreeMap, HashSet};
 use std::time::{Duration, Instant};
@@ -22,12 +22,12 @@ use std::time::{Duration, Instant};
 use rdkafka::producer::Producer as _;
 use rdkafka::{Offset, TopicPartitionList};
 
-use self::client::{Client, Native, Reports};
-pub(crate) use self::leftovers::Leftovers;
+use self::client::{DeliveryReports, NativeProducer, ProducerClient};
+pub(crate) use self::leftovers::LeftoverTracker;
+pub use self::types::{GroupOffset, Header, Member, Outgoing, Trouble, Verdict};
 use self::unconfirmed::UnconfirmedCommit;
-pub use self::words::{GroupOffset, Header, Member, Outgoing, Trouble, Verdict};
 use super::ffi::transaction as native;
-use super::{ErrorCode, PropertySource, Secrets};
+use super::{ErrorCode, PropertySource, SecretsFingerprint};
 use crate::record::TopicPartition;
 
 /// After this time the brokers abort a transaction. It is also the timeout of each call.
@@ -39,9 +39,9 @@ const SENT_ONCE: Duration = Duration::from_millis(350);
 
 /// A transactional producer that has no open transaction.
 pub struct Producer {
-    client: Client,
+    client: ProducerClient,
     found: HashSet<String>,
-    secrets: Secrets,
+    secrets: SecretsFingerprint,
 }
 
 impl Producer {
@@ -52,8 +52,8 @@ impl Producer {
     ///
     /// Fails if the brokers do not respond or deny access, or if librdkafka rejects the properties.
     pub async fn open(properties: &BTreeMap<String, String>, id: &str) -> Result<Self, Trouble> {
-        let secrets = Secrets::of(properties);
-        let client = Client::new(properties, id)?;
+        let secrets = SecretsFingerprint::of(properties);
+        let client = ProducerClient::new(properties, id)?;
         let opened = client.call(|native| {
             // Connect first. Without a connected broker, librdkafka would retry only after half a second.
             native.client().fetch_cluster_id(RETRY_AFTER);
@@ -97,8 +97,8 @@ impl Producer {
     /// Fails if the producer has had a fatal error.
     pub fn begin(self) -> Result<Transaction, Trouble> {
         self.client.native.begin_transaction().map_err(|error| self.client.cause(error.into()))?;
-        *self.client.reports() = Reports::default();
-        Ok(Transaction { producer: self, sent: 0, may_echo: false })
+        *self.client.reports() = DeliveryReports::default();
+        Ok(Transaction { producer: self, sent: 0, may_have_duplicate_request: false })
     }
 }
 
@@ -108,7 +108,7 @@ pub struct Transaction {
     producer: Producer,
     sent: usize,
     /// Whether a duplicate of one of its requests may still be in flight.
-    may_echo: bool,
+    may_have_duplicate_request: bool,
 }
 
 impl Transaction {
@@ -198,7 +198,7 @@ impl Transaction {
         match self.timed(|native| native::commit(native.client(), TRANSACTION_TIMEOUT)).await {
             Ok(()) => {
                 unconfirmed.disarm();
-                (Verdict::Committed, self.survivor())
+                (Verdict::Committed, self.reusable_producer())
             }
             Err(trouble) => (Verdict::InDoubt(trouble), None),
         }
@@ -214,22 +214,22 @@ impl Transaction {
         self.timed(|native| Ok(native.abort_transaction(TRANSACTION_TIMEOUT)?)).await?;
         // A deleted topic may have caused the abort, so look the topics up again.
         self.producer.found.clear();
-        Ok(self.survivor())
+        Ok(self.reusable_producer())
     }
 
-    fn survivor(self) -> Option<Producer> {
-        (!self.may_echo).then_some(self.producer)
+    fn reusable_producer(self) -> Option<Producer> {
+        (!self.may_have_duplicate_request).then_some(self.producer)
     }
 
     async fn timed(
         &mut self,
-        call: impl FnOnce(&Native) -> Result<(), Trouble> + Send + 'static,
+        call: impl FnOnce(&NativeProducer) -> Result<(), Trouble> + Send + 'static,
     ) -> Result<(), Trouble> {
         // The flag stays set if the caller cancels this call.
-        let before = std::mem::replace(&mut self.may_echo, true);
+        let before = std::mem::replace(&mut self.may_have_duplicate_request, true);
         let began = Instant::now();
         let answer = self.producer.client.call(call).await;
-        self.may_echo = before || began.elapsed() >= SENT_ONCE;
+        self.may_have_duplicate_request = before || began.elapsed() >= SENT_ONCE;
         answer
     }
 }

@@ -15,7 +15,7 @@ use crate::record::TopicPartition;
 
 /// A group member in one generation, with the partitions that it owns in that generation.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Tenancy {
+pub(super) struct GroupMembership {
     pub(super) member: Member,
     pub(super) places: BTreeSet<TopicPartition>,
 }
@@ -23,28 +23,33 @@ pub(super) struct Tenancy {
 /// A shared view of this process's current membership in its consumer group. It is empty while the process is
 /// not a member.
 #[derive(Clone, Debug, Default)]
-pub struct Seat(watch::Sender<Option<Arc<Tenancy>>>);
+pub struct Seat(watch::Sender<Option<Arc<GroupMembership>>>);
 
 impl Seat {
     /// Returns the last known generation in which the process is a member.
     pub fn generation(&self) -> Option<i32> {
-        self.now().map(|tenancy| tenancy.member.generation)
+        self.now().map(|membership| membership.member.generation)
     }
 
-    pub(super) fn set(&self, tenancy: Option<Tenancy>) {
-        self.0.send_replace(tenancy.map(Arc::new));
+    pub(super) fn set(&self, membership: Option<GroupMembership>) {
+        self.0.send_replace(membership.map(Arc::new));
     }
 
-    pub(super) fn now(&self) -> Option<Arc<Tenancy>> {
+    pub(super) fn now(&self) -> Option<Arc<GroupMembership>> {
         self.0.borrow().clone()
     }
 
     /// Waits until the membership includes these partitions. An assignment is reported a moment before the
     /// membership is updated.
-    pub(super) async fn with(&self, places: &[TopicPartition], patience: Duration) -> Option<Arc<Tenancy>> {
+    pub(super) async fn with(
+        &self,
+        places: &[TopicPartition],
+        patience: Duration,
+    ) -> Option<Arc<GroupMembership>> {
         let mut told = self.0.subscribe();
-        let has_all = |tenancy: &Arc<Tenancy>| places.iter().all(|place| tenancy.places.contains(place));
-        let waiting = told.wait_for(|tenancy| tenancy.as_ref().is_some_and(has_all));
+        let has_all =
+            |membership: &Arc<GroupMembership>| places.iter().all(|place| membership.places.contains(place));
+        let waiting = told.wait_for(|membership| membership.as_ref().is_some_and(has_all));
         tokio::time::timeout(patience, waiting).await.ok()?.ok()?.clone()
     }
 }

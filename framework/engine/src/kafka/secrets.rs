@@ -19,23 +19,23 @@ static ROUND: AtomicU64 = AtomicU64::new(0);
 /// If something has changed, their clients are replaced. This function returns immediately. The `oncesink`
 /// command calls it on SIGHUP.
 pub fn reload_secrets() {
-    look_again();
+    request_check();
     login::renew_all();
 }
 
 /// Requests a check of the secrets, without fetching new tokens.
-pub(super) fn look_again() {
+pub(super) fn request_check() {
     ROUND.fetch_add(1, Ordering::Relaxed);
 }
 
 /// A hash of the properties and certificate files from which a client was created.
-pub(crate) struct Secrets {
+pub(crate) struct SecretsFingerprint {
     digest: u64,
     /// The value of [`ROUND`] at the last check.
     round: AtomicU64,
 }
 
-impl Secrets {
+impl SecretsFingerprint {
     /// Hashes the current secrets. Call this before creating the client, so that a file that changes in
     /// between counts as changed.
     pub(crate) fn of(properties: &Properties) -> Self {

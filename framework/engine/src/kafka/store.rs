@@ -24,19 +24,19 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex};
 
 use async_trait::async_trait;
-use tokio::sync::{Mutex as Turn, OwnedMutexGuard};
+use tokio::sync::{Mutex as AsyncMutex, OwnedMutexGuard};
 use uuid::Uuid;
 
-use self::producers::Producers;
+use self::producers::ProducerPool;
 pub use self::producers::transactional_prefix;
 pub(crate) use self::repair::PARTIAL_COMMIT;
-use self::repair::Repairs;
+use self::repair::PendingRepairs;
 pub use self::sink::{TopicConfig, TopicSink};
-use self::stored::{HELD_MAX, Offsets};
+use self::stored::{GroupOffsets, HELD_MAX};
 pub use self::topics::{dead_letter_topic, target_topics};
 pub use self::tx::Tx;
+use super::last_timeout::LastTimeout;
 use super::monitor::locked;
-use super::silence::Silence;
 use super::{Monitor, PropertySource, Seat};
 use crate::config::OnBadRecord;
 use crate::position::StartPolicy;
@@ -52,9 +52,9 @@ pub(crate) const ONLY_EARLIEST: &str = "a sink that writes to Kafka must start a
 
 /// The store for sinks that write to the Kafka cluster that they read from. It is cheap to clone.
 #[derive(Clone)]
-pub struct Kafka(Arc<Shared>);
+pub struct Kafka(Arc<StoreState>);
 
-struct Shared {
+struct StoreState {
     sink: Arc<str>,
     group: Arc<str>,
     inputs: Topics,
@@ -63,15 +63,15 @@ struct Shared {
     properties: PropertySource,
     monitor: Monitor,
     seat: Seat,
-    offsets: Arc<Offsets>,
-    producers: Arc<Producers>,
-    locks: Mutex<HashMap<TopicPartition, Arc<Turn<()>>>>,
+    offsets: Arc<GroupOffsets>,
+    producers: Arc<ProducerPool>,
+    locks: Mutex<HashMap<TopicPartition, Arc<AsyncMutex<()>>>>,
     /// Serializes the transactions that write only offsets, so that one producer serves them all.
-    noting: Turn<()>,
+    offsets_only: AsyncMutex<()>,
     /// The partition counts that were seen in stored offsets. With them, offsets that expire while the
     /// process runs are recognized as missing instead of new.
     recorded: Mutex<HashMap<Arc<str>, i32>>,
-    repairs: Mutex<Repairs>,
+    repairs: Mutex<PendingRepairs>,
     /// Why the outcome of a transaction cannot be looked up at present.
     recovery_failure: Mutex<Option<Failure>>,
 }
@@ -89,7 +89,7 @@ impl Kafka {
     ///
     /// Fails if the settings are invalid for a sink that writes to Kafka.
     pub fn new(settings: &SinkSettings) -> Result<Self, Failure> {
-        Shared::new(settings).map(|shared| Self(Arc::new(shared)))
+        StoreState::new(settings).map(|shared| Self(Arc::new(shared)))
     }
 
     /// Locks partitions within this process. They are locked in sorted order to avoid deadlocks.
@@ -116,15 +116,15 @@ impl Kafka {
     }
 }
 
-impl Shared {
+impl StoreState {
     fn new(settings: &SinkSettings) -> Result<Self, Failure> {
         if settings.start != StartPolicy::Earliest {
             return Err(Failure::fatal(format!("sinks.{}.start: {ONLY_EARLIEST}", settings.name)));
         }
         let source = settings.clone();
         let properties: PropertySource = Arc::new(move || source.properties());
-        let silence = Silence::default();
-        let monitor = Monitor::heeding(Arc::clone(&properties), &silence);
+        let last_timeout = LastTimeout::default();
+        let monitor = Monitor::heeding(Arc::clone(&properties), &last_timeout);
         let keeps_letters = settings.on_bad_record == OnBadRecord::DeadLetter;
         Ok(Self {
             sink: Arc::clone(&settings.name),
@@ -133,11 +133,11 @@ impl Shared {
             letters: keeps_letters.then(|| dead_letter_topic(&settings.name)),
             monitor: monitor.map_err(|error| Failure::fatal(error.to_string()))?,
             seat: Seat::default(),
-            offsets: Arc::new(Offsets::new(&properties, &settings.group, &silence)),
-            producers: Arc::new(Producers::new(&properties, &settings.group, silence)),
+            offsets: Arc::new(GroupOffsets::new(&properties, &settings.group, &last_timeout)),
+            producers: Arc::new(ProducerPool::new(&properties, &settings.group, last_timeout)),
             properties,
             locks: Mutex::default(),
-            noting: Turn::default(),
+            offsets_only: AsyncMutex::default(),
             recorded: Mutex::default(),
             repairs: Mutex::default(),
             recovery_failure: Mutex::default(),

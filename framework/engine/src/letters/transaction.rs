@@ -10,7 +10,7 @@ use super::{Content, Obstacle, REPLAYED, Selection, records};
 use crate::batch::Batch;
 use crate::config::OnBadRecord;
 use crate::error::{BadRecord, Class, CommitFailure, DataError, Failure, Reason, SinkError};
-use crate::inbox::{self, Ids, Sifted};
+use crate::inbox::{self, BatchIds, DedupePlan};
 use crate::position::{Interval, after};
 use crate::record::TopicPartition;
 use crate::schemas::are_unfetched;
@@ -89,9 +89,9 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         Ok(committed)
     }
 
-    async fn sift(&mut self, batch: &Batch) -> Result<Sifted, SinkError> {
-        let Some(dedupe) = self.dedupe else { return Ok(Sifted::default()) };
-        let ids = Ids::of(batch, dedupe, &self.settings.group).map_err(SinkError::Bad)?;
+    async fn sift(&mut self, batch: &Batch) -> Result<DedupePlan, SinkError> {
+        let Some(dedupe) = self.dedupe else { return Ok(DedupePlan::default()) };
+        let ids = BatchIds::of(batch, dedupe, &self.settings.group).map_err(SinkError::Bad)?;
         let mut tx = self.begin(Statements::Known).await?;
         let known =
             self.timed(inbox::of(&**self.store)?.look(&mut tx, &ids.0)).await.map_err(inbox::of_the_table)?;
@@ -103,7 +103,7 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         &mut self,
         pass: &mut Pass<K>,
         mut batch: Batch,
-        sifted: &Sifted,
+        sifted: &DedupePlan,
     ) -> Result<bool, SinkError> {
         // A sink may look up its schemas only while it writes.
         loop {
@@ -121,7 +121,7 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         &mut self,
         pass: &mut Pass<K>,
         batch: &Batch,
-        sifted: &Sifted,
+        sifted: &DedupePlan,
     ) -> Result<bool, SinkError> {
         let offsets: Vec<i64> = batch.records().map(|letter| letter.offset()).collect();
         let mut tx = self.begin(pass.sink.statements()).await?;
@@ -170,7 +170,13 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         format!("{} of the dead letters in {}{force}{again}", offsets.len(), span(offsets))
     }
 
-    async fn rows(&self, sink: &K, tx: &mut S::Tx, batch: &Batch, sifted: &Sifted) -> Result<(), SinkError> {
+    async fn rows(
+        &self,
+        sink: &K,
+        tx: &mut S::Tx,
+        batch: &Batch,
+        sifted: &DedupePlan,
+    ) -> Result<(), SinkError> {
         if !sifted.new.is_empty() {
             let noted = self.timed(inbox::of(&**self.store)?.note(tx, &sifted.new)).await;
             if !noted.map_err(inbox::of_the_table)? {

@@ -40,7 +40,7 @@ impl Eq for OwnDeletes {}
 
 /// The two counts at one moment, taken while this process holds the ledger.
 #[derive(Clone, Copy)]
-pub(super) struct Sample {
+pub(super) struct DeleteCounts {
     pub(super) claim: Fence,
     pub(super) all: i64,
     pub(super) own: i64,
@@ -48,7 +48,7 @@ pub(super) struct Sample {
 
 /// Compares the two counts over time.
 pub(super) struct ForeignDeletes {
-    previous: Option<Sample>,
+    previous: Option<DeleteCounts>,
     /// The difference between the counts that is explained or already reported.
     accepted: Option<i64>,
     /// Two earlier values of the relay's own count. The database has certainly counted the first.
@@ -63,14 +63,14 @@ impl ForeignDeletes {
     }
 
     /// Takes the next sample, if there is one. Returns the number of foreign deletes when a warning is due.
-    pub(super) fn observe(&mut self, sample: Option<Sample>, now: Instant) -> Option<i64> {
+    pub(super) fn observe(&mut self, sample: Option<DeleteCounts>, now: Instant) -> Option<i64> {
         let previous = std::mem::replace(&mut self.previous, sample);
-        let continues = |sample: &Sample| {
+        let continues = |sample: &DeleteCounts| {
             previous.is_some_and(|previous| previous.claim == sample.claim && previous.all <= sample.all)
         };
         // Another process may have held the ledger, or the statistics were reset. Starting one sample later
         // gives the last deletes of that process time to be counted.
-        let Some(Sample { all, own, .. }) = sample.filter(continues) else {
+        let Some(DeleteCounts { all, own, .. }) = sample.filter(continues) else {
             self.accepted = None;
             return None;
         };
@@ -96,7 +96,7 @@ mod tests {
         let mut deletes = ForeignDeletes::new(start);
         let observe = |&(second, epoch, all, own): &(u64, i64, i64, i64)| {
             let claim = Fence { epoch, token: uuid::Uuid::nil() };
-            deletes.observe(Some(Sample { claim, all, own }), start + Duration::from_secs(second))
+            deletes.observe(Some(DeleteCounts { claim, all, own }), start + Duration::from_secs(second))
         };
         samples.iter().filter_map(observe).collect()
     }

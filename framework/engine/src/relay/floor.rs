@@ -8,7 +8,7 @@
 //! This module does no I/O.
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Floor {
+pub(super) struct ScanFloor {
     pub(super) at: i64,
     settled: i64,
     highest: i64,
@@ -16,13 +16,13 @@ pub(super) struct Floor {
     note: Option<(i64, Vec<String>)>,
 }
 
-impl Default for Floor {
+impl Default for ScanFloor {
     fn default() -> Self {
         Self { at: i64::MIN, settled: i64::MIN, highest: i64::MIN, note: None }
     }
 }
 
-impl Floor {
+impl ScanFloor {
     /// Returns whether a list of the open transactions could raise the floor.
     pub(super) fn lags(&self) -> bool {
         self.settled < self.highest
@@ -38,7 +38,7 @@ impl Floor {
     }
 
     /// Records the first and last position that a scan found, if it found any rows.
-    pub(super) fn looked(&mut self, found: Option<(i64, i64)>) {
+    pub(super) fn record_scan(&mut self, found: Option<(i64, i64)>) {
         self.at = self.settled;
         if let Some((first, last)) = found {
             self.at = self.at.min(first.saturating_sub(1));
@@ -53,10 +53,10 @@ mod tests {
 
     #[test]
     fn it_passes_neither_an_open_transaction_nor_a_row_that_waits() {
-        let mut floor = Floor::default();
+        let mut floor = ScanFloor::default();
         let mut step = |writers: &[&str], found| {
             floor.writers(writers.iter().map(ToString::to_string).collect());
-            floor.looked(found);
+            floor.record_scan(found);
             floor.at
         };
         assert_eq!(step(&[], Some((6, 9))), i64::MIN);

@@ -6,8 +6,8 @@
 use std::time::{Duration, Instant};
 
 use super::receipt::{HEADER, LedgerReceipt};
-use super::run::Running;
-use super::trouble::{self, passing};
+use super::run::RunningRelay;
+use super::trouble::{self, transient};
 use super::{Ledger, Outbox, transactional_id};
 use crate::kafka::producer::{Header, Outgoing, Producer, Transaction, Trouble, Verdict};
 use crate::kafka::receipt::{RecordState, last_records};
@@ -21,7 +21,7 @@ use crate::{Failure, Part, Record};
 const FIRST_WINDOW: i64 = 4;
 
 pub(super) struct LedgerWriter<'r, S, K> {
-    running: &'r Running<S, K>,
+    running: &'r RunningRelay<S, K>,
     id: String,
     /// The reader of the ledger. It is kept between transactions, because some brokers leave a gap before
     /// every record.
@@ -29,7 +29,7 @@ pub(super) struct LedgerWriter<'r, S, K> {
 }
 
 impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
-    pub(super) fn new(running: &'r Running<S, K>) -> Self {
+    pub(super) fn new(running: &'r RunningRelay<S, K>) -> Self {
         Self { running, id: transactional_id(&running.relay.settings.group), reader: None }
     }
 
@@ -50,7 +50,7 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
                 return Err(self.failure(&trouble, 0));
             }
             // The new record is checked like any other.
-            return Err(passing(format!(
+            return Err(transient(format!(
                 "Kafka committed {rows} events but aborted their ledger record, which has been written again"
             )));
         }
@@ -74,7 +74,7 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
         // transaction.
         let gap = Interval { from: end, to: landed - 1 };
         if gap.from > gap.to || self.last_in(gap, |_| true).await?.is_some() {
-            return Err(passing("the ledger does not end where it did; reading it again"));
+            return Err(transient("the ledger does not end where it did; reading it again"));
         }
         Ok(landed)
     }
@@ -84,13 +84,15 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
         let (topic, partition) = (&*place.topic, Some(place.partition));
         tx.send(&Outgoing { topic, partition, value: Some(value), headers, ..Outgoing::default() });
         tx.flush().await.map_err(|trouble| self.failure(&trouble, value.len()))?;
-        tx.ends().remove(place).ok_or_else(|| passing("Kafka did not report the offset of the ledger record"))
+        tx.ends()
+            .remove(place)
+            .ok_or_else(|| transient("Kafka did not report the offset of the ledger record"))
     }
 
     /// Opens a producer. The ends of the ledger are final only after that.
     async fn open(&self) -> Result<(Producer, Ends), Failure> {
         let relay = &self.running.relay;
-        let properties = relay.settings.properties().map_err(passing)?;
+        let properties = relay.settings.properties().map_err(transient)?;
         let opened = Producer::open(&properties, &self.id).await;
         let mut producer = opened.map_err(|trouble| trouble::of_producer(&trouble, &self.id))?;
         self.running.meter.producers.increment(1);
@@ -135,7 +137,7 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
             return Ok(None);
         }
         let relay = &self.running.relay;
-        let failed = |why: String| passing(format!("reading the ledger {}: {why}", relay.ledger.topic));
+        let failed = |why: String| transient(format!("reading the ledger {}: {why}", relay.ledger.topic));
         // The reader is put back only after a success, so that a failure leads to a client with current
         // secrets.
         let mut reader = match self.reader.take() {
@@ -165,7 +167,7 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
     /// it. Returns the record to write if Kafka aborted the last one but committed some of its events
     /// (KAFKA-21349).
     async fn missing_record(&self, last: Option<&LastRecord>) -> Result<Option<MissingRecord>, Failure> {
-        let Running { relay, verifier, source, .. } = self.running;
+        let RunningRelay { relay, verifier, source, .. } = self.running;
         let Some(record) = last.and_then(LastRecord::record) else { return Ok(None) };
         let ledger = Ledger::of(&record, Some(*source)).ok();
         let header = ledger.as_ref().zip(record.headers().last(HEADER));
@@ -184,7 +186,7 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
         let read = read.map_err(from_kafka)?;
         let (mut lost, mut open) = (read.with(RecordState::Aborted), read.with(RecordState::Open));
         if open.contains_key(&relay.ledger) {
-            return Err(passing(trouble::not_applied(after(record.offset()))));
+            return Err(transient(trouble::not_applied(after(record.offset()))));
         }
         let is_aborted = lost.remove(&relay.ledger).is_some();
         if is_aborted {
@@ -202,7 +204,8 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
             );
         }
         let now = Instant::now();
-        self.running.notes().written = open.iter().map(|(place, end)| (place.clone(), (*end, now))).collect();
+        self.running.progress().written =
+            open.iter().map(|(place, end)| (place.clone(), (*end, now))).collect();
         receipt.earlier = open;
         if !is_aborted || committed.is_empty() {
             return Ok(None);
@@ -217,13 +220,13 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
         let topic = &relay.ledger.topic;
         match trouble.code {
             ErrorCode::UnknownTopic | ErrorCode::UnknownPartition | ErrorCode::UnknownTopicOrPartition => {
-                passing(trouble::no_ledger(&relay.settings.name, topic))
+                transient(trouble::no_ledger(&relay.settings.name, topic))
             }
             ErrorCode::InvalidRecord => {
-                passing(format!("the ledger {topic} must have cleanup.policy = delete"))
+                transient(format!("the ledger {topic} must have cleanup.policy = delete"))
             }
             _ if trouble.is_refusal() => {
-                passing(format!("the ledger record: {}", trouble::refused(trouble, topic, bytes)))
+                transient(format!("the ledger record: {}", trouble::refused(trouble, topic, bytes)))
             }
             _ => trouble::of_producer(trouble, &self.id),
         }

@@ -9,6 +9,7 @@
 //! - A ledger record is committed only directly after the records that the database had applied when its rows
 //!   were read.
 
+mod backlog_monitor;
 mod deletions;
 mod event;
 mod floor;
@@ -19,7 +20,6 @@ mod page;
 mod publisher;
 mod receipt;
 mod run;
-mod survey;
 mod trouble;
 mod verified;
 
@@ -68,7 +68,7 @@ pub struct Inspection {
 
 /// A database session with the outbox opened on it. It is taken out of the `Option` while in use, so that a
 /// failed or cancelled call closes it.
-type Link<S, K> = Option<(<S as Store>::Session, K)>;
+type OutboxConnection<S, K> = Option<(<S as Store>::Session, K)>;
 
 /// Returns the `transactional.id` of the relay with this group. It depends only on the group, so that a new
 /// process fences its predecessor.
@@ -231,25 +231,30 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         open_on::<S, K>(&self.store, session, self.section.outbox.clone(), &BTreeSet::new()).await
     }
 
-    async fn begin(&self, link: &mut Link<S, K>) -> Result<(S::Tx, K), Failure> {
-        let rested = match link.take() {
+    async fn begin(&self, connection: &mut OutboxConnection<S, K>) -> Result<(S::Tx, K), Failure> {
+        let rested = match connection.take() {
             Some((session, outbox)) => self.store.rested(session).await.map(|session| (session, outbox)),
             None => None,
         };
         let (session, outbox) = match rested {
-            Some(link) => link,
+            Some(connection) => connection,
             None => self.open().await?,
         };
         Ok((self.store.begin(session, K::STATEMENTS).await?, outbox))
     }
 
-    /// Commits, and keeps the session in `link`. These transactions are idempotent, so a commit in doubt can
+    /// Commits, and keeps the session in `connection`. These transactions are idempotent, so a commit in doubt can
     /// be retried.
-    async fn end(&self, link: &mut Link<S, K>, tx: S::Tx, outbox: K) -> Result<(), Failure> {
+    async fn end(
+        &self,
+        connection: &mut OutboxConnection<S, K>,
+        tx: S::Tx,
+        outbox: K,
+    ) -> Result<(), Failure> {
         let session = self.store.commit(tx).await;
         let session = session
             .map_err(|(CommitFailure::RolledBack(failure) | CommitFailure::InDoubt(failure))| failure)?;
-        *link = Some((session, outbox));
+        *connection = Some((session, outbox));
         Ok(())
     }
 

@@ -7,7 +7,7 @@ use super::Event;
 use super::ledger::Entry;
 
 /// The maximum size of a page's entries in the ledger. It is below Kafka's default limit for a record.
-pub(super) const NAMES_MAX: usize = 900_000;
+pub(super) const ENTRIES_BYTES_MAX: usize = 900_000;
 
 /// The events from one scan of an outbox, in order of position and limited in rows and bytes.
 #[derive(Debug)]
@@ -41,7 +41,7 @@ impl Page {
         *rows += 1;
         *bytes += event.size();
         *names += Entry::of(&event, None).size();
-        if *rows == 1 || (*bytes <= self.bytes && *names <= NAMES_MAX) {
+        if *rows == 1 || (*bytes <= self.bytes && *names <= ENTRIES_BYTES_MAX) {
             self.events.push(event);
         }
     }
@@ -61,7 +61,7 @@ impl Page {
     pub(super) fn next_limit(&self, most: usize) -> usize {
         let (rows, bytes, names) = self.seen;
         let room = |room: usize, taken| room.saturating_mul(rows).checked_div(taken).unwrap_or(most);
-        (self.rows * 2).min(room(self.bytes, bytes)).min(room(NAMES_MAX, names)).clamp(1, most)
+        (self.rows * 2).min(room(self.bytes, bytes)).min(room(ENTRIES_BYTES_MAX, names)).clamp(1, most)
     }
 }
 

@@ -10,18 +10,18 @@ use std::time::{Duration, Instant};
 
 use tokio::time::{sleep, timeout};
 
-use super::floor::Floor;
+use super::floor::ScanFloor;
 use super::ledger_writer::LedgerWriter;
-use super::page::NAMES_MAX;
+use super::page::ENTRIES_BYTES_MAX;
 use super::receipt::LedgerReceipt;
-use super::run::Running;
-use super::trouble::{self, passing};
-use super::{Address, Entry, Event, Ledger, Link, Outbox, Page, transactional_id};
+use super::run::RunningRelay;
+use super::trouble::{self, transient};
+use super::{Address, Entry, Event, Ledger, Outbox, OutboxConnection, Page, transactional_id};
 use crate::Failure;
 use crate::back_off::back_off;
 use crate::config::OnBadRecord;
 use crate::kafka::producer::{
-    Leftovers, Outgoing, Producer, TRANSACTION_TIMEOUT, Transaction, Trouble, Verdict,
+    LeftoverTracker, Outgoing, Producer, TRANSACTION_TIMEOUT, Transaction, Trouble, Verdict,
 };
 use crate::kafka::receipt::Receipt;
 use crate::position::after;
@@ -38,7 +38,7 @@ const FLOOR_EVERY: Duration = Duration::from_millis(500);
 const APPLY_MAX: Duration = Duration::from_secs(3);
 
 /// Runs a new publisher for each claim of the ledger.
-pub(super) async fn run<S: Store, K: Outbox<S>>(running: &Running<S, K>) -> Infallible {
+pub(super) async fn run<S: Store, K: Outbox<S>>(running: &RunningRelay<S, K>) -> Infallible {
     let mut held = running.held.clone();
     loop {
         let fence = held.borrow().map(|held| held.fence);
@@ -58,7 +58,7 @@ pub(super) async fn run<S: Store, K: Outbox<S>>(running: &Running<S, K>) -> Infa
 }
 
 /// The producer that has fenced all earlier ones, and its position in the ledger.
-struct Lead {
+struct ActiveProducer {
     producer: Producer,
     /// The next scan may begin once the ledger's stored offset has reached this value.
     applied: i64,
@@ -67,9 +67,9 @@ struct Lead {
 }
 
 /// An event with its destination, or with the reason why it cannot be published.
-type Judged<'p> = (&'p Event, Result<Address, String>);
+type RoutedEvent<'p> = (&'p Event, Result<Address, String>);
 
-enum Turn {
+enum RoundOutcome {
     Empty,
     Published {
         more: bool,
@@ -79,7 +79,7 @@ enum Turn {
 }
 
 /// The outcome of a Kafka transaction that did not fail with an error.
-enum Sent {
+enum PublishOutcome {
     Committed,
     /// The brokers refused one of its events.
     Refused(Trouble),
@@ -88,13 +88,13 @@ enum Sent {
 }
 
 struct Publisher<'r, S: Store, K> {
-    running: &'r Running<S, K>,
+    running: &'r RunningRelay<S, K>,
     fence: Fence,
     id: String,
-    lead: Option<Lead>,
+    active: Option<ActiveProducer>,
     ledger: LedgerWriter<'r, S, K>,
-    leftovers: Leftovers,
-    link: Link<S, K>,
+    leftovers: LeftoverTracker,
+    connection: OutboxConnection<S, K>,
     /// The row limit of the next scan.
     limit: usize,
     /// An event that the brokers have just rejected when it was sent alone: its position, the reason, and
@@ -104,16 +104,16 @@ struct Publisher<'r, S: Store, K> {
 }
 
 impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
-    fn new(running: &'r Running<S, K>, fence: Fence) -> Self {
+    fn new(running: &'r RunningRelay<S, K>, fence: Fence) -> Self {
         let (id, limit) = (transactional_id(&running.relay.settings.group), running.relay.section.batch.rows);
         Self {
             running,
             fence,
             id,
-            lead: None,
+            active: None,
             ledger: LedgerWriter::new(running),
-            leftovers: Leftovers::unknown(),
-            link: None,
+            leftovers: LeftoverTracker::unknown(),
+            connection: None,
             limit,
             refused: None,
             floor_due: Instant::now(),
@@ -121,7 +121,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
     }
 
     async fn run(mut self) -> Infallible {
-        let Running { relay, live, .. } = self.running;
+        let RunningRelay { relay, live, .. } = self.running;
         let (scope, linger) = (Scope::from(&relay.ledger), relay.section.batch.linger);
         // Do not repeat this line while failing deletes cause the ledger to be claimed again and again.
         if !live.standstills().holds(&scope, Cause::Table) {
@@ -130,13 +130,13 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         let (mut failures, mut idle) = (0, Duration::ZERO);
         loop {
             let began = Instant::now();
-            let pause = match self.watched_turn().await {
-                Ok(Turn::Aborted) => continue,
-                Ok(Turn::Empty) => {
+            let pause = match self.watched_round().await {
+                Ok(RoundOutcome::Aborted) => continue,
+                Ok(RoundOutcome::Empty) => {
                     idle = (idle * 2).clamp(IDLE[0], IDLE[1]);
                     idle
                 }
-                Ok(Turn::Published { more }) => {
+                Ok(RoundOutcome::Published { more }) => {
                     idle = Duration::ZERO;
                     if more { Duration::ZERO } else { linger.saturating_sub(began.elapsed()) }
                 }
@@ -148,7 +148,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
                     continue;
                 }
             };
-            (failures, self.running.notes().stopped) = (0, None);
+            (failures, self.running.progress().stopped) = (0, None);
             live.moves(&scope, Cause::Outbox);
             sleep(pause).await;
         }
@@ -156,63 +156,65 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
 
     /// Runs one round, and reports a stall if it is slow. Each call in a round has a timeout, but together
     /// they can take a minute.
-    async fn watched_turn(&mut self) -> Result<Turn, Failure> {
-        let Running { relay, live, .. } = self.running;
-        let mut turn = std::pin::pin!(self.turn());
-        if let Ok(ended) = timeout(TRANSACTION_TIMEOUT, &mut turn).await {
+    async fn watched_round(&mut self) -> Result<RoundOutcome, Failure> {
+        let RunningRelay { relay, live, .. } = self.running;
+        let mut round = std::pin::pin!(self.round());
+        if let Ok(ended) = timeout(TRANSACTION_TIMEOUT, &mut round).await {
             return ended;
         }
         let why = "nothing is published: Kafka or the database is slow to answer";
         live.standstills().hints((&relay.ledger).into(), Cause::Outbox, why, Instant::now());
-        turn.await
+        round.await
     }
 
-    async fn turn(&mut self) -> Result<Turn, Failure> {
+    async fn round(&mut self) -> Result<RoundOutcome, Failure> {
         let relay = &self.running.relay;
-        let mut lead = match self.lead.take() {
-            Some(lead) => lead,
-            None => self.take_lead().await?,
+        let mut active = match self.active.take() {
+            Some(active) => active,
+            None => self.take_over().await?,
         };
         let mut page = Page::new(self.limit, relay.section.batch.bytes);
-        let judged = match relay.timed(self.look(&mut lead, &mut page)).await {
-            Ok(()) => self.judge(&mut lead.producer, &page.events).await,
+        let routed = match relay.timed(self.look(&mut active, &mut page)).await {
+            Ok(()) => self.route(&mut active.producer, &page.events).await,
             Err(failure) => Err(failure),
         };
-        let judged = match judged {
-            Ok(judged) if !judged.is_empty() => judged,
+        let routed = match routed {
+            Ok(routed) if !routed.is_empty() => routed,
             nothing => {
                 // If our last ledger record never received its marker, only a new takeover resolves that.
                 let is_blocked = nothing.is_err()
-                    && relay.ledger_ends().await.is_ok_and(|ends| ends.last_stable < lead.applied);
-                self.lead = (!is_blocked).then_some(lead);
-                return nothing.map(|_| Turn::Empty);
+                    && relay.ledger_ends().await.is_ok_and(|ends| ends.last_stable < active.applied);
+                self.active = (!is_blocked).then_some(active);
+                return nothing.map(|_| RoundOutcome::Empty);
             }
         };
         // This smaller limit remains if the transaction fails, because it may have been too large for this
         // machine.
-        self.limit = judged.len().div_ceil(2);
+        self.limit = routed.len().div_ceil(2);
         let mut events = Receipt::new();
-        let sent = self.publish(lead, &judged, &mut events).await;
+        let sent = self.publish(active, &routed, &mut events).await;
         match sent {
-            Ok(Sent::Committed | Sent::ClearedLeftovers) => self.leftovers.marked(&events),
-            Ok(Sent::Refused(_)) | Err(_) => self.leftovers.failed(&events),
+            Ok(PublishOutcome::Committed | PublishOutcome::ClearedLeftovers) => {
+                self.leftovers.marked(&events)
+            }
+            Ok(PublishOutcome::Refused(_)) | Err(_) => self.leftovers.failed(&events),
         }
         match sent? {
-            Sent::Committed => {}
-            Sent::Refused(refusal) => {
-                self.narrow(&refusal, &judged);
-                return Ok(Turn::Aborted);
+            PublishOutcome::Committed => {}
+            PublishOutcome::Refused(refusal) => {
+                self.narrow(&refusal, &routed);
+                return Ok(RoundOutcome::Aborted);
             }
-            Sent::ClearedLeftovers => {
+            PublishOutcome::ClearedLeftovers => {
                 self.limit = page.limit();
-                return Ok(Turn::Aborted);
+                return Ok(RoundOutcome::Aborted);
             }
         }
         self.limit = page.next_limit(relay.section.batch.rows);
-        Ok(Turn::Published { more: page.is_full() })
+        Ok(RoundOutcome::Published { more: page.is_full() })
     }
 
-    async fn take_lead(&mut self) -> Result<Lead, Failure> {
+    async fn take_over(&mut self) -> Result<ActiveProducer, Failure> {
         // Check the claim first. Two processes that opened producers regardless of it would fence each other
         // forever.
         self.require_claim().await?;
@@ -221,58 +223,58 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         // check.
         self.require_claim().await?;
         *self.running.ledger_end.lock().await = end;
-        Ok(Lead { producer, applied: end, end })
+        Ok(ActiveProducer { producer, applied: end, end })
     }
 
     async fn require_claim(&mut self) -> Result<(), Failure> {
         let relay = &self.running.relay;
         let rows = relay.timed(relay.store.rows(std::slice::from_ref(&relay.ledger))).await?;
         if !rows.iter().any(|row| row.fence == self.fence) {
-            return Err(passing("the ledger was claimed anew; waiting for the group"));
+            return Err(transient("the ledger was claimed anew; waiting for the group"));
         }
         Ok(())
     }
 
-    async fn look(&mut self, lead: &mut Lead, page: &mut Page) -> Result<(), Failure> {
+    async fn look(&mut self, active: &mut ActiveProducer, page: &mut Page) -> Result<(), Failure> {
         let (running, relay) = (self.running, &self.running.relay);
-        let _ = timeout(APPLY_MAX, running.applied(lead.applied)).await;
+        let _ = timeout(APPLY_MAX, running.applied(active.applied)).await;
         let began = Instant::now();
-        if self.link.is_none() {
+        if self.connection.is_none() {
             // A new connection may reach another server, which assigns the same positions again.
-            running.notes().floor = Floor::default();
+            running.progress().floor = ScanFloor::default();
         }
-        let (mut tx, outbox) = relay.begin(&mut self.link).await?;
+        let (mut tx, outbox) = relay.begin(&mut self.connection).await?;
         // Ask the same server that is scanned. After a failover, deleted rows reappear before the sink
         // notices.
         let stored = outbox.applied(&mut tx, &relay.settings.group, &relay.ledger).await?;
-        let Some(stored) = stored.filter(|stored| *stored >= lead.applied) else {
-            return Err(passing(trouble::not_applied(lead.applied)));
+        let Some(stored) = stored.filter(|stored| *stored >= active.applied) else {
+            return Err(transient(trouble::not_applied(active.applied)));
         };
-        lead.end = lead.end.max(stored);
-        if running.notes().floor.lags() && began >= self.floor_due {
+        active.end = active.end.max(stored);
+        if running.progress().floor.lags() && began >= self.floor_due {
             self.floor_due = began + FLOOR_EVERY;
             if let Some(writers) = outbox.writers(&mut tx).await? {
-                running.notes().floor.writers(writers);
+                running.progress().floor.writers(writers);
             }
         }
-        let floor = running.notes().floor.at;
+        let floor = running.progress().floor.at;
         outbox.look(&mut tx, floor, page).await?;
         let found = page.events.first().zip(page.events.last());
-        running.notes().floor.looked(found.map(|(first, last)| (first.position, last.position)));
+        running.progress().floor.record_scan(found.map(|(first, last)| (first.position, last.position)));
         running.meter.look.record(began.elapsed());
-        if page.overflows() { Ok(()) } else { relay.end(&mut self.link, tx, outbox).await }
+        if page.overflows() { Ok(()) } else { relay.end(&mut self.connection, tx, outbox).await }
     }
 
     /// Selects and routes the events of the next transaction. They end before an event at which the relay
     /// must stop.
-    async fn judge<'p>(
+    async fn route<'p>(
         &mut self,
         producer: &mut Producer,
         events: &'p [Event],
-    ) -> Result<Vec<Judged<'p>>, Failure> {
+    ) -> Result<Vec<RoutedEvent<'p>>, Failure> {
         let section = &self.running.relay.section;
         let (mut refused, mut missing) = (self.refused.take(), HashMap::new());
-        let (mut judged, mut names) = (Vec::with_capacity(events.len()), 0);
+        let (mut routed, mut names) = (Vec::with_capacity(events.len()), 0);
         for event in events {
             let (mut address, mut waits) = match refused.take_if(|(position, ..)| *position == event.position)
             {
@@ -290,15 +292,15 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
             // A missing or forbidden topic is not the event's fault, so no policy makes the event dead.
             let stops = why.filter(|_| waits || section.on_bad_event == OnBadRecord::Stop);
             names += Entry::of(event, why.map(String::as_str)).size();
-            if !judged.is_empty() && (stops.is_some() || names > NAMES_MAX) {
+            if !routed.is_empty() && (stops.is_some() || names > ENTRIES_BYTES_MAX) {
                 break;
             }
             if let Some(why) = stops {
                 address = Err(self.running.relay.timed(self.stop_at(event.position, why)).await?);
             }
-            judged.push((event, address));
+            routed.push((event, address));
         }
-        Ok(judged)
+        Ok(routed)
     }
 
     /// Returns why this topic cannot be written to, if so. It asks twice, because some brokers do not know a
@@ -317,43 +319,52 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
     /// Fails until an operator skips the event, and then returns the reason to store with the dead event.
     async fn stop_at(&mut self, position: i64, why: &str) -> Result<String, Failure> {
         let relay = &self.running.relay;
-        let (mut tx, outbox) = relay.begin(&mut self.link).await?;
+        let (mut tx, outbox) = relay.begin(&mut self.connection).await?;
         let skipped = outbox.stop_at(&mut tx, position).await?;
-        relay.end(&mut self.link, tx, outbox).await?;
-        self.running.notes().stopped = skipped.is_none().then_some(position);
-        let reason = skipped.ok_or_else(|| passing(trouble::stopped(&relay.settings.name, position, why)))?;
+        relay.end(&mut self.connection, tx, outbox).await?;
+        self.running.progress().stopped = skipped.is_none().then_some(position);
+        let reason =
+            skipped.ok_or_else(|| transient(trouble::stopped(&relay.settings.name, position, why)))?;
         Ok(format!("{why}; skipped: {reason}"))
     }
 
     /// Runs the transaction. `events` receives the end of the events in each partition, even if it fails.
     async fn publish(
         &mut self,
-        lead: Lead,
-        judged: &[Judged<'_>],
+        active: ActiveProducer,
+        routed: &[RoutedEvent<'_>],
         events: &mut Receipt,
-    ) -> Result<Sent, Failure> {
+    ) -> Result<PublishOutcome, Failure> {
         let (running, id) = (self.running, self.id.clone());
         let mut ledger_end = running.ledger_end.lock().await;
         let failed = |trouble: Trouble| trouble::of_producer(&trouble, &id);
-        let Lead { producer, applied, end } = lead;
+        let ActiveProducer { producer, applied, end } = active;
         let mut tx = producer.begin().map_err(failed)?;
-        send(&mut tx, judged);
+        send(&mut tx, routed);
         let flushed = tx.flush().await;
         *events = tx.ends();
         if let Err(trouble) = flushed {
             // The next producer aborts it.
-            return if trouble.is_refusal() { Ok(Sent::Refused(trouble)) } else { Err(failed(trouble)) };
+            return if trouble.is_refusal() {
+                Ok(PublishOutcome::Refused(trouble))
+            } else {
+                Err(failed(trouble))
+            };
         }
         let earlier: Receipt =
-            running.notes().written.iter().map(|(place, (end, _))| (place.clone(), *end)).collect();
+            running.progress().written.iter().map(|(place, (end, _))| (place.clone(), *end)).collect();
         let checking =
             self.leftovers.need_abort(&running.relay.monitor, &tx, |place| earlier.get(place).copied());
         if checking.await.map_err(from_kafka)? {
-            self.lead = tx.try_abort().await.map_err(failed)?.map(|producer| Lead { producer, applied, end });
-            return Ok(Sent::ClearedLeftovers);
+            self.active = tx.try_abort().await.map_err(failed)?.map(|producer| ActiveProducer {
+                producer,
+                applied,
+                end,
+            });
+            return Ok(PublishOutcome::ClearedLeftovers);
         }
 
-        let (value, receipt) = self.ledger_record(&tx, judged, earlier);
+        let (value, receipt) = self.ledger_record(&tx, routed, earlier);
         let applied = match self.ledger.append(&mut tx, &value, &receipt, end).await {
             Ok(applied) => applied,
             Err(failure) => {
@@ -372,26 +383,26 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         if producer.is_some() {
             commit.trust(events);
         }
-        self.lead = producer.map(|producer| Lead { producer, applied, end: *ledger_end });
+        self.active = producer.map(|producer| ActiveProducer { producer, applied, end: *ledger_end });
         let now = Instant::now();
-        running.notes().written.extend(events.iter().map(|(place, end)| (place.clone(), (*end, now))));
-        self.count(judged);
-        Ok(Sent::Committed)
+        running.progress().written.extend(events.iter().map(|(place, end)| (place.clone(), (*end, now))));
+        self.count(routed);
+        Ok(PublishOutcome::Committed)
     }
 
     /// Returns the value and the receipt of the ledger record for the events that `tx` has flushed.
     fn ledger_record(
         &self,
         tx: &Transaction,
-        judged: &[Judged<'_>],
+        routed: &[RoutedEvent<'_>],
         earlier: Receipt,
     ) -> (Vec<u8>, LedgerReceipt) {
-        let entries = judged
+        let entries = routed
             .iter()
             .map(|(event, address)| Entry::of(event, address.as_ref().err().map(String::as_str)));
         let ledger = Ledger { source: self.running.source, entries: entries.collect() };
         let mut partitions = tx.partitions().into_iter();
-        let rows = judged
+        let rows = routed
             .iter()
             .map(|(_, address)| Some((address.as_ref().ok()?.topic.as_str(), partitions.next()?)));
         (ledger.encode(), LedgerReceipt::new(tx.ends(), earlier, rows))
@@ -399,8 +410,8 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
 
     /// Narrows down which event the brokers rejected. They reject whole batches, so an event is bad only if
     /// it was rejected alone.
-    fn narrow(&mut self, refusal: &Trouble, judged: &[Judged<'_>]) {
-        if let [(event, Ok(address))] = judged {
+    fn narrow(&mut self, refusal: &Trouble, routed: &[RoutedEvent<'_>]) {
+        if let [(event, Ok(address))] = routed {
             let why = trouble::refused(refusal, &address.topic, event.size());
             self.refused = Some((event.position, why, trouble::is_of_topic(refusal)));
         } else if let Some(first) = refusal.record {
@@ -408,12 +419,12 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         }
     }
 
-    fn count(&self, judged: &[Judged<'_>]) {
+    fn count(&self, routed: &[RoutedEvent<'_>]) {
         let mut dead =
-            judged.iter().filter_map(|(event, address)| Some((event.position, address.as_ref().err()?)));
+            routed.iter().filter_map(|(event, address)| Some((event.position, address.as_ref().err()?)));
         let count = dead.clone().count();
-        self.running.meter.published.increment((judged.len() - count) as u64);
-        self.running.live.add_processed(judged.len());
+        self.running.meter.published.increment((routed.len() - count) as u64);
+        self.running.live.add_processed(routed.len());
         if let Some((position, why)) = dead.next() {
             let name = &self.running.relay.settings.name;
             tracing::warn!(
@@ -423,9 +434,9 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
     }
 }
 
-fn send(tx: &mut Transaction, judged: &[Judged<'_>]) {
+fn send(tx: &mut Transaction, routed: &[RoutedEvent<'_>]) {
     let mut headers = Vec::new();
-    for (event, address) in judged {
+    for (event, address) in routed {
         let Ok(address) = address else { continue };
         headers.clear();
         headers.extend(event.all_headers(address));

@@ -9,9 +9,9 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 use uuid::Uuid;
 
-use super::floor::Floor;
+use super::floor::ScanFloor;
 use super::verified::{EventVerifier, VerifiedConfig, VerifiedOutbox};
-use super::{Outbox, Relay, promise, publisher, survey, trouble};
+use super::{Outbox, Relay, backlog_monitor, promise, publisher, trouble};
 use crate::metrics::relays::RelayMeter;
 use crate::store::Store;
 use crate::supervisor::patience::{Patience, Peer};
@@ -20,7 +20,7 @@ use crate::supervisor::{Held, told};
 use crate::{Class, Ended, Failure, LiveSink, SinkTask, TopicPartition};
 
 /// The state that a running relay's publisher and backlog monitor share.
-pub(super) struct Running<S, K> {
+pub(super) struct RunningRelay<S, K> {
     pub(super) relay: Relay<S, K>,
     pub(super) live: Arc<LiveSink>,
     pub(super) held: watch::Receiver<Option<Held>>,
@@ -29,12 +29,12 @@ pub(super) struct Running<S, K> {
     pub(super) verifier: Arc<EventVerifier>,
     /// The end of the ledger after our last transaction. It is locked while a transaction runs.
     pub(super) ledger_end: tokio::sync::Mutex<i64>,
-    notes: Mutex<Notes>,
+    progress: Mutex<PublishProgress>,
 }
 
 #[derive(Default)]
-pub(super) struct Notes {
-    pub(super) floor: Floor,
+pub(super) struct PublishProgress {
+    pub(super) floor: ScanFloor,
     /// The position of the event at which the publisher has stopped.
     pub(super) stopped: Option<i64>,
     /// The end and the time of the last committed events in each partition, until they are seen to be
@@ -63,7 +63,7 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
                 () = told(&mut shutdown) => return crate::supervisor::before_it_began(&live),
             };
             let (held, meter) = (live.held.subscribe(), RelayMeter::new(&self.settings.name));
-            let running = Running {
+            let running = RunningRelay {
                 relay: self,
                 live,
                 held,
@@ -71,7 +71,7 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
                 source,
                 verifier,
                 ledger_end: 0.into(),
-                notes: Mutex::default(),
+                progress: Mutex::default(),
             };
             let ended = tokio::select! {
                 ended = &mut sink => return ended,
@@ -110,8 +110,9 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         self.end(&mut None, tx, outbox).await?;
         // Read the registration back, because another relay may have been faster.
         let (_, outbox) = self.open().await?;
-        let source =
-            outbox.source().ok_or_else(|| trouble::passing("the relay's row in oncesink_relays is gone"))?;
+        let source = outbox
+            .source()
+            .ok_or_else(|| trouble::transient("the relay's row in oncesink_relays is gone"))?;
         tracing::info!("{}: exactly once from {} to Kafka", self.settings.name, outbox.target(""));
         tracing::debug!("{}", promise(&self.section, &outbox.target("")));
         outbox.remarks().iter().for_each(|remark| tracing::warn!("{}: {remark}", self.settings.name));
@@ -119,9 +120,9 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
     }
 }
 
-impl<S: Store, K: Outbox<S>> Running<S, K> {
-    pub(super) fn notes(&self) -> MutexGuard<'_, Notes> {
-        self.notes.lock().unwrap_or_else(PoisonError::into_inner)
+impl<S: Store, K: Outbox<S>> RunningRelay<S, K> {
+    pub(super) fn progress(&self) -> MutexGuard<'_, PublishProgress> {
+        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Waits until the sink has applied the ledger up to this offset, or has lost its claim.
@@ -133,7 +134,7 @@ impl<S: Store, K: Outbox<S>> Running<S, K> {
     async fn end(&self, mut shutdown: watch::Receiver<bool>, until_end: bool) -> Ended {
         let ended = tokio::select! {
             () = told(&mut shutdown) => Ended::Stopped,
-            ended = survey::run(self, until_end) => ended,
+            ended = backlog_monitor::run(self, until_end) => ended,
         };
         let drained = async {
             let end = self.ledger_end.lock().await;

@@ -6,7 +6,7 @@ use crate::kafka::producer::{TRANSACTION_TIMEOUT, Trouble};
 use crate::{Class, Failure};
 
 /// Returns a transient failure, which is logged and retried.
-pub(super) fn passing(message: impl Into<String>) -> Failure {
+pub(super) fn transient(message: impl Into<String>) -> Failure {
     Failure::new(Class::Transient, message)
 }
 
@@ -58,7 +58,7 @@ pub(super) fn refused(trouble: &Trouble, topic: &str, bytes: usize) -> String {
 }
 
 pub(super) fn of_producer(trouble: &Trouble, id: &str) -> Failure {
-    passing(match trouble.code {
+    transient(match trouble.code {
         _ if trouble.is_fenced() => format!(
             "the producer was fenced, for example by a takeover or by a transaction that took more than {} \
              s. If this repeats, another program is using the transactional.id {id}; give that program a \

@@ -14,7 +14,7 @@ use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::timeout;
 
 use super::receipt::{HEADER, LedgerReceipt};
-use super::trouble::passing;
+use super::trouble::transient;
 use super::{Ledger, Outbox, OutboxKeys};
 use crate::batch::{Encoded, SliceBuilder};
 use crate::kafka::Monitor;
@@ -142,7 +142,7 @@ impl<K> VerifiedOutbox<K> {
         let (verifier, events) = (Arc::clone(&self.verifier), receipt.events.clone());
         let reading = tokio::spawn(async move { timeout(BACKGROUND_MAX, verifier.verify(&events)).await });
         let Ok(Ok(Ok(read))) = timeout(TRANSACTION_WAIT, reading).await else {
-            return Err(passing("waiting for Kafka to show whether the last events were committed").into());
+            return Err(transient("waiting for Kafka to show whether the last events were committed").into());
         };
         let aborted = read?.with(RecordState::Aborted);
         if aborted.is_empty() {

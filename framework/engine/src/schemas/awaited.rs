@@ -3,19 +3,19 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use super::{Lookup, Lookups, Schemas, locked};
+use super::{SchemaKey, SchemaLookups, Schemas, locked};
 use crate::Part;
 
 /// Schemas that the registry did not have, and that may still arrive there.
 #[derive(Debug)]
-pub(crate) struct Awaited {
+pub(crate) struct AwaitedSchemas {
     schemas: Schemas,
-    wanted: BTreeSet<Lookup>,
+    wanted: BTreeSet<SchemaKey>,
     /// The current round of requests, and when it began.
-    round: Option<(Lookups, Instant)>,
+    round: Option<(SchemaLookups, Instant)>,
 }
 
-impl Awaited {
+impl AwaitedSchemas {
     /// The time from one round of requests to the next.
     pub(crate) const INTERVAL: Duration = Duration::from_secs(2);
 
@@ -34,7 +34,7 @@ impl Awaited {
         }
         self.round.take_if(|(lookups, began)| !lookups.wants() && began.elapsed() >= Self::INTERVAL);
         let (lookups, _) = self.round.get_or_insert_with(|| {
-            let lookups = Lookups::default();
+            let lookups = SchemaLookups::default();
             lookups.serve(&self.schemas);
             locked(&lookups.open).wanted.clone_from(&self.wanted);
             (lookups, Instant::now())

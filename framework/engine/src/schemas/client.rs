@@ -8,49 +8,49 @@ use std::sync::Arc;
 
 use serde::de::IgnoredAny;
 
-use super::http::{FORBIDDEN, Http, Reply, TIMEOUT, escaped};
-use super::references::{Resolver, Stored};
+use super::http::{FORBIDDEN, HttpClient, Reply, TIMEOUT, escaped};
+use super::references::{ReferenceResolver, SchemaResponse};
 use super::rules::Rule;
-use super::{Id, Lookup, Registered, RegistrySettings, contexts};
+use super::{Id, Registered, RegistrySettings, SchemaKey, contexts};
 
 /// An id that no registry has assigned.
-const UNUSED: Lookup = Lookup { id: Id::Number(i32::MAX.unsigned_abs()), subject: None };
+const UNUSED: SchemaKey = SchemaKey { id: Id::Number(i32::MAX.unsigned_abs()), subject: None };
 
 /// A schema as the registry returned it.
 #[derive(Clone, Debug)]
-pub(super) struct Fetched {
+pub(super) struct FetchedSchema {
     pub(super) schema: Arc<Registered>,
     /// The first rule that a reader would have to apply, and that the configuration does not ignore.
     pub(super) rule: Option<Rule>,
 }
 
 /// A short-lived client for a series of requests to the schema registry.
-pub(super) struct Client<'c> {
-    http: Http,
+pub(super) struct RegistryClient<'c> {
+    http: HttpClient,
     settings: &'c RegistrySettings,
     /// The index of the URL that is asked first.
     pub(super) preferred: usize,
     /// Schemas that the registry returned earlier. They are requested again to show that it has not lost its
     /// data.
-    witnesses: Vec<Lookup>,
+    witnesses: Vec<SchemaKey>,
     /// The URLs that have shown that they are not empty.
-    believed: BTreeSet<&'c str>,
+    trusted_urls: BTreeSet<&'c str>,
 }
 
-impl<'c> Client<'c> {
+impl<'c> RegistryClient<'c> {
     pub(super) fn new(
-        http: Http,
+        http: HttpClient,
         settings: &'c RegistrySettings,
         preferred: usize,
-        witnesses: Vec<Lookup>,
+        witnesses: Vec<SchemaKey>,
     ) -> Self {
-        Self { http, settings, preferred, witnesses, believed: BTreeSet::new() }
+        Self { http, settings, preferred, witnesses, trusted_urls: BTreeSet::new() }
     }
 
     /// Checks that a URL is a usable registry. It asks for an unused id, which needs no more permissions than
     /// a sink does.
     pub(super) fn probe(settings: &RegistrySettings, url: &str) -> Result<(), String> {
-        let client = Client::new(Http::new(settings, TIMEOUT)?, settings, 0, Vec::new());
+        let client = RegistryClient::new(HttpClient::new(settings, TIMEOUT)?, settings, 0, Vec::new());
         match client.stored(url, &UNUSED)? {
             // Redpanda answers 403 for an id that does not exist. The list of subjects shows if the login
             // works.
@@ -59,7 +59,7 @@ impl<'c> Client<'c> {
         }
     }
 
-    pub(super) fn schema(&mut self, lookup: &Lookup) -> Result<Option<Fetched>, String> {
+    pub(super) fn schema(&mut self, lookup: &SchemaKey) -> Result<Option<FetchedSchema>, String> {
         let (urls, mut troubles) = (&self.settings.urls, Vec::new());
         for (nth, url) in urls.iter().enumerate().cycle().skip(self.preferred).take(urls.len()) {
             match self.schema_at(url, lookup) {
@@ -74,22 +74,26 @@ impl<'c> Client<'c> {
         if troubles.is_empty() { Ok(None) } else { Err(troubles.join("; ")) }
     }
 
-    fn schema_at(&mut self, url: &'c str, lookup: &Lookup) -> Result<Option<Fetched>, String> {
+    fn schema_at(&mut self, url: &'c str, lookup: &SchemaKey) -> Result<Option<FetchedSchema>, String> {
         match self.stored(url, lookup)? {
             Reply::Found(stored) => return self.complete(url, lookup, stored).map(Some),
             Reply::Forbidden if !self.hides_unknown_ids(url)? => return Err(FORBIDDEN.to_owned()),
             Reply::Forbidden | Reply::NotFound => {}
         }
-        if !self.believed.contains(url) {
+        if !self.trusted_urls.contains(url) {
             self.has_others(url)?;
-            self.believed.insert(url);
+            self.trusted_urls.insert(url);
         }
         Ok(None)
     }
 
     /// Asks with the subject, by which the registry chooses the context, and then without it, because
     /// producers with another subject name strategy register their schemas under other subjects.
-    fn stored(&self, url: &str, Lookup { id, subject }: &Lookup) -> Result<Reply<Stored>, String> {
+    fn stored(
+        &self,
+        url: &str,
+        SchemaKey { id, subject }: &SchemaKey,
+    ) -> Result<Reply<SchemaResponse>, String> {
         let path = match id {
             Id::Number(number) => format!("/schemas/ids/{number}"),
             Id::Guid(guid) => return self.http.get(url, &format!("/schemas/guids/{guid}")),
@@ -111,14 +115,19 @@ impl<'c> Client<'c> {
         Ok(matches!(self.stored(url, &UNUSED)?, Reply::Forbidden))
     }
 
-    fn complete(&self, url: &str, lookup: &Lookup, stored: Stored) -> Result<Fetched, String> {
+    fn complete(
+        &self,
+        url: &str,
+        lookup: &SchemaKey,
+        stored: SchemaResponse,
+    ) -> Result<FetchedSchema, String> {
         let rule = stored.rule_set.as_ref().and_then(|rules| rules.needed(&self.settings.ignore_rules));
         let context = match &stored.subject {
             _ if !stored.has_references() => String::new(),
             Some(subject) => contexts::prefix(subject).to_owned(),
             None => contexts::find(&self.http, url, lookup)?,
         };
-        Ok(Fetched { schema: Resolver::new(&self.http, url).resolve(stored, &context)?, rule })
+        Ok(FetchedSchema { schema: ReferenceResolver::new(&self.http, url).resolve(stored, &context)?, rule })
     }
 
     fn has_others(&self, url: &str) -> Result<(), String> {

@@ -5,8 +5,8 @@
 
 use serde::Deserialize;
 
-use super::http::{Http, escaped};
-use super::{Id, Lookup};
+use super::http::{HttpClient, escaped};
+use super::{Id, SchemaKey};
 
 #[derive(Deserialize)]
 struct Version {
@@ -33,7 +33,7 @@ pub(super) fn prefix(subject: &str) -> &str {
 
 /// Returns the prefix of the context that a schema was found in, for answers that do not name their subject.
 /// A registry that does not support these requests has no contexts.
-pub(super) fn find(http: &Http, url: &str, lookup: &Lookup) -> Result<String, String> {
+pub(super) fn find(http: &HttpClient, url: &str, lookup: &SchemaKey) -> Result<String, String> {
     let subject = lookup.subject.as_deref().unwrap_or_default();
     let guid = match lookup.id {
         Id::Number(number) => {
@@ -57,7 +57,7 @@ pub(super) fn find(http: &Http, url: &str, lookup: &Lookup) -> Result<String, St
 }
 
 /// Returns the subjects that have the schema of this number, in the context that `scope` leads to.
-fn subjects(http: &Http, url: &str, number: u32, scope: &str) -> Result<Vec<String>, String> {
+fn subjects(http: &HttpClient, url: &str, number: u32, scope: &str) -> Result<Vec<String>, String> {
     let scope = if scope.is_empty() { String::new() } else { format!("&subject={}", escaped(scope)) };
     let path = format!("/schemas/ids/{number}/versions?deleted=true{scope}");
     let versions: Vec<Version> = http.get_if_supported(url, &path)?.unwrap_or_default();

@@ -6,11 +6,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::PoisonError;
 use std::time::{Duration, Instant};
 
-use super::client::Client;
-use super::http::{Http, TIMEOUT, TIMEOUT_AGAIN};
-use super::lookups::Open;
-use super::questions::{Questions, State};
-use super::{Lookup, Lookups, RegistrySettings, Schemas, locked};
+use super::client::RegistryClient;
+use super::http::{HttpClient, TIMEOUT, TIMEOUT_AGAIN};
+use super::lookups::UnresolvedSchemas;
+use super::missing::{MissingSchemas, RequestState};
+use super::{RegistrySettings, SchemaKey, SchemaLookups, Schemas, locked};
 use crate::config::show_duration;
 
 pub(crate) const POLL_EVERY: Duration = Duration::from_millis(10);
@@ -21,7 +21,7 @@ const TURN: Duration = Duration::from_secs(1);
 const WITNESSES: usize = 3;
 
 /// The progress of fetching the schemas that some slices need. The strings are messages for the operator.
-pub(crate) enum Progress {
+pub(crate) enum FetchProgress {
     /// Each schema is fetched or unknown.
     Done,
     Pending(String),
@@ -30,39 +30,39 @@ pub(crate) enum Progress {
 
 impl Schemas {
     /// Applies the answers that have arrived, and starts the requests that are due. Never blocks.
-    pub(crate) fn poll(&self, slices: &[&Lookups]) -> Progress {
+    pub(crate) fn poll(&self, slices: &[&SchemaLookups]) -> FetchProgress {
         self.poll_within(slices, Duration::MAX)
     }
 
     /// Like [`Schemas::poll`], but waits for a missing schema no longer than `wait`.
-    pub(super) fn poll_within(&self, slices: &[&Lookups], wait: Duration) -> Progress {
-        let Some(settings) = &self.0.registry else { return Progress::Done };
+    pub(super) fn poll_within(&self, slices: &[&SchemaLookups], wait: Duration) -> FetchProgress {
+        let Some(settings) = &self.0.registry else { return FetchProgress::Done };
         let wait = wait.min(settings.unknown_schema_wait);
-        let (mut questions, now) = (locked(&self.0.questions), Instant::now());
-        let open = self.still_open(slices, &questions, wait);
-        let Some((first, state)) = open.first_key_value() else { return Progress::Done };
-        let mut progress = Progress::Pending(pending(settings, first, state, wait));
+        let (mut missing_schemas, now) = (locked(&self.0.missing_schemas), Instant::now());
+        let open = self.still_open(slices, &missing_schemas, wait);
+        let Some((first, state)) = open.first_key_value() else { return FetchProgress::Done };
+        let mut progress = FetchProgress::Pending(pending(settings, first, state, wait));
         let (mut due, mut timeout) = (Vec::new(), TIMEOUT);
         for (id, state) in open {
             match state {
                 // Retry only this schema, because the others would fail in the same way.
-                State::Trouble(again, why) => {
-                    progress = Progress::Trouble(format!("schema {id} cannot be fetched: {why}"));
+                RequestState::Trouble(again, why) => {
+                    progress = FetchProgress::Trouble(format!("schema {id} cannot be fetched: {why}"));
                     (due, timeout) = (vec![(Some(again), id)], TIMEOUT_AGAIN);
                     break;
                 }
-                State::Missing(again) => due.push((Some(again), id)),
-                State::Unasked | State::Unknown => due.push((None, id)),
+                RequestState::Missing(again) => due.push((Some(again), id)),
+                RequestState::Unasked | RequestState::Unknown => due.push((None, id)),
             }
         }
         due.retain(|(again, _)| *again <= Some(now));
-        if !questions.is_asking && !due.is_empty() {
+        if !missing_schemas.is_fetching && !due.is_empty() {
             due.sort_unstable();
-            questions.forget_old(now);
+            missing_schemas.forget_old(now);
             match self.begin_turn(due.into_iter().map(|(_, id)| id).collect(), timeout) {
-                Ok(()) => questions.is_asking = true,
+                Ok(()) => missing_schemas.is_fetching = true,
                 Err(error) => {
-                    return Progress::Trouble(format!(
+                    return FetchProgress::Trouble(format!(
                         "cannot start a thread for the schema registry: {error}"
                     ));
                 }
@@ -75,17 +75,17 @@ impl Schemas {
     /// rest.
     fn still_open<'q>(
         &self,
-        slices: &[&Lookups],
-        questions: &'q Questions,
+        slices: &[&SchemaLookups],
+        missing_schemas: &'q MissingSchemas,
         wait: Duration,
-    ) -> BTreeMap<Lookup, State<'q>> {
+    ) -> BTreeMap<SchemaKey, RequestState<'q>> {
         let mut open = BTreeMap::new();
         for slice in slices {
             let Some((_, read)) = slice.served.get() else { continue };
-            let Open { wanted, unknown } = &mut *locked(&slice.open);
-            wanted.retain(|id| match questions.state(id, *read, wait) {
+            let UnresolvedSchemas { wanted, unknown } = &mut *locked(&slice.open);
+            wanted.retain(|id| match missing_schemas.state(id, *read, wait) {
                 _ if self.fetched(id).is_some() => false,
-                State::Unknown => {
+                RequestState::Unknown => {
                     unknown.insert(id.clone());
                     false
                 }
@@ -98,46 +98,46 @@ impl Schemas {
         open
     }
 
-    fn begin_turn(&self, ids: Vec<Lookup>, timeout: Duration) -> std::io::Result<()> {
+    fn begin_turn(&self, ids: Vec<SchemaKey>, timeout: Duration) -> std::io::Result<()> {
         let schemas = self.clone();
         let turn = move || {
             let ended = catch_unwind(AssertUnwindSafe(|| schemas.ask(&ids, timeout)));
-            let mut questions = locked(&schemas.0.questions);
+            let mut missing_schemas = locked(&schemas.0.missing_schemas);
             if let Err((id, why)) =
                 ended.unwrap_or_else(|_| Err((ids[0].clone(), "the HTTP client panicked".to_owned())))
             {
-                questions.trouble(&id, why, Instant::now());
+                missing_schemas.trouble(&id, why, Instant::now());
             }
-            questions.is_asking = false;
+            missing_schemas.is_fetching = false;
         };
         std::thread::Builder::new().name("registry".into()).spawn(turn).map(drop)
     }
 
     /// Asks for at least one schema, and stops at the first error.
-    fn ask(&self, ids: &[Lookup], timeout: Duration) -> Result<(), (Lookup, String)> {
+    fn ask(&self, ids: &[SchemaKey], timeout: Duration) -> Result<(), (SchemaKey, String)> {
         let Some(settings) = &self.0.registry else { return Ok(()) };
-        let http = Http::new(settings, timeout).map_err(|why| (ids[0].clone(), why))?;
+        let http = HttpClient::new(settings, timeout).map_err(|why| (ids[0].clone(), why))?;
         let witnesses = self.all_known().keys().rev().take(WITNESSES).cloned().collect();
-        let preferred = locked(&self.0.questions).preferred;
-        let (mut client, began) = (Client::new(http, settings, preferred, witnesses), Instant::now());
+        let preferred = locked(&self.0.missing_schemas).preferred;
+        let (mut client, began) = (RegistryClient::new(http, settings, preferred, witnesses), Instant::now());
         for id in ids.iter().take_while(|_| began.elapsed() < TURN) {
             let asked = Instant::now();
             let Some(fetched) = client.schema(id).map_err(|why| (id.clone(), why))? else {
-                locked(&self.0.questions).missing(id, asked, settings.unknown_schema_wait);
+                locked(&self.0.missing_schemas).missing(id, asked, settings.unknown_schema_wait);
                 continue;
             };
             tracing::debug!("fetched schema {id} ({})", fetched.schema.language);
             self.0.known.write().unwrap_or_else(PoisonError::into_inner).insert(id.clone(), fetched);
-            locked(&self.0.questions).preferred = client.preferred;
+            locked(&self.0.missing_schemas).preferred = client.preferred;
         }
         Ok(())
     }
 }
 
-fn pending(settings: &RegistrySettings, id: &Lookup, state: &State<'_>, wait: Duration) -> String {
+fn pending(settings: &RegistrySettings, id: &SchemaKey, state: &RequestState<'_>, wait: Duration) -> String {
     let (urls, wait) = (settings.urls.join(", "), show_duration(wait));
     match state {
-        State::Missing(_) => format!(
+        RequestState::Missing(_) => format!(
             "the schema registry {urls} does not have schema {id} yet; waiting up to {wait} for it to catch up"
         ),
         _ => format!("the schema registry {urls} is slow to answer for schema {id}"),

@@ -32,7 +32,7 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'
 pub(super) const FORBIDDEN: &str = "denies access (HTTP 403). Grant the login read permission, or check the \
                                     credentials and headers in [schema_registry]";
 
-pub(super) struct Http {
+pub(super) struct HttpClient {
     agents: Vec<(String, Agent)>,
     headers: HeaderMap,
 }
@@ -46,11 +46,11 @@ pub(super) enum Reply<T> {
 }
 
 #[derive(Deserialize)]
-struct Refusal {
+struct ErrorResponse {
     error_code: u32,
 }
 
-impl Http {
+impl HttpClient {
     pub(super) fn new(settings: &RegistrySettings, timeout: Duration) -> Result<Self, String> {
         let tls = tls(settings)?;
         let agent = |url: &String| {
@@ -67,7 +67,7 @@ impl Http {
     /// ...".
     pub(super) fn get<T: DeserializeOwned>(&self, url: &str, path: &str) -> Result<Reply<T>, String> {
         let (status, body) = self.answer(url, path)?;
-        let code = || serde_json::from_slice(&body).map(|Refusal { error_code }| error_code);
+        let code = || serde_json::from_slice(&body).map(|ErrorResponse { error_code }| error_code);
         match status {
             200 => serde_json::from_slice(&body)
                 .map(Reply::Found)

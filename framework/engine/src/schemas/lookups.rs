@@ -7,19 +7,19 @@ use std::fmt;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Instant;
 
-use super::client::Fetched;
+use super::client::FetchedSchema;
 use super::{Id, Registered, Schemas, invalid, locked};
 use crate::{BadRecord, Part, Reason, Record};
 
 /// Identifies a schema. The id alone is not enough, because each context of a registry has its own numbers.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub(super) struct Lookup {
+pub(super) struct SchemaKey {
     pub(super) id: Id,
     /// The subject, `TOPIC-key` or `TOPIC-value`. Fixed schemas have none.
     pub(super) subject: Option<String>,
 }
 
-impl fmt::Display for Lookup {
+impl fmt::Display for SchemaKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.id.fmt(f)
     }
@@ -30,11 +30,11 @@ impl fmt::Display for Lookup {
 #[derive(Clone, Debug)]
 pub struct Lack {
     id: Id,
-    cause: Cause,
+    cause: LackCause,
 }
 
 #[derive(Clone, Debug)]
-enum Cause {
+enum LackCause {
     NoRegistry,
     NotFetched,
     Unknown,
@@ -48,14 +48,14 @@ impl Lack {
     /// nothing in front of it.
     pub fn refusal(&self) -> (Reason, String) {
         let why = match &self.cause {
-            Cause::NoRegistry => "but no schema registry is configured. Set url in [schema_registry]",
-            Cause::NotFetched => "which has not been fetched yet",
+            LackCause::NoRegistry => "but no schema registry is configured. Set url in [schema_registry]",
+            LackCause::NotFetched => "which has not been fetched yet",
             // Karapace and Redpanda give the same answer for a missing schema as for a missing permission.
-            Cause::Unknown => {
+            LackCause::Unknown => {
                 "which the schema registry does not have or does not show to this login. Check that \
                  schema_registry.url is the producer's registry, and that the login may read the schema's subject"
             }
-            Cause::Rule(why) => return invalid(format_args!("schema {} {why}", self.id)),
+            LackCause::Rule(why) => return invalid(format_args!("schema {} {why}", self.id)),
         };
         (
             Reason::InvalidJson,
@@ -65,19 +65,19 @@ impl Lack {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Lookups {
+pub(crate) struct SchemaLookups {
     /// The source of the schemas, and a time by which all records of the slice had been read.
     pub(super) served: OnceLock<(Schemas, Instant)>,
-    pub(super) open: Mutex<Open>,
+    pub(super) open: Mutex<UnresolvedSchemas>,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Open {
-    pub(super) wanted: BTreeSet<Lookup>,
-    pub(super) unknown: BTreeSet<Lookup>,
+pub(super) struct UnresolvedSchemas {
+    pub(super) wanted: BTreeSet<SchemaKey>,
+    pub(super) unknown: BTreeSet<SchemaKey>,
 }
 
-impl Lookups {
+impl SchemaLookups {
     pub(super) fn serve(&self, schemas: &Schemas) {
         self.served.get_or_init(|| (schemas.clone(), Instant::now()));
     }
@@ -86,23 +86,23 @@ impl Lookups {
         !locked(&self.open).wanted.is_empty()
     }
 
-    fn schema(&self, id: Id, subject: String) -> Result<Arc<Registered>, Cause> {
-        let (schemas, _) = self.served.get().ok_or(Cause::NoRegistry)?;
+    fn schema(&self, id: Id, subject: String) -> Result<Arc<Registered>, LackCause> {
+        let (schemas, _) = self.served.get().ok_or(LackCause::NoRegistry)?;
         if !schemas.has_registry() {
-            return schemas.known(id).ok_or(Cause::NoRegistry);
+            return schemas.known(id).ok_or(LackCause::NoRegistry);
         }
-        let lookup = Lookup { id, subject: Some(subject) };
+        let lookup = SchemaKey { id, subject: Some(subject) };
         match schemas.fetched(&lookup) {
-            Some(Fetched { rule: Some(rule), .. }) => return Err(Cause::Rule(rule.refusal())),
-            Some(Fetched { schema, rule: None }) => return Ok(schema),
+            Some(FetchedSchema { rule: Some(rule), .. }) => return Err(LackCause::Rule(rule.refusal())),
+            Some(FetchedSchema { schema, rule: None }) => return Ok(schema),
             None => {}
         }
         let mut open = locked(&self.open);
         if open.unknown.contains(&lookup) {
-            return Err(Cause::Unknown);
+            return Err(LackCause::Unknown);
         }
         open.wanted.insert(lookup);
-        Err(Cause::NotFetched)
+        Err(LackCause::NotFetched)
     }
 }
 

@@ -12,7 +12,7 @@ mod fetch;
 mod frame;
 mod http;
 mod lookups;
-mod questions;
+mod missing;
 mod references;
 mod registered;
 mod rules;
@@ -25,19 +25,19 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
-pub(crate) use awaited::Awaited;
+pub(crate) use awaited::AwaitedSchemas;
 #[doc(hidden)]
 pub use comments::without_comments;
-pub(crate) use fetch::{POLL_EVERY, Progress};
+pub(crate) use fetch::{FetchProgress, POLL_EVERY};
 pub use frame::{Framed, Id};
 pub use lookups::Lack;
-pub(crate) use lookups::{Lookups, are_unfetched};
+pub(crate) use lookups::{SchemaLookups, are_unfetched};
 pub use registered::{Language, Registered};
 pub use settings::RegistrySettings;
 
-use self::client::{Client, Fetched};
-use self::lookups::Lookup;
-use self::questions::Questions;
+use self::client::{FetchedSchema, RegistryClient};
+use self::lookups::SchemaKey;
+use self::missing::MissingSchemas;
 use crate::{BadRecord, Class, Failure, Part, Reason, Record};
 
 /// The longest time that [`Schemas::answer`] waits for a missing schema. It is short because its callers
@@ -46,14 +46,14 @@ const BRIEF_WAIT: Duration = Duration::from_secs(5);
 
 /// The source and cache of the schemas for records. Clones share the cache. The default has no schemas.
 #[derive(Clone, Default)]
-pub struct Schemas(Arc<Shared>);
+pub struct Schemas(Arc<SchemaCache>);
 
 #[derive(Default)]
-struct Shared {
+struct SchemaCache {
     /// A schema never changes under its subject and id, so none is ever dropped.
-    known: RwLock<BTreeMap<Lookup, Fetched>>,
+    known: RwLock<BTreeMap<SchemaKey, FetchedSchema>>,
     registry: Option<RegistrySettings>,
-    questions: Mutex<Questions>,
+    missing_schemas: Mutex<MissingSchemas>,
 }
 
 impl Schemas {
@@ -64,16 +64,16 @@ impl Schemas {
     /// Returns a message about settings that are invalid or conflict with each other.
     pub fn registry(settings: RegistrySettings) -> Result<Self, String> {
         settings.check()?;
-        Ok(Self(Arc::new(Shared { registry: Some(settings), ..Shared::default() })))
+        Ok(Self(Arc::new(SchemaCache { registry: Some(settings), ..SchemaCache::default() })))
     }
 
     /// Uses only the given schemas, without a registry.
     pub fn fixed(schemas: impl IntoIterator<Item = (Id, impl Into<Arc<Registered>>)>) -> Self {
         let known = schemas.into_iter().map(|(id, schema)| {
-            (Lookup { id, subject: None }, Fetched { schema: schema.into(), rule: None })
+            (SchemaKey { id, subject: None }, FetchedSchema { schema: schema.into(), rule: None })
         });
         let known = RwLock::new(known.collect());
-        Self(Arc::new(Shared { known, ..Shared::default() }))
+        Self(Arc::new(SchemaCache { known, ..SchemaCache::default() }))
     }
 
     /// Makes this the source of schemas for the records of these parts, unless they already have one. It
@@ -90,19 +90,19 @@ impl Schemas {
     ///
     /// Returns `Transient` if the registry is unavailable.
     pub async fn answer<T>(&self, records: &[Record<'_>], mut ask: impl FnMut() -> T) -> Result<T, Failure> {
-        let mut slices: Vec<&Lookups> = records.iter().map(|record| record.lookups).collect();
+        let mut slices: Vec<&SchemaLookups> = records.iter().map(|record| record.lookups).collect();
         slices.dedup_by(|one, other| std::ptr::eq(*one, *other));
         slices.iter().for_each(|slice| slice.serve(self));
         loop {
             match self.poll_within(&slices, BRIEF_WAIT) {
-                Progress::Done => {
+                FetchProgress::Done => {
                     let answer = ask();
                     if !slices.iter().any(|slice| slice.wants()) {
                         return Ok(answer);
                     }
                 }
-                Progress::Pending(_) => tokio::time::sleep(POLL_EVERY).await,
-                Progress::Trouble(why) => return Err(Failure::new(Class::Transient, why)),
+                FetchProgress::Pending(_) => tokio::time::sleep(POLL_EVERY).await,
+                FetchProgress::Trouble(why) => return Err(Failure::new(Class::Transient, why)),
             }
         }
     }
@@ -111,7 +111,7 @@ impl Schemas {
     /// it is any one of them; [`Record::schema`] returns the right one for a record.
     pub fn known(&self, id: Id) -> Option<Arc<Registered>> {
         let known = self.all_known();
-        let (lookup, fetched) = known.range(Lookup { id, subject: None }..).next()?;
+        let (lookup, fetched) = known.range(SchemaKey { id, subject: None }..).next()?;
         (lookup.id == id).then(|| Arc::clone(&fetched.schema))
     }
 
@@ -120,7 +120,7 @@ impl Schemas {
         self.0.registry.as_ref().map(|settings| settings.unknown_schema_wait)
     }
 
-    fn fetched(&self, lookup: &Lookup) -> Option<Fetched> {
+    fn fetched(&self, lookup: &SchemaKey) -> Option<FetchedSchema> {
         self.all_known().get(lookup).cloned()
     }
 
@@ -130,7 +130,7 @@ impl Schemas {
         let mut verdicts = Vec::new();
         for url in &settings.urls {
             let (settings, asked) = (settings.clone(), url.clone());
-            let verdict = tokio::task::spawn_blocking(move || Client::probe(&settings, &asked)).await;
+            let verdict = tokio::task::spawn_blocking(move || RegistryClient::probe(&settings, &asked)).await;
             verdicts.push((url.clone(), verdict.unwrap_or_else(|error| Err(error.to_string()))));
         }
         verdicts
@@ -141,7 +141,7 @@ impl Schemas {
         self.0.registry.is_some()
     }
 
-    fn all_known(&self) -> RwLockReadGuard<'_, BTreeMap<Lookup, Fetched>> {
+    fn all_known(&self) -> RwLockReadGuard<'_, BTreeMap<SchemaKey, FetchedSchema>> {
         self.0.known.read().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 
-use super::http::{BYTES_MAX, FORBIDDEN, Http, Reply, escaped};
+use super::http::{BYTES_MAX, FORBIDDEN, HttpClient, Reply, escaped};
 use super::rules::RuleSet;
 use super::{Language, Registered, contexts};
 
@@ -16,7 +16,7 @@ const SCHEMAS_MAX: usize = 1_000;
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Stored {
+pub(super) struct SchemaResponse {
     schema: String,
     schema_type: Option<String>,
     references: Option<Vec<Reference>>,
@@ -33,21 +33,25 @@ struct Reference {
 }
 
 /// Resolves the references of one schema. Errors complete the sentence "the schema registry ...".
-pub(super) struct Resolver<'r> {
-    http: &'r Http,
+pub(super) struct ReferenceResolver<'r> {
+    http: &'r HttpClient,
     url: &'r str,
     fetched: HashMap<String, Arc<Registered>>,
     depth: usize,
     bytes: usize,
 }
 
-impl<'r> Resolver<'r> {
-    pub(super) fn new(http: &'r Http, url: &'r str) -> Self {
+impl<'r> ReferenceResolver<'r> {
+    pub(super) fn new(http: &'r HttpClient, url: &'r str) -> Self {
         Self { http, url, fetched: HashMap::new(), depth: 0, bytes: 0 }
     }
 
     /// Fetches all references of a schema. `context` is the prefix of the context that the schema is in.
-    pub(super) fn resolve(&mut self, stored: Stored, context: &str) -> Result<Arc<Registered>, String> {
+    pub(super) fn resolve(
+        &mut self,
+        stored: SchemaResponse,
+        context: &str,
+    ) -> Result<Arc<Registered>, String> {
         let language = stored.language()?;
         let named = stored.references.unwrap_or_default();
         self.bytes += stored.schema.len();
@@ -83,7 +87,7 @@ impl<'r> Resolver<'r> {
         if let Some(schema) = self.fetched.get(&path) {
             return Ok(Arc::clone(schema));
         }
-        let stored: Stored = match self.http.get(self.url, &path)? {
+        let stored: SchemaResponse = match self.http.get(self.url, &path)? {
             Reply::Found(stored) => stored,
             Reply::NotFound => {
                 return Err(format!(
@@ -102,7 +106,7 @@ impl<'r> Resolver<'r> {
     }
 }
 
-impl Stored {
+impl SchemaResponse {
     pub(super) fn has_references(&self) -> bool {
         self.references.as_ref().is_some_and(|references| !references.is_empty())
     }
@@ -127,6 +131,9 @@ mod tests {
     #[test]
     fn an_avro_schema_may_have_comments() {
         let stored = serde_json::json!({ "schema": "// A count.\n\"long\"" });
-        assert!(matches!(serde_json::from_value::<Stored>(stored).unwrap().language(), Ok(Language::Avro)));
+        assert!(matches!(
+            serde_json::from_value::<SchemaResponse>(stored).unwrap().language(),
+            Ok(Language::Avro)
+        ));
     }
 }

@@ -8,7 +8,7 @@ use oncesink_test_support::tls::Authority;
 use oncesink_test_support::web::{Answer, serve, serve_clients_of};
 use serde_json::json;
 
-use super::http::{Http, TIMEOUT};
+use super::http::{HttpClient, TIMEOUT};
 use super::*;
 use crate::config::Secret;
 use crate::{SliceBuilder, TopicPartition, Uuid};
@@ -37,9 +37,13 @@ fn without_it(subjects: &'static str) -> String {
 
 fn fetch(urls: &str, witnesses: &[Id]) -> Result<Option<Arc<Registered>>, String> {
     let settings = RegistrySettings::new(urls).unwrap();
-    let lookup = |id: &Id| Lookup { id: *id, subject: Some("t-value".to_owned()) };
-    let mut client =
-        Client::new(Http::new(&settings, TIMEOUT)?, &settings, 0, witnesses.iter().map(lookup).collect());
+    let lookup = |id: &Id| SchemaKey { id: *id, subject: Some("t-value".to_owned()) };
+    let mut client = RegistryClient::new(
+        HttpClient::new(&settings, TIMEOUT)?,
+        &settings,
+        0,
+        witnesses.iter().map(lookup).collect(),
+    );
     Ok(client.schema(&lookup(&SEVEN))?.map(|fetched| fetched.schema))
 }
 

@@ -172,7 +172,7 @@ struct Supervisor<S: Store> {
     inboxes: Option<Inboxes>,
     observations: UnboundedSender<Observation>,
     consumer: ConsumerHandle,
-    mirror: Option<kafka::Mirror>,
+    mirror: Option<kafka::MirroredOffsets>,
     writers: Vec<WriterHandle>,
     claimer: Arc<Claimer<S>>,
     looked: Looked,
@@ -192,7 +192,7 @@ struct Supervisor<S: Store> {
     foreign_key_waits: ForeignKeyWaits,
     outside_changes: OutsideChanges,
     /// The schemas that stopped partitions wait for.
-    awaited: HashMap<TopicPartition, crate::schemas::Awaited>,
+    awaited: HashMap<TopicPartition, crate::schemas::AwaitedSchemas>,
     /// When a revoke that waits is answered at the latest.
     revoke: Option<Instant>,
     /// A batch that is larger than the client takes.

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use crate::batch::Batch;
 use crate::config::OnBadRecord;
 use crate::error::{Class, Failure, SinkError};
-use crate::inbox::Sifted;
+use crate::inbox::DedupePlan;
 use crate::schemas::are_unfetched;
 use crate::sink::Sink;
 use crate::store::{Step, Store};
@@ -120,7 +120,7 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         };
         self.sink = Some(sink.clone());
         let (outcome, session) = match self.inbox.clone() {
-            None => self.encode_and_write(&sink, session, &Sifted::default()).await,
+            None => self.encode_and_write(&sink, session, &DedupePlan::default()).await,
             Some(inbox) => self.without_duplicates(&inbox, &sink, session).await,
         };
         (self, session.map(|session| Connection { session, sink }), outcome)
@@ -130,7 +130,7 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         &mut self,
         sink: &Opened<K>,
         session: S::Session,
-        sifted: &Sifted,
+        sifted: &DedupePlan,
     ) -> (Outcome, Option<S::Session>) {
         let began = Instant::now();
         match sink.encode::<S>(&mut self.batch) {

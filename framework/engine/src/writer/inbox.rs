@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use crate::inbox::{self, Dedupe, Ids, Known};
+use crate::inbox::{self, BatchIds, Dedupe, Known};
 use crate::metrics::emit;
 use crate::sink::{Sink, Statements};
 use crate::store::Store;
@@ -50,7 +50,7 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         sink: &Opened<K>,
         mut session: S::Session,
     ) -> (Outcome, Option<S::Session>) {
-        let ids = match Ids::of(&self.batch, &inbox.dedupe, &inbox.group) {
+        let ids = match BatchIds::of(&self.batch, &inbox.dedupe, &inbox.group) {
             Ok(ids) => ids,
             Err(without) => return (Outcome::Bad(without), Some(session)),
         };
@@ -81,7 +81,7 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
 
     /// Looks up which ids are stored. It uses a separate transaction, so that no locks are held while the
     /// batch is encoded again.
-    async fn look(&self, session: S::Session, ids: &Ids) -> Result<(Known, S::Session), Outcome> {
+    async fn look(&self, session: S::Session, ids: &BatchIds) -> Result<(Known, S::Session), Outcome> {
         let id = S::session_id(&session);
         let looking = async {
             let mut tx = self.store.begin(session, Statements::Known).await?;

@@ -28,7 +28,7 @@ use crate::error::{BadRecord, Class, DataError, Failure, Reason};
 use crate::kafka::{ClaimNumber, DrainQueue, Item, RawRecord};
 use crate::metrics::emit::{self, Gap, TopicMeter};
 use crate::record::TopicPartition;
-use crate::schemas::{Awaited, POLL_EVERY, Schemas, are_unfetched};
+use crate::schemas::{AwaitedSchemas, POLL_EVERY, Schemas, are_unfetched};
 use crate::sink::Sink;
 use crate::store::{Fence, Settled, Step, Store};
 use crate::writer::attempt::{Attempt, ConfigSource, Connection, Ended, Opened};
@@ -91,7 +91,7 @@ pub(crate) enum WriterMessage {
     /// Why the writer waits for the schema registry, or `None` when the wait has ended.
     Registry(Option<String>),
     /// The partition is about to stop at a bad record. Holds the missing schemas, if they are the cause.
-    Awaits { place: TopicPartition, schemas: Option<Awaited> },
+    Awaits { place: TopicPartition, schemas: Option<AwaitedSchemas> },
     /// The writer is about to resolve a commit in doubt, and will write this token into its offset rows.
     Settles(Uuid),
     /// The sink cannot continue.

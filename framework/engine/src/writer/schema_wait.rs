@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use crate::batch::Part;
 use crate::record::TopicPartition;
-use crate::schemas::{Progress, Schemas};
+use crate::schemas::{FetchProgress, Schemas};
 
 /// A wait that is shorter than this is not reported.
 const USUAL: Duration = Duration::from_secs(1);
@@ -38,7 +38,7 @@ impl SchemaWait {
 
     pub(super) fn poll(&mut self, schemas: &Schemas) -> Waited {
         let why = match schemas.poll(&Vec::from_iter(self.parts.iter().map(Part::lookups))) {
-            Progress::Done => {
+            FetchProgress::Done => {
                 if self.told.is_some() {
                     tracing::info!(
                         "the schemas are available after a wait of {:.1} s",
@@ -47,8 +47,8 @@ impl SchemaWait {
                 }
                 return Waited::Over;
             }
-            Progress::Pending(_) if self.since.elapsed() < USUAL => return Waited::GoesOn(None),
-            Progress::Pending(why) | Progress::Trouble(why) => why,
+            FetchProgress::Pending(_) if self.since.elapsed() < USUAL => return Waited::GoesOn(None),
+            FetchProgress::Pending(why) | FetchProgress::Trouble(why) => why,
         };
         if self.told.is_some_and(|told| told.elapsed() < USUAL) {
             return Waited::GoesOn(None);

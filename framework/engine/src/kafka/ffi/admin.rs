@@ -49,7 +49,7 @@ impl AdminError {
 /// brokers predate topic ids. A topic that we may describe but not read is an error, as it would be on a
 /// fetch.
 #[derive(Clone, Debug)]
-pub(in crate::kafka) struct TopicAnswer {
+pub(in crate::kafka) struct TopicDescription {
     pub(in crate::kafka) name: String,
     pub(in crate::kafka) found: Result<(Option<String>, i32), AdminError>,
     /// Whether and how the topic can be written to.
@@ -69,23 +69,23 @@ pub(in crate::kafka) enum OffsetQuery {
 /// The offset and leader epoch of one partition. The offset is never negative, except for -1 when a search by
 /// time finds no record.
 #[derive(Clone, Debug)]
-pub(in crate::kafka) struct OffsetAnswer {
+pub(in crate::kafka) struct ListedOffset {
     pub(in crate::kafka) place: TopicPartition,
     pub(in crate::kafka) found: Result<(i64, Option<i32>), AdminError>,
 }
 
-pub(super) struct Queue(pub(super) *mut native::rd_kafka_queue_t);
+pub(super) struct ResponseQueue(pub(super) *mut native::rd_kafka_queue_t);
 
-impl Drop for Queue {
+impl Drop for ResponseQueue {
     fn drop(&mut self) {
         // SAFETY: the queue was created in this file, is not null, and is destroyed once, before its client.
         unsafe { native::rd_kafka_queue_destroy(self.0) }
     }
 }
 
-pub(super) struct Options(pub(super) *mut native::rd_kafka_AdminOptions_t);
+pub(super) struct RequestOptions(pub(super) *mut native::rd_kafka_AdminOptions_t);
 
-impl Drop for Options {
+impl Drop for RequestOptions {
     fn drop(&mut self) {
         // SAFETY: the options were created in this file, are not null, and are destroyed once, before their
         // client.
@@ -93,9 +93,9 @@ impl Drop for Options {
     }
 }
 
-struct Topics(*mut native::rd_kafka_TopicCollection_t);
+struct TopicCollection(*mut native::rd_kafka_TopicCollection_t);
 
-impl Drop for Topics {
+impl Drop for TopicCollection {
     fn drop(&mut self) {
         // SAFETY: the collection was created in this file, is not null, and is destroyed once.
         unsafe { native::rd_kafka_TopicCollection_destroy(self.0) }
@@ -103,31 +103,31 @@ impl Drop for Topics {
 }
 
 /// A client context that can end the wait for an admin request before its timeout.
-pub(in crate::kafka) trait Patience: ConsumerContext {
+pub(in crate::kafka) trait ResponseWatch: ConsumerContext {
     /// Returns whether a request that was sent at this time will get no response. This is polled during the
     /// wait.
-    fn hopeless(&self, asked: Instant) -> bool;
+    fn is_hopeless(&self, asked: Instant) -> bool;
 }
 
 /// An admin request that has been sent, with its own queue for the response.
-pub(super) struct Asked<'a, C: ConsumerContext> {
-    pub(super) queue: Queue,
+pub(super) struct PendingRequest<'a, C: ConsumerContext> {
+    pub(super) queue: ResponseQueue,
     pub(super) timeout: Duration,
     pub(super) client: &'a BaseConsumer<C>,
     pub(super) at: Instant,
 }
 
 /// How often a waiting request checks whether a response can still come.
-const SLICE: Duration = Duration::from_millis(50);
+const CHECK_EVERY: Duration = Duration::from_millis(50);
 /// The number of events that are served per check. No client produces more in that time.
 const EVENTS_MAX: usize = 32;
 
 /// The timeout of a request whose only purpose is to wake the threads of partition leaders.
-const NUDGE_MAX: Duration = Duration::from_secs(5);
+const WAKE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Serves the client's log lines and errors, which would otherwise pile up. It polls a fixed number of times,
 /// because a poll returns nothing whether or not it has served an event.
-pub(in crate::kafka) fn serve<C: Patience>(client: &BaseConsumer<C>) {
+pub(in crate::kafka) fn serve<C: ResponseWatch>(client: &BaseConsumer<C>) {
     for _ in 0..EVENTS_MAX {
         client.poll(Duration::ZERO);
     }
@@ -137,11 +137,12 @@ pub(super) fn options<C: ConsumerContext>(
     client: &BaseConsumer<C>,
     operation: native::rd_kafka_admin_op_t,
     timeout: Duration,
-) -> Options {
+) -> RequestOptions {
     let mut words = [0 as c_char; 256];
     // SAFETY: the client is valid, we own the options, and the buffer's length is passed with it.
     unsafe {
-        let options = Options(native::rd_kafka_AdminOptions_new(client.client().native_ptr(), operation));
+        let options =
+            RequestOptions(native::rd_kafka_AdminOptions_new(client.client().native_ptr(), operation));
         let milliseconds = i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX);
         native::rd_kafka_AdminOptions_set_request_timeout(
             options.0,
@@ -153,17 +154,17 @@ pub(super) fn options<C: ConsumerContext>(
     }
 }
 
-pub(super) fn queue<C: ConsumerContext>(client: &BaseConsumer<C>) -> Queue {
+pub(super) fn queue<C: ConsumerContext>(client: &BaseConsumer<C>) -> ResponseQueue {
     // SAFETY: the client is valid, and we own the new queue.
-    Queue(unsafe { native::rd_kafka_queue_new(client.client().native_ptr()) })
+    ResponseQueue(unsafe { native::rd_kafka_queue_new(client.client().native_ptr()) })
 }
 
-impl<C: Patience> Asked<'_, C> {
+impl<C: ResponseWatch> PendingRequest<'_, C> {
     /// Waits for the response. It waits slightly longer than librdkafka does, in order to get librdkafka's
     /// error message.
     pub(super) fn answer(self) -> Result<NativeEvent, AdminError> {
         let patience = self.timeout + Duration::from_millis(500);
-        let milliseconds = i32::try_from(SLICE.as_millis()).unwrap_or(i32::MAX);
+        let milliseconds = i32::try_from(CHECK_EVERY.as_millis()).unwrap_or(i32::MAX);
         let event = loop {
             // SAFETY: the queue is valid, and we own the returned event.
             let event = unsafe { native::rd_kafka_queue_poll(self.queue.0, milliseconds) };
@@ -171,7 +172,7 @@ impl<C: Patience> Asked<'_, C> {
                 break event;
             }
             serve(self.client);
-            if self.at.elapsed() >= patience || self.client.context().hopeless(self.at) {
+            if self.at.elapsed() >= patience || self.client.context().is_hopeless(self.at) {
                 return Err(AdminError::new(ErrorCode::OperationTimedOut, "no response in time"));
             }
         };
@@ -198,26 +199,28 @@ pub(in crate::kafka) enum Permissions {
 }
 
 /// Returns the ids and partition counts of topics, using one request. Each topic has its own result.
-pub(in crate::kafka) fn describe_topics<C: Patience>(
+pub(in crate::kafka) fn describe_topics<C: ResponseWatch>(
     client: &BaseConsumer<C>,
     names: &[&str],
     permissions: Permissions,
     timeout: Duration,
-) -> Result<Vec<TopicAnswer>, AdminError> {
+) -> Result<Vec<TopicDescription>, AdminError> {
     let names: Result<Vec<CString>, _> = names.iter().map(|name| CString::new(*name)).collect();
     let names = names
         .map_err(|_| AdminError::new(ErrorCode::InvalidTopic, "the topic name contains a null character"))?;
     let mut pointers: Vec<*const c_char> = names.iter().map(|name| name.as_ptr()).collect();
     let options = options(client, native::rd_kafka_admin_op_t::RD_KAFKA_ADMIN_OP_DESCRIBETOPICS, timeout);
-    let asked = Asked { queue: queue(client), timeout, client, at: Instant::now() };
+    let asked = PendingRequest { queue: queue(client), timeout, client, at: Instant::now() };
     // SAFETY: the names outlive the call, which copies them. The client, collection, options and queue are
     // valid. We own the error object, and destroying a null one is allowed.
     unsafe {
         let include = i32::from(permissions == Permissions::Check);
         let error = native::rd_kafka_AdminOptions_set_include_authorized_operations(options.0, include);
         native::rd_kafka_error_destroy(error);
-        let topics =
-            Topics(native::rd_kafka_TopicCollection_of_topic_names(pointers.as_mut_ptr(), pointers.len()));
+        let topics = TopicCollection(native::rd_kafka_TopicCollection_of_topic_names(
+            pointers.as_mut_ptr(),
+            pointers.len(),
+        ));
         native::rd_kafka_DescribeTopics(client.client().native_ptr(), topics.0, options.0, asked.queue.0);
     }
     let event = asked.answer()?;
@@ -230,14 +233,14 @@ pub(in crate::kafka) fn describe_topics<C: Patience>(
         }
         let mut count = 0;
         let found = native::rd_kafka_DescribeTopics_result_topics(result, &raw mut count);
-        Ok((0..count).map(|index| topic_answer(*found.add(index))).collect())
+        Ok((0..count).map(|index| topic_description(*found.add(index))).collect())
     }
 }
 
 /// # Safety
 ///
 /// `topic` must be a valid pointer.
-unsafe fn topic_answer(topic: *const native::rd_kafka_TopicDescription_t) -> TopicAnswer {
+unsafe fn topic_description(topic: *const native::rd_kafka_TopicDescription_t) -> TopicDescription {
     // SAFETY: all pointers come from the description and are valid with it; strings are copied.
     unsafe {
         let name = text(native::rd_kafka_TopicDescription_name(topic));
@@ -246,7 +249,7 @@ unsafe fn topic_answer(topic: *const native::rd_kafka_TopicDescription_t) -> Top
         if code != RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR {
             let reason = text(native::rd_kafka_error_string(error));
             let error = AdminError { code: code.into(), reason };
-            return TopicAnswer { name, found: Err(error.clone()), output: Err(error) };
+            return TopicDescription { name, found: Err(error.clone()), output: Err(error) };
         }
         let output = Ok(output(topic));
         let mut count = 0;
@@ -256,12 +259,12 @@ unsafe fn topic_answer(topic: *const native::rd_kafka_TopicDescription_t) -> Top
                 ErrorCode::TopicAuthorizationFailed,
                 "the user may describe the topic but not read it",
             );
-            return TopicAnswer { name, found: Err(refused), output };
+            return TopicDescription { name, found: Err(refused), output };
         }
         let mut partitions = 0;
         native::rd_kafka_TopicDescription_partitions(topic, &raw mut partitions);
         let id = topic_id(native::rd_kafka_TopicDescription_topic_id(topic));
-        TopicAnswer { name, found: Ok((id, i32::try_from(partitions).unwrap_or(i32::MAX))), output }
+        TopicDescription { name, found: Ok((id, i32::try_from(partitions).unwrap_or(i32::MAX))), output }
     }
 }
 
@@ -304,15 +307,15 @@ unsafe fn topic_id(id: *const native::rd_kafka_Uuid_t) -> Option<String> {
 
 /// Returns offsets of partitions, in the order of the queries. One request is sent per query and leader, and
 /// all run concurrently.
-pub(in crate::kafka) fn list_offsets<C: Patience>(
+pub(in crate::kafka) fn list_offsets<C: ResponseWatch>(
     client: &BaseConsumer<C>,
     places: &[TopicPartition],
     queries: &[OffsetQuery],
     timeout: Duration,
-) -> Result<Vec<Vec<OffsetAnswer>>, AdminError> {
-    let asked: Vec<Asked<'_, C>> =
+) -> Result<Vec<Vec<ListedOffset>>, AdminError> {
+    let asked: Vec<PendingRequest<'_, C>> =
         queries.iter().map(|query| ask_offsets(client, places, *query, timeout)).collect();
-    asked.into_iter().zip(queries).map(|(asked, query)| offset_answers(&asked.answer()?, *query)).collect()
+    asked.into_iter().zip(queries).map(|(asked, query)| listed_offsets(&asked.answer()?, *query)).collect()
 }
 
 fn ask_offsets<'a, C: ConsumerContext>(
@@ -320,7 +323,7 @@ fn ask_offsets<'a, C: ConsumerContext>(
     places: &[TopicPartition],
     query: OffsetQuery,
     timeout: Duration,
-) -> Asked<'a, C> {
+) -> PendingRequest<'a, C> {
     use native::rd_kafka_IsolationLevel_t::{
         RD_KAFKA_ISOLATION_LEVEL_READ_COMMITTED, RD_KAFKA_ISOLATION_LEVEL_READ_UNCOMMITTED,
     };
@@ -340,7 +343,7 @@ fn ask_offsets<'a, C: ConsumerContext>(
         }
     }
     let options = options(client, native::rd_kafka_admin_op_t::RD_KAFKA_ADMIN_OP_LISTOFFSETS, timeout);
-    let asked = Asked { queue: queue(client), timeout, client, at: Instant::now() };
+    let asked = PendingRequest { queue: queue(client), timeout, client, at: Instant::now() };
     // SAFETY: the client, list, options and queue are valid, and the call copies the list. We own the error
     // object, and destroying a null one is allowed.
     //
@@ -356,8 +359,11 @@ fn ask_offsets<'a, C: ConsumerContext>(
 
 /// Sends a request to the leaders of these partitions and ignores the response. It has a normal timeout,
 /// because librdkafka closes a connection, with all its fetches, when a request on it times out.
-pub(in crate::kafka) fn nudge<C: ConsumerContext>(client: &BaseConsumer<C>, places: &[TopicPartition]) {
-    ask_offsets(client, places, OffsetQuery::HighWatermark, NUDGE_MAX);
+pub(in crate::kafka) fn wake_leaders<C: ConsumerContext>(
+    client: &BaseConsumer<C>,
+    places: &[TopicPartition],
+) {
+    ask_offsets(client, places, OffsetQuery::HighWatermark, WAKE_TIMEOUT);
 }
 
 /// Accepts only an offset that a broker has sent.
@@ -374,7 +380,7 @@ fn checked_offset(offset: i64, query: OffsetQuery) -> Result<i64, AdminError> {
     }
 }
 
-fn offset_answers(event: &NativeEvent, query: OffsetQuery) -> Result<Vec<OffsetAnswer>, AdminError> {
+fn listed_offsets(event: &NativeEvent, query: OffsetQuery) -> Result<Vec<ListedOffset>, AdminError> {
     // SAFETY: the event is valid and owns everything that is read from it. Strings are copied, and the
     // message of an error code is static.
     unsafe {
@@ -395,19 +401,19 @@ fn offset_answers(event: &NativeEvent, query: OffsetQuery) -> Result<Vec<OffsetA
                 }
                 code => Err(AdminError { code: code.into(), reason: text(native::rd_kafka_err2str(code)) }),
             };
-            OffsetAnswer { place, found }
+            ListedOffset { place, found }
         });
         Ok(answers.collect())
     }
 }
 
 /// Returns the id of the cluster and the ids of its brokers.
-pub(in crate::kafka) fn describe_cluster<C: Patience>(
+pub(in crate::kafka) fn describe_cluster<C: ResponseWatch>(
     client: &BaseConsumer<C>,
     timeout: Duration,
 ) -> Result<(String, Vec<i32>), AdminError> {
     let options = options(client, native::rd_kafka_admin_op_t::RD_KAFKA_ADMIN_OP_DESCRIBECLUSTER, timeout);
-    let asked = Asked { queue: queue(client), timeout, client, at: Instant::now() };
+    let asked = PendingRequest { queue: queue(client), timeout, client, at: Instant::now() };
     // SAFETY: client, options and queue are valid.
     unsafe { native::rd_kafka_DescribeCluster(client.client().native_ptr(), options.0, asked.queue.0) };
     let event = asked.answer()?;

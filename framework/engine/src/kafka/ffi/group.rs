@@ -11,7 +11,7 @@ use rdkafka::bindings::rd_kafka_consumer_group_state_t as State;
 use rdkafka::consumer::{BaseConsumer, Consumer, ConsumerContext};
 use rdkafka::types::RDKafkaRespErr;
 
-use super::admin::{AdminError, Asked, Patience, Permissions, options, queue};
+use super::admin::{AdminError, PendingRequest, Permissions, ResponseWatch, options, queue};
 use super::record::text;
 use crate::kafka::producer::Member;
 use crate::kafka::{ErrorCode, GroupMember};
@@ -19,7 +19,7 @@ use crate::record::TopicPartition;
 
 /// A group as its coordinator describes it.
 #[derive(Clone, Debug, Default)]
-pub(in crate::kafka) struct GroupAnswer {
+pub(in crate::kafka) struct GroupDescription {
     /// The assignment strategy that the members agreed on. It is empty if the group has no members.
     pub(in crate::kafka) assignor: String,
     /// Whether its members speak the classic protocol.
@@ -38,29 +38,29 @@ const COORDINATOR_LOADS: Duration = Duration::from_secs(15);
 
 /// Describes a group. A group that does not exist has no members. A coordinator that is not ready is asked
 /// again.
-pub(in crate::kafka) fn describe_group<C: Patience>(
+pub(in crate::kafka) fn describe_group<C: ResponseWatch>(
     client: &BaseConsumer<C>,
     group: &str,
     timeout: Duration,
-) -> Result<GroupAnswer, AdminError> {
+) -> Result<GroupDescription, AdminError> {
     describe(client, group, Permissions::Check, timeout)
 }
 
 /// Like [`describe_group`], but does not ask which operations we may perform.
-pub(in crate::kafka) fn describe_members<C: Patience>(
+pub(in crate::kafka) fn describe_members<C: ResponseWatch>(
     client: &BaseConsumer<C>,
     group: &str,
     timeout: Duration,
-) -> Result<GroupAnswer, AdminError> {
+) -> Result<GroupDescription, AdminError> {
     describe(client, group, Permissions::Skip, timeout)
 }
 
-fn describe<C: Patience>(
+fn describe<C: ResponseWatch>(
     client: &BaseConsumer<C>,
     group: &str,
     permissions: Permissions,
     timeout: Duration,
-) -> Result<GroupAnswer, AdminError> {
+) -> Result<GroupDescription, AdminError> {
     use ErrorCode::{CoordinatorLoadInProgress, CoordinatorNotAvailable, NotCoordinator};
     let began = Instant::now();
     loop {
@@ -80,17 +80,17 @@ fn describe<C: Patience>(
 /// request has timed out. The request therefore gets the longest possible timeout, and only our wait ends
 /// after `timeout`. A caller that polls must replace its client after a timeout. Otherwise abandoned requests
 /// would pile up during a long outage, and expire.
-fn describe_group_once<C: Patience>(
+fn describe_group_once<C: ResponseWatch>(
     client: &BaseConsumer<C>,
     group: &str,
     permissions: Permissions,
     timeout: Duration,
-) -> Result<GroupAnswer, AdminError> {
+) -> Result<GroupDescription, AdminError> {
     let group =
         CString::new(group).map_err(|_| AdminError::new(ErrorCode::InvalidGroupId, "a null character"))?;
     let operation = native::rd_kafka_admin_op_t::RD_KAFKA_ADMIN_OP_DESCRIBECONSUMERGROUPS;
     let options = options(client, operation, LIBRDKAFKA_TIMEOUT_MAX);
-    let asked = Asked { queue: queue(client), timeout, client, at: Instant::now() };
+    let request = PendingRequest { queue: queue(client), timeout, client, at: Instant::now() };
     let mut groups = [group.as_ptr()];
     let include = (permissions == Permissions::Check).into();
     // SAFETY: the name outlives the call, which copies it. The client, options and queue are valid. We own
@@ -103,10 +103,10 @@ fn describe_group_once<C: Patience>(
             groups.as_mut_ptr(),
             groups.len(),
             options.0,
-            asked.queue.0,
+            request.queue.0,
         );
     }
-    let event = asked.answer()?;
+    let event = request.answer()?;
     // SAFETY: the event is valid until the end of this function and owns everything that is read from it.
     // Strings are copied.
     unsafe {
@@ -119,23 +119,23 @@ fn describe_group_once<C: Patience>(
         if found.is_null() || count == 0 {
             return Err(AdminError::new(ErrorCode::Fail, "unexpected response type"));
         }
-        group_answer(*found)
+        group_description(*found)
     }
 }
 
 /// # Safety
 ///
 /// `group` must be a valid pointer.
-unsafe fn group_answer(
+unsafe fn group_description(
     group: *const native::rd_kafka_ConsumerGroupDescription_t,
-) -> Result<GroupAnswer, AdminError> {
+) -> Result<GroupDescription, AdminError> {
     // SAFETY: all pointers come from the description and are valid with it; strings are copied.
     unsafe {
         let error = native::rd_kafka_ConsumerGroupDescription_error(group);
         match native::rd_kafka_error_code(error) {
             RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR => {}
             RDKafkaRespErr::RD_KAFKA_RESP_ERR_GROUP_ID_NOT_FOUND => {
-                return Ok(GroupAnswer { readable: true, ..GroupAnswer::default() });
+                return Ok(GroupDescription { readable: true, ..GroupDescription::default() });
             }
             code => {
                 // Brokers often send no message with the code.
@@ -151,7 +151,7 @@ unsafe fn group_answer(
         let state = native::rd_kafka_ConsumerGroupDescription_state(group);
         let members = (0..native::rd_kafka_ConsumerGroupDescription_member_count(group))
             .map(|index| group_member(native::rd_kafka_ConsumerGroupDescription_member(group, index)));
-        Ok(GroupAnswer {
+        Ok(GroupDescription {
             assignor: text(native::rd_kafka_ConsumerGroupDescription_partition_assignor(group)),
             is_classic: kind != native::rd_kafka_consumer_group_type_t::RD_KAFKA_CONSUMER_GROUP_TYPE_CONSUMER,
             readable,
@@ -217,7 +217,7 @@ pub(super) unsafe fn may(
 }
 
 /// Returns the values of these settings of a broker. A value is `None` if it is missing or we may not see it.
-pub(in crate::kafka) fn broker_setting<C: Patience>(
+pub(in crate::kafka) fn broker_setting<C: ResponseWatch>(
     client: &BaseConsumer<C>,
     broker: i32,
     keys: &[&CStr],
@@ -233,7 +233,7 @@ pub(in crate::kafka) fn broker_setting<C: Patience>(
 }
 
 /// Like [`broker_setting`], but for a topic.
-pub(in crate::kafka) fn topic_setting<C: Patience>(
+pub(in crate::kafka) fn topic_setting<C: ResponseWatch>(
     client: &BaseConsumer<C>,
     topic: &str,
     keys: &[&CStr],
@@ -242,7 +242,7 @@ pub(in crate::kafka) fn topic_setting<C: Patience>(
     setting(client, native::rd_kafka_ResourceType_t::RD_KAFKA_RESOURCE_TOPIC, topic, keys, timeout)
 }
 
-fn setting<C: Patience>(
+fn setting<C: ResponseWatch>(
     client: &BaseConsumer<C>,
     kind: native::rd_kafka_ResourceType_t,
     name: &str,
@@ -254,7 +254,7 @@ fn setting<C: Patience>(
     let name = name.ok_or_else(|| AdminError::new(ErrorCode::InvalidArgument, "no name"))?;
     let operation = native::rd_kafka_admin_op_t::RD_KAFKA_ADMIN_OP_DESCRIBECONFIGS;
     let options = options(client, operation, timeout);
-    let asked = Asked { queue: queue(client), timeout, client, at: Instant::now() };
+    let request = PendingRequest { queue: queue(client), timeout, client, at: Instant::now() };
     // SAFETY: the client, options and queue are valid. We own the resource, the call copies it, and it is
     // destroyed once.
     unsafe {
@@ -265,11 +265,11 @@ fn setting<C: Patience>(
             resources.as_mut_ptr(),
             resources.len(),
             options.0,
-            asked.queue.0,
+            request.queue.0,
         );
         native::rd_kafka_ConfigResource_destroy(resource);
     }
-    let event = asked.answer()?;
+    let event = request.answer()?;
     // SAFETY: the event is valid until the end of this function and owns everything that is read from it.
     // Strings are copied.
     unsafe {

@@ -24,15 +24,15 @@ mod conf;
 pub(super) mod transaction;
 pub(super) use conf::property_names;
 mod token;
-pub(super) use token::{Inlet, Owner, WithInlet};
+pub(super) use token::{NativeClient, TokenHandle, WithTokenHandle};
 mod mock;
 pub(super) use mock::make_usable;
 mod group;
 pub(super) use group::{
-    GroupAnswer, broker_setting, describe_group, describe_members, member, topic_setting,
+    GroupDescription, broker_setting, describe_group, describe_members, member, topic_setting,
 };
 mod admin;
 pub(super) use admin::{
-    AdminError, OffsetAnswer, OffsetQuery, Patience, Permissions, describe_cluster, describe_topics,
-    list_offsets, nudge, serve,
+    AdminError, ListedOffset, OffsetQuery, Permissions, ResponseWatch, describe_cluster, describe_topics,
+    list_offsets, serve, wake_leaders,
 };

@@ -21,26 +21,26 @@ use tokio::io::unix::AsyncFd;
 use super::eventfd::{EventFd, ONE};
 use super::record::{Item, NativeEvent};
 use crate::kafka::context::Context;
-use crate::kafka::login::LoggedIn;
+use crate::kafka::login::AuthenticatedClient;
 use crate::record::TopicPartition;
 
 /// The consumer client, shared with its queues. It cannot be dropped by accident: either the consumer thread
 /// closes it explicitly, or it is leaked.
-pub(in crate::kafka) type SharedClient = Arc<ManuallyDrop<LoggedIn<BaseConsumer<Context>>>>;
+pub(in crate::kafka) type SharedClient = Arc<ManuallyDrop<AuthenticatedClient<BaseConsumer<Context>>>>;
 
 /// A queue handle that is destroyed with this value, before its client.
-struct Handle {
+struct QueueHandle {
     queue: NonNull<native::rd_kafka_queue_t>,
     wake: Arc<EventFd>,
     client: SharedClient,
 }
 
 // SAFETY: librdkafka's queues have their own locks and are not bound to a thread.
-unsafe impl Send for Handle {}
+unsafe impl Send for QueueHandle {}
 // SAFETY: the queues have their own locks, and all functions used here may be called concurrently.
-unsafe impl Sync for Handle {}
+unsafe impl Sync for QueueHandle {}
 
-impl Handle {
+impl QueueHandle {
     /// Takes ownership of a librdkafka queue, and makes it write to `wake` when it becomes non-empty.
     fn adopt(
         queue: *mut native::rd_kafka_queue_t,
@@ -56,7 +56,7 @@ impl Handle {
     }
 }
 
-impl Drop for Handle {
+impl Drop for QueueHandle {
     fn drop(&mut self) {
         // SAFETY: the queue is valid and is destroyed once. The client still exists, because this value holds
         // it.
@@ -67,7 +67,7 @@ impl Drop for Handle {
     }
 }
 
-impl fmt::Debug for Handle {
+impl fmt::Debug for QueueHandle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Handle").field("queue", &self.queue).finish_non_exhaustive()
     }
@@ -75,7 +75,7 @@ impl fmt::Debug for Handle {
 
 /// A writer's queue, held by the consumer thread for forwarding and by the writer for draining.
 #[derive(Debug)]
-pub(in crate::kafka) struct SharedQueue(Handle);
+pub(in crate::kafka) struct SharedQueue(QueueHandle);
 
 impl SharedQueue {
     /// Creates a queue for this client.
@@ -83,7 +83,7 @@ impl SharedQueue {
         let wake = Arc::new(EventFd::new()?);
         // SAFETY: the client is valid, and we own the returned queue.
         let queue = unsafe { native::rd_kafka_queue_new(client.client().native_ptr()) };
-        let handle = Handle::adopt(queue, wake, client);
+        let handle = QueueHandle::adopt(queue, wake, client);
         handle.map(Self).ok_or_else(|| std::io::Error::other("librdkafka returned no queue"))
     }
 
@@ -109,14 +109,14 @@ impl SharedQueue {
 
 /// The consumer's own queue, which carries rebalances, errors and log lines, and no records.
 #[derive(Debug)]
-pub(in crate::kafka) struct ConsumerQueue(Handle);
+pub(in crate::kafka) struct ConsumerQueue(QueueHandle);
 
 impl ConsumerQueue {
     /// Returns the client's consumer queue, which writes to `wake` when an event arrives.
     pub(in crate::kafka) fn of(client: &SharedClient, wake: Arc<EventFd>) -> Option<Self> {
         // SAFETY: the client is valid. We own the returned handle, which refers to the client's queue.
         let queue = unsafe { native::rd_kafka_queue_get_consumer(client.client().native_ptr()) };
-        Handle::adopt(queue, wake, client).map(Self)
+        QueueHandle::adopt(queue, wake, client).map(Self)
     }
 
     /// Commits offsets asynchronously, and delivers the result to this queue. The safe binding's commit would

@@ -18,54 +18,54 @@ use rdkafka::types::{RDKafka, RDKafkaRespErr};
 use crate::kafka::monitor::locked;
 
 /// A pointer to a native client. Only this file can create one.
-pub(in crate::kafka) struct Pointer(*mut RDKafka);
+pub(in crate::kafka) struct ClientPointer(*mut RDKafka);
 
 // SAFETY: librdkafka accepts a token from any thread.
-unsafe impl Send for Pointer {}
+unsafe impl Send for ClientPointer {}
 
 /// A Rust client that keeps one native client alive for as long as it lives.
-pub(in crate::kafka) trait Owner {
-    fn pointer(&self) -> Pointer;
+pub(in crate::kafka) trait NativeClient {
+    fn pointer(&self) -> ClientPointer;
 }
 
-impl<C: ConsumerContext> Owner for BaseConsumer<C> {
-    fn pointer(&self) -> Pointer {
-        Pointer(self.client().native_ptr())
+impl<C: ConsumerContext> NativeClient for BaseConsumer<C> {
+    fn pointer(&self) -> ClientPointer {
+        ClientPointer(self.client().native_ptr())
     }
 }
 
-impl<C: ProducerContext> Owner for BaseProducer<C> {
-    fn pointer(&self) -> Pointer {
-        Pointer(self.client().native_ptr())
+impl<C: ProducerContext> NativeClient for BaseProducer<C> {
+    fn pointer(&self) -> ClientPointer {
+        ClientPointer(self.client().native_ptr())
     }
 }
 
-impl<C: ProducerContext> Owner for ThreadedProducer<C> {
-    fn pointer(&self) -> Pointer {
-        Pointer(self.client().native_ptr())
+impl<C: ProducerContext> NativeClient for ThreadedProducer<C> {
+    fn pointer(&self) -> ClientPointer {
+        ClientPointer(self.client().native_ptr())
     }
 }
 
-impl<C: ClientContext> Owner for AdminClient<C> {
-    fn pointer(&self) -> Pointer {
-        Pointer(self.inner().native_ptr())
+impl<C: ClientContext> NativeClient for AdminClient<C> {
+    fn pointer(&self) -> ClientPointer {
+        ClientPointer(self.inner().native_ptr())
     }
 }
 
 /// A client with a token handle. The handle is invalidated before the client is dropped.
-pub(in crate::kafka) struct WithInlet<T> {
+pub(in crate::kafka) struct WithTokenHandle<T> {
     client: T,
-    inlet: Inlet,
+    handle: TokenHandle,
 }
 
-impl<T: Owner> WithInlet<T> {
-    pub(in crate::kafka) fn new(client: T) -> (Self, Inlet) {
-        let inlet = Inlet(Arc::new(Mutex::new(Some(client.pointer()))));
-        (Self { client, inlet: inlet.clone() }, inlet)
+impl<T: NativeClient> WithTokenHandle<T> {
+    pub(in crate::kafka) fn new(client: T) -> (Self, TokenHandle) {
+        let handle = TokenHandle(Arc::new(Mutex::new(Some(client.pointer()))));
+        (Self { client, handle: handle.clone() }, handle)
     }
 }
 
-impl<T> Deref for WithInlet<T> {
+impl<T> Deref for WithTokenHandle<T> {
     type Target = T;
 
     fn deref(&self) -> &T {
@@ -73,17 +73,17 @@ impl<T> Deref for WithInlet<T> {
     }
 }
 
-impl<T> Drop for WithInlet<T> {
+impl<T> Drop for WithTokenHandle<T> {
     fn drop(&mut self) {
-        *locked(&self.inlet.0) = None;
+        *locked(&self.handle.0) = None;
     }
 }
 
 /// A handle for passing tokens to a client. It does not keep the client alive.
 #[derive(Clone)]
-pub(in crate::kafka) struct Inlet(Arc<Mutex<Option<Pointer>>>);
+pub(in crate::kafka) struct TokenHandle(Arc<Mutex<Option<ClientPointer>>>);
 
-impl Inlet {
+impl TokenHandle {
     pub(in crate::kafka) fn is_open(&self) -> bool {
         locked(&self.0).is_some()
     }

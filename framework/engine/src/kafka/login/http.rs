@@ -11,7 +11,7 @@ use ureq::tls::{PemItem, RootCerts, TlsConfig, TlsProvider, parse_pem};
 use ureq::{Agent, Proxy};
 
 use super::method::CA;
-use super::token::{self, NoToken};
+use super::token::{self, TokenError};
 
 pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
 const BODY_MAX: u64 = 1 << 20;
@@ -20,7 +20,7 @@ const BODY_MAX: u64 = 1 << 20;
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 #[derive(Default)]
-pub(super) struct Call<'c> {
+pub(super) struct HttpRequest<'c> {
     pub(super) method: Method,
     pub(super) url: &'c str,
     pub(super) header: Option<(&'c str, &'c str)>,
@@ -29,29 +29,29 @@ pub(super) struct Call<'c> {
     pub(super) ca: Option<&'c str>,
 }
 
-impl Call<'_> {
+impl HttpRequest<'_> {
     /// Sends the request, and returns the body of a successful response. For an error response, `quote`
     /// selects the part of the body that may be shown.
-    pub(super) fn send(&self, quote: impl FnOnce(&str) -> Option<String>) -> Result<String, NoToken> {
+    pub(super) fn send(&self, quote: impl FnOnce(&str) -> Option<String>) -> Result<String, TokenError> {
         let place = place(self.url);
         let uri = parse(self.url)
-            .ok_or_else(|| NoToken::refused("the address is not a valid HTTP URL".to_owned()))?;
+            .ok_or_else(|| TokenError::refused("the address is not a valid HTTP URL".to_owned()))?;
         let (status, body) = self.exchange(&self.agent(&uri)?).map_err(|error| match error.to_string() {
-            words if words.contains("certificate verify failed") => NoToken::refused(format!(
+            words if words.contains("certificate verify failed") => TokenError::refused(format!(
                 "the certificate of {place} is not trusted; set {CA} to a file with its CA certificate \
                  ({words})"
             )),
-            words => NoToken::away(format!("{place} does not answer ({words})")),
+            words => TokenError::transient(format!("{place} does not answer ({words})")),
         })?;
         if status == 200 {
             return Ok(body);
         }
         let quoted = quote(&body).map(|words| format!(" ({words})")).unwrap_or_default();
         let is_refusal = !matches!(status, 408 | 429 | 500..);
-        Err(NoToken { why: format!("{place} answers with HTTP {status}{quoted}"), is_refusal })
+        Err(TokenError { why: format!("{place} answers with HTTP {status}{quoted}"), is_refusal })
     }
 
-    fn agent(&self, uri: &Uri) -> Result<Agent, NoToken> {
+    fn agent(&self, uri: &Uri) -> Result<Agent, TokenError> {
         let tls = TlsConfig::builder().provider(TlsProvider::NativeTls).root_certs(authorities(self.ca)?);
         let config = Agent::config_builder().tls_config(tls.build()).proxy(proxy_for(uri)).max_redirects(0);
         Ok(config.timeout_global(Some(TIMEOUT)).http_status_as_error(false).build().new_agent())
@@ -101,17 +101,17 @@ fn is_local(uri: &Uri) -> bool {
     host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
-fn authorities(file: Option<&str>) -> Result<RootCerts, NoToken> {
+fn authorities(file: Option<&str>) -> Result<RootCerts, TokenError> {
     // "probe" is librdkafka's value for the system's CA certificates.
     let Some(file) = file.filter(|file| *file != "probe") else { return Ok(RootCerts::PlatformVerifier) };
-    let pem = token::read(CA, file).map_err(|lack| NoToken::refused(lack.why))?;
+    let pem = token::read(CA, file).map_err(|error| TokenError::refused(error.why))?;
     let found =
         Vec::from_iter(parse_pem(pem.as_bytes()).map_while(Result::ok).filter_map(|item| match item {
             PemItem::Certificate(certificate) => Some(certificate),
             _ => None,
         }));
     if found.is_empty() {
-        return Err(NoToken::refused(format!("{CA} = {file}: no certificate in PEM format")));
+        return Err(TokenError::refused(format!("{CA} = {file}: no certificate in PEM format")));
     }
     Ok(RootCerts::new_with_certs(&found))
 }

@@ -7,10 +7,10 @@
 use std::ffi::CString;
 use std::time::Duration;
 
-use super::aws::{self, Msk};
+use super::aws::{self, MskLogin};
 use super::http;
-use super::oidc::{Issuer, Proof};
-use super::token::{NoToken, Token};
+use super::oidc::{ClientCredential, Issuer};
+use super::token::{Token, TokenError};
 
 pub(crate) const METHOD: &str = "sasl.oauthbearer.method";
 pub(super) const URL: &str = "sasl.oauthbearer.token.endpoint.url";
@@ -40,39 +40,39 @@ type Keys<'k> = dyn Fn(&str) -> Option<&'k str> + 'k;
 
 #[derive(Debug, thiserror::Error)]
 #[error("{key:?}: {what}")]
-pub(crate) struct Mistake {
+pub(crate) struct LoginOptionError {
     /// The option to blame, which is always one that the user has set.
     pub(crate) key: &'static str,
     what: String,
 }
 
-fn mistake(key: &'static str, what: impl Into<String>) -> Mistake {
-    Mistake { key, what: what.into() }
+fn mistake(key: &'static str, what: impl Into<String>) -> LoginOptionError {
+    LoginOptionError { key, what: what.into() }
 }
 
 #[derive(PartialEq)]
 pub(crate) struct Login {
-    source: Source,
+    source: TokenSource,
     /// The SASL extensions, alternating between names and values.
     pub(super) extensions: Vec<CString>,
 }
 
 #[derive(PartialEq)]
-enum Source {
+enum TokenSource {
     Issuer(Issuer),
     File(String),
-    Msk(Msk),
+    Msk(MskLogin),
 }
 
 impl Login {
     /// Reads the login from the options. Returns `None` if we do not have to supply tokens.
-    pub(crate) fn read(get: &Keys<'_>) -> Result<Option<Self>, Mistake> {
+    pub(crate) fn read(get: &Keys<'_>) -> Result<Option<Self>, LoginOptionError> {
         let Some(method) = method(get)? else {
             return only(get, &[], "without sasl.mechanism = \"OAUTHBEARER\"").map(|()| None);
         };
         let (source, keys): (_, &[&str]) = match method.to_ascii_lowercase().as_str() {
             "oidc" => (issuer(get)?, &[METHOD, URL, CLIENT, SECRET, ASSERTION, SCOPE, CA, EXTENSIONS]),
-            "file" => (Source::File(needed(get, TOKEN_FILE)?), &[METHOD, TOKEN_FILE, EXTENSIONS]),
+            "file" => (TokenSource::File(needed(get, TOKEN_FILE)?), &[METHOD, TOKEN_FILE, EXTENSIONS]),
             MSK => (msk(get)?, &[METHOD, REGION, ROLE, CA]),
             _ => return Err(mistake(METHOD, format!("unknown value; write {METHODS}"))),
         };
@@ -88,22 +88,22 @@ impl Login {
     }
 
     /// Fetches a token. This call blocks.
-    pub(super) fn token(&self) -> Result<Token, NoToken> {
+    pub(super) fn token(&self) -> Result<Token, TokenError> {
         match &self.source {
-            Source::Issuer(issuer) => issuer.token(),
-            Source::File(path) => Token::of_file(path),
-            Source::Msk(msk) => msk.token(),
+            TokenSource::Issuer(issuer) => issuer.token(),
+            TokenSource::File(path) => Token::from_file(path),
+            TokenSource::Msk(msk) => msk.token(),
         }
     }
 
     /// Returns the longest time between renewals. It is short for a file, which is cheap to read and can
     /// change without notice.
     pub(super) fn pause_max(&self) -> Duration {
-        Duration::from_secs(if matches!(self.source, Source::File(_)) { 10 } else { 12 * 3600 })
+        Duration::from_secs(if matches!(self.source, TokenSource::File(_)) { 10 } else { 12 * 3600 })
     }
 }
 
-fn method<'k>(get: &Keys<'k>) -> Result<Option<&'k str>, Mistake> {
+fn method<'k>(get: &Keys<'k>) -> Result<Option<&'k str>, LoginOptionError> {
     let with_sasl =
         get(PROTOCOL).is_some_and(|protocol| protocol.trim().to_ascii_lowercase().starts_with("sasl"));
     let key = if get("sasl.mechanisms").is_some() { "sasl.mechanisms" } else { "sasl.mechanism" };
@@ -127,12 +127,12 @@ fn method<'k>(get: &Keys<'k>) -> Result<Option<&'k str>, Mistake> {
     }
 }
 
-fn only(get: &Keys<'_>, used: &[&str], when: &str) -> Result<(), Mistake> {
+fn only(get: &Keys<'_>, used: &[&str], when: &str) -> Result<(), LoginOptionError> {
     let idle = KEYS.into_iter().find(|key| get(key).is_some() && !used.contains(key));
     idle.map_or(Ok(()), |key| Err(mistake(key, format!("it has no effect {when}"))))
 }
 
-fn needed(get: &Keys<'_>, key: &'static str) -> Result<String, Mistake> {
+fn needed(get: &Keys<'_>, key: &'static str) -> Result<String, LoginOptionError> {
     match get(key) {
         None => Err(mistake(METHOD, format!("this method needs {key}"))),
         Some("") => Err(mistake(key, "it must not be empty")),
@@ -140,21 +140,21 @@ fn needed(get: &Keys<'_>, key: &'static str) -> Result<String, Mistake> {
     }
 }
 
-fn issuer(get: &Keys<'_>) -> Result<Source, Mistake> {
+fn issuer(get: &Keys<'_>) -> Result<TokenSource, LoginOptionError> {
     let (url, client) = (needed(get, URL)?, needed(get, CLIENT)?);
     if http::parse(&url).is_none() {
         return Err(mistake(URL, "write https://host/path, without user and password"));
     }
     let proof = match (get(SECRET), get(ASSERTION)) {
-        (_, None) => Proof::Secret(needed(get, SECRET)?),
-        (None, Some(_)) => Proof::AssertionFile(needed(get, ASSERTION)?),
+        (_, None) => ClientCredential::Secret(needed(get, SECRET)?),
+        (None, Some(_)) => ClientCredential::AssertionFile(needed(get, ASSERTION)?),
         _ => return Err(mistake(ASSERTION, format!("set either this option or {SECRET}, not both"))),
     };
     let [scope, ca] = [SCOPE, CA].map(|key| get(key).map(str::to_owned));
-    Ok(Source::Issuer(Issuer { url, client, proof, scope, ca }))
+    Ok(TokenSource::Issuer(Issuer { url, client, proof, scope, ca }))
 }
 
-fn msk(get: &Keys<'_>) -> Result<Source, Mistake> {
+fn msk(get: &Keys<'_>) -> Result<TokenSource, LoginOptionError> {
     let Some(region) = get(REGION).or_else(|| aws::region_of(get("bootstrap.servers")?)) else {
         return Err(mistake(
             METHOD,
@@ -168,7 +168,7 @@ fn msk(get: &Keys<'_>) -> Result<Source, Mistake> {
         return Err(mistake(ROLE, "write arn:aws:iam::ACCOUNT:role/NAME"));
     }
     let [role, ca] = [ROLE, CA].map(|key| get(key).map(str::to_owned));
-    Ok(Source::Msk(Msk { region: region.to_owned(), role, ca }))
+    Ok(TokenSource::Msk(MskLogin { region: region.to_owned(), role, ca }))
 }
 
 /// Parses SASL extensions. Returns `None` if RFC 7628 does not allow them.

@@ -6,9 +6,9 @@
 
 mod aws;
 pub(super) mod http;
-mod keeper;
 mod method;
 mod oidc;
+mod refresher;
 mod token;
 
 use std::ops::Deref;
@@ -18,19 +18,19 @@ use rdkafka::config::FromClientConfigAndContext;
 use rdkafka::error::{KafkaError, KafkaResult};
 use rdkafka::{ClientConfig, ClientContext};
 
-use self::keeper::Keeper;
-pub(super) use self::keeper::renew_all;
 pub(crate) use self::method::{KEYS, Login, METHOD, MSK};
-pub(super) use self::token::NoToken;
-use super::ffi::{Owner, WithInlet};
+use self::refresher::TokenRefresher;
+pub(super) use self::refresher::renew_all;
+pub(super) use self::token::TokenError;
+use super::ffi::{NativeClient, WithTokenHandle};
 
 /// A client that is supplied with tokens for as long as it lives, if its login needs them.
-pub(super) struct LoggedIn<T> {
-    client: WithInlet<T>,
-    pub(super) tokens: Tokens,
+pub(super) struct AuthenticatedClient<T> {
+    client: WithTokenHandle<T>,
+    pub(super) tokens: TokenStatus,
 }
 
-impl<T> Deref for LoggedIn<T> {
+impl<T> Deref for AuthenticatedClient<T> {
     type Target = T;
 
     fn deref(&self) -> &T {
@@ -39,19 +39,19 @@ impl<T> Deref for LoggedIn<T> {
 }
 
 /// Creates a client. It does not wait for a token, and librdkafka connects once it has one.
-pub(super) fn create<C: ClientContext, T: FromClientConfigAndContext<C> + Owner>(
+pub(super) fn create<C: ClientContext, T: FromClientConfigAndContext<C> + NativeClient>(
     config: &ClientConfig,
     context: C,
-) -> KafkaResult<LoggedIn<T>> {
+) -> KafkaResult<AuthenticatedClient<T>> {
     let login = Login::read(&|key| config.get(key));
     let login = login.map_err(|mistake| KafkaError::ClientCreation(mistake.to_string()))?;
-    let (client, inlet) = WithInlet::new(for_librdkafka(config).create_with_context(context)?);
-    let keeper = login.map(Keeper::of).transpose();
-    let keeper = keeper.map_err(|error| KafkaError::ClientCreation(error.to_string()))?;
-    if let Some(keeper) = &keeper {
-        keeper.serve(inlet);
+    let (client, handle) = WithTokenHandle::new(for_librdkafka(config).create_with_context(context)?);
+    let refresher = login.map(TokenRefresher::shared).transpose();
+    let refresher = refresher.map_err(|error| KafkaError::ClientCreation(error.to_string()))?;
+    if let Some(refresher) = &refresher {
+        refresher.serve(handle);
     }
-    Ok(LoggedIn { client, tokens: Tokens(keeper) })
+    Ok(AuthenticatedClient { client, tokens: TokenStatus(refresher) })
 }
 
 /// Returns a copy of the configuration without the options that this module handles.
@@ -65,22 +65,22 @@ pub(super) fn for_librdkafka(config: &ClientConfig) -> ClientConfig {
 
 /// Reports why a client has no token. Without a token librdkafka waits silently.
 #[derive(Clone)]
-pub(super) struct Tokens(Option<Arc<Keeper>>);
+pub(super) struct TokenStatus(Option<Arc<TokenRefresher>>);
 
-impl Tokens {
+impl TokenStatus {
     /// Returns why there is currently no valid token, if that is the case.
-    pub(super) fn lack(&self) -> Option<NoToken> {
-        self.0.as_ref()?.lack()
+    pub(super) fn error(&self) -> Option<TokenError> {
+        self.0.as_ref()?.error()
     }
 
-    /// Like [`Self::lack`], but first blocks until the initial request for a token has ended.
-    pub(super) fn lack_when_tried(&self) -> Option<NoToken> {
+    /// Like [`Self::error`], but first blocks until the initial request for a token has ended.
+    pub(super) fn error_after_first_attempt(&self) -> Option<TokenError> {
         self.0.as_ref()?.wait_until_tried();
-        self.lack()
+        self.error()
     }
 }
 
-impl std::fmt::Debug for Tokens {
+impl std::fmt::Debug for TokenStatus {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Tokens")
     }

@@ -11,14 +11,14 @@ use super::method::TOKEN_FILE;
 
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("no token: {why}")]
-pub(in crate::kafka) struct NoToken {
+pub(in crate::kafka) struct TokenError {
     pub(super) why: String,
     /// Whether the request was rejected, so that a retry is unlikely to help.
     pub(in crate::kafka) is_refusal: bool,
 }
 
-impl NoToken {
-    pub(super) fn away(why: String) -> Self {
+impl TokenError {
+    pub(super) fn transient(why: String) -> Self {
         Self { why, is_refusal: false }
     }
 
@@ -26,7 +26,7 @@ impl NoToken {
         Self { why, is_refusal: true }
     }
 
-    pub(super) fn look_at(self, what: &str) -> Self {
+    pub(super) fn with_hint(self, what: &str) -> Self {
         Self { why: format!("{}. Check {what}", self.why), ..self }
     }
 }
@@ -37,24 +37,24 @@ pub(super) struct Token {
 }
 
 impl Token {
-    pub(super) fn new(text: &str, expires: Timestamp, from: &str) -> Result<Self, NoToken> {
+    pub(super) fn new(text: &str, expires: Timestamp, from: &str) -> Result<Self, TokenError> {
         // These are the characters that RFC 6750 allows in a token.
         let is_token =
             !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "-._~+/=".contains(c));
         let Some(text) = CString::new(text).ok().filter(|_| is_token) else {
-            return Err(NoToken::refused(format!(
+            return Err(TokenError::refused(format!(
                 "{from} must provide only the token: one line, without quotes, JSON or the word Bearer"
             )));
         };
         if expires <= Timestamp::now() {
-            return Err(NoToken::away(format!(
+            return Err(TokenError::transient(format!(
                 "the token from {from} expired at {expires}. Renew it, or correct this machine's clock"
             )));
         }
         Ok(Self { text, expires })
     }
 
-    pub(super) fn of_file(path: &str) -> Result<Self, NoToken> {
+    pub(super) fn from_file(path: &str) -> Result<Self, TokenError> {
         let text = read(TOKEN_FILE, path)?;
         // Only the broker knows when an opaque token expires.
         Self::new(&text, expiry(&text).unwrap_or_else(|| in_seconds(3600)), &format!("{TOKEN_FILE} = {path}"))
@@ -78,14 +78,14 @@ pub(super) fn expiry(token: &str) -> Option<Timestamp> {
 
 /// Reads a file that another program writes, possibly only after we have started. `key` is the option or
 /// variable that names the file.
-pub(super) fn read(key: &str, path: &str) -> Result<String, NoToken> {
+pub(super) fn read(key: &str, path: &str) -> Result<String, TokenError> {
     let flaw = |flaw: &str| format!("{key} = {path}: {flaw}");
-    let bytes =
-        std::fs::read(path).map_err(|error| NoToken::away(flaw(&format!("cannot be read: {error}"))))?;
+    let bytes = std::fs::read(path)
+        .map_err(|error| TokenError::transient(flaw(&format!("cannot be read: {error}"))))?;
     let text = String::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
-    let text = text.ok_or_else(|| NoToken::refused(flaw("not UTF-8 text; save it as UTF-8")))?;
+    let text = text.ok_or_else(|| TokenError::refused(flaw("not UTF-8 text; save it as UTF-8")))?;
     match text.trim_start_matches('\u{feff}').trim() {
-        "" => Err(NoToken::away(flaw("it is empty"))),
+        "" => Err(TokenError::transient(flaw("it is empty"))),
         text => Ok(text.to_owned()),
     }
 }

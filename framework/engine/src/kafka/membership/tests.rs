@@ -27,15 +27,15 @@ fn refusals(actions: &[Action]) -> Vec<i32> {
 }
 
 /// A member with partitions 0 and 1 in tenure 1.
-fn member(now: Instant) -> Membership {
-    let mut member = Membership::new(PATIENCE);
+fn member(now: Instant) -> RebalanceState {
+    let mut member = RebalanceState::new(PATIENCE);
     let actions = member.step(Input::Assigned(places(0..2)), now);
     let event = Event::Assigned { places: places(0..2), tenure: Tenure(1) };
     assert_eq!(actions, [Action::AnswerAssign, Action::Send(event)]);
     member
 }
 
-fn waiting(now: Instant) -> Membership {
+fn waiting(now: Instant) -> RebalanceState {
     let mut member = member(now);
     let actions = member.step(Input::Revoked(places([1])), now);
     assert_eq!(actions, [Action::Send(Event::Revoked(places([1])))]);
@@ -44,12 +44,12 @@ fn waiting(now: Instant) -> Membership {
 
 #[test]
 fn an_assignment_of_nothing_is_answered_and_says_that_we_are_a_member() {
-    let mut member = Membership::new(PATIENCE);
+    let mut member = RebalanceState::new(PATIENCE);
     let actions = member.step(Input::Assigned(Vec::new()), Instant::now());
     assert_eq!(actions, [Action::AnswerAssign, Action::Send(Event::Joined)]);
 }
 
-fn subscribe(member: &mut Membership, topic: &str, now: Instant) -> Vec<Action> {
+fn subscribe(member: &mut RebalanceState, topic: &str, now: Instant) -> Vec<Action> {
     member.step(Input::Subscribe(vec![topic.to_owned()]), now)
 }
 
@@ -57,7 +57,7 @@ fn subscribe(member: &mut Membership, topic: &str, now: Instant) -> Vec<Action> 
 fn a_subscription_changes_at_once_unless_the_group_is_changing() {
     let now = Instant::now();
     let [one, two] = ["one", "two"].map(|topic| Action::Subscribe(vec![topic.to_owned()]));
-    assert_eq!(subscribe(&mut Membership::new(PATIENCE), "one", now), [one]);
+    assert_eq!(subscribe(&mut RebalanceState::new(PATIENCE), "one", now), [one]);
     // Only the last of several subscriptions is applied, once the revocation has been answered.
     let mut waiting = waiting(now);
     assert_eq!(subscribe(&mut waiting, "one", now), []);
@@ -80,12 +80,12 @@ fn after_a_loss_a_subscription_waits_for_the_next_assignment_but_not_for_ever() 
     alone.step(Input::Lost(places(0..2)), now);
     subscribe(&mut alone, "two", now);
     assert_eq!(alone.step(Input::Tick, now + Duration::from_secs(29)), []);
-    assert_eq!(alone.step(Input::Tick, now + SHAKEN_MAX), [two]);
+    assert_eq!(alone.step(Input::Tick, now + REJOIN_MAX), [two]);
 }
 
 #[test]
 fn a_revoke_of_nothing_is_answered_at_once() {
-    let mut member = Membership::new(PATIENCE);
+    let mut member = RebalanceState::new(PATIENCE);
     let actions = member.step(Input::Revoked(Vec::new()), Instant::now());
     assert_eq!(actions, [Action::AnswerRevoke(Vec::new())]);
     assert_eq!(member.deadline(), None);
@@ -208,7 +208,7 @@ impl Group {
 proptest! {
     #[test]
     fn each_revoke_and_each_command_is_answered_once(moves in moves()) {
-        let (mut member, mut group, mut now) = (Membership::new(PATIENCE), Group::default(), Instant::now());
+        let (mut member, mut group, mut now) = (RebalanceState::new(PATIENCE), Group::default(), Instant::now());
         let mut commands = 0;
         for next in moves {
             let input = match next {
@@ -256,7 +256,7 @@ proptest! {
 #[test]
 fn a_partition_is_not_among_our_places_while_its_revoke_waits() {
     let [kept, revoked] = [0, 1].map(|partition| TopicPartition::new("t", partition));
-    let mut membership = Membership::new(Duration::from_secs(5));
+    let mut membership = RebalanceState::new(Duration::from_secs(5));
     membership.step(Input::Assigned(vec![kept.clone(), revoked.clone()]), Instant::now());
     membership.step(Input::Revoked(vec![revoked]), Instant::now());
     assert_eq!(Vec::from_iter(membership.places()), [&kept]);

@@ -16,7 +16,7 @@ use rdkafka::{ClientConfig, ClientContext};
 
 use super::{Monitor, MonitorError, TIMEOUT, config, locked};
 use crate::kafka::ffi::AdminError;
-use crate::kafka::login::{self, LoggedIn};
+use crate::kafka::login::{self, AuthenticatedClient};
 use crate::kafka::{ErrorCode, GroupProtocol};
 
 /// The versions of each request that a broker implements, by API key.
@@ -87,8 +87,8 @@ impl Monitor {
 
 /// Connects to one broker and returns what it implements.
 fn read_api_versions(config: &ClientConfig) -> Result<ApiVersions, AdminError> {
-    let client: LoggedIn<BaseConsumer<ApiLog>> =
-        login::create(config, ApiLog::default()).map_err(|error| AdminError {
+    let client: AuthenticatedClient<BaseConsumer<ApiLog>> = login::create(config, ApiLog::default())
+        .map_err(|error| AdminError {
             code: ErrorCode::Fail,
             reason: crate::kafka::ClientError::new(&error).to_string(),
         })?;

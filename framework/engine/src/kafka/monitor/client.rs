@@ -15,10 +15,10 @@ use super::offsets::Unknown;
 use super::{MonitorError, PropertySource, locked};
 use crate::diagnose::brokers::{self, LastWords};
 use crate::kafka::consumer::ClientError;
-use crate::kafka::ffi::{self, AdminError, Patience};
-use crate::kafka::login::{self, LoggedIn};
-use crate::kafka::silence::Silence;
-use crate::kafka::{ErrorCode, Secrets, context, settings};
+use crate::kafka::ffi::{self, AdminError, ResponseWatch};
+use crate::kafka::last_timeout::LastTimeout;
+use crate::kafka::login::{self, AuthenticatedClient};
+use crate::kafka::{ErrorCode, SecretsFingerprint, context, settings};
 
 /// When a connection that does not answer is given up: soon after the question that it got. Each broker in
 /// turn may be one that only we still believe in, and claims wait for the one that answers.
@@ -56,25 +56,25 @@ impl ClientContext for Listener {
 
 impl ConsumerContext for Listener {}
 
-impl Patience for Listener {
-    fn hopeless(&self, asked: Instant) -> bool {
-        !self.answered.load(Ordering::Relaxed) && self.words.hopeless(asked)
+impl ResponseWatch for Listener {
+    fn is_hopeless(&self, asked: Instant) -> bool {
+        !self.answered.load(Ordering::Relaxed) && self.words.is_hopeless(asked)
     }
 }
 
-pub(super) type Client = LoggedIn<BaseConsumer<Listener>>;
+pub(super) type Client = AuthenticatedClient<BaseConsumer<Listener>>;
 
 pub(super) struct Inner {
     /// Read again when a question fails.
     pub(super) source: Option<PropertySource>,
     pub(super) properties: Mutex<BTreeMap<String, String>>,
-    pub(super) secrets: Mutex<Secrets>,
+    pub(super) secrets: Mutex<SecretsFingerprint>,
     pub(super) client: Mutex<Arc<Client>>,
     pub(super) unknown: Mutex<Unknown>,
     /// The topics that we were not allowed to read when their permissions were last checked.
     pub(super) forbidden: Mutex<HashSet<String>>,
     /// That of a store, and when it was last looked at.
-    pub(super) silence: Option<(Silence, Mutex<Instant>)>,
+    pub(super) last_timeout: Option<(LastTimeout, Mutex<Instant>)>,
 }
 
 pub(super) fn create(properties: &BTreeMap<String, String>) -> Result<Client, ClientError> {
@@ -120,15 +120,15 @@ impl Inner {
         let client = Arc::clone(&locked(&self.client));
         let listener = client.context();
         if !listener.answered.load(Ordering::Relaxed)
-            && let Some(lack) = client.tokens.lack_when_tried()
+            && let Some(lack) = client.tokens.error_after_first_attempt()
         {
             self.renew();
             return Err(lack.into());
         }
         let began = Instant::now();
         let answer = question(&client);
-        if let (Err(_), Some((silence, _))) = (&answer, &self.silence) {
-            silence.failed(began);
+        if let (Err(_), Some((last_timeout, _))) = (&answer, &self.last_timeout) {
+            last_timeout.failed(began);
         }
         ffi::serve(&client);
         answer
@@ -138,7 +138,7 @@ impl Inner {
             })
             .map_err(|error| {
                 self.renew();
-                match client.tokens.lack() {
+                match client.tokens.error() {
                     Some(lack) => MonitorError::Transient(lack.to_string()),
                     None => self.explained(MonitorError::from(error), listener),
                 }
@@ -146,10 +146,10 @@ impl Inner {
     }
 
     fn heed_silence(&self) {
-        let Some((silence, looked)) = &self.silence else { return };
+        let Some((last_timeout, looked)) = &self.last_timeout else { return };
         // Held until the new client is there, or another question would get the old one.
         let mut looked = locked(looked);
-        if silence.came_after(std::mem::replace(&mut *looked, Instant::now())) {
+        if last_timeout.came_after(std::mem::replace(&mut *looked, Instant::now())) {
             self.replace_client("a request to Kafka got no response; reconnecting");
         }
     }
@@ -175,7 +175,7 @@ impl Inner {
         let Some(Ok(now)) = self.source.as_ref().map(|source| source()) else { return };
         let mut secrets = locked(&self.secrets);
         if secrets.differ_from(&now) == Ok(true) {
-            *secrets = Secrets::of(&now);
+            *secrets = SecretsFingerprint::of(&now);
             *locked(&self.properties) = now;
             self.replace_client("the secrets in [kafka] have changed; replacing the monitoring client");
         }

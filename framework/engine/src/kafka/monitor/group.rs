@@ -8,7 +8,7 @@ use rdkafka::groups::GroupInfo;
 use super::topics::all_topics;
 use super::{Client, Monitor, MonitorError, TIMEOUT, locked};
 use crate::config::nearest;
-use crate::kafka::ffi::{self, AdminError, GroupAnswer};
+use crate::kafka::ffi::{self, AdminError, GroupDescription};
 use crate::kafka::{ErrorCode, GroupProtocol, refusal};
 use crate::record::TopicPartition;
 
@@ -49,7 +49,9 @@ impl Monitor {
         let refused = |code| Ok(refusal::of_group(code, group, &properties));
         match described {
             Err(error) if error.code == ErrorCode::GroupAuthorizationFailed => return refused(error.code),
-            Ok(GroupAnswer { readable: false, .. }) => return refused(ErrorCode::GroupAuthorizationFailed),
+            Ok(GroupDescription { readable: false, .. }) => {
+                return refused(ErrorCode::GroupAuthorizationFailed);
+            }
             Ok(found) if protocol == GroupProtocol::Cooperative && is_foreign(&found) => {
                 let why = refusal::foreign_assignor(Some(&found.assignor));
                 return Ok(Some(format!("group {group}: {why}")));
@@ -166,7 +168,7 @@ fn number(rest: &mut &[u8]) -> Option<i32> {
 }
 
 /// Whether members are there that agreed on another assignor than ours.
-fn is_foreign(found: &GroupAnswer) -> bool {
+fn is_foreign(found: &GroupDescription) -> bool {
     found.is_classic && !found.members.is_empty() && !matches!(&*found.assignor, "" | ASSIGNOR)
 }
 

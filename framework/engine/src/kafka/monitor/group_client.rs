@@ -11,16 +11,16 @@ use rdkafka::consumer::{CommitMode, Consumer};
 use rdkafka::{Offset, TopicPartitionList};
 
 use super::{Client, PropertySource, client_of, config, locked};
+use crate::kafka::last_timeout::LastTimeout;
 use crate::kafka::producer::{GroupOffset, Trouble};
-use crate::kafka::silence::Silence;
-use crate::kafka::{ErrorCode, Secrets};
+use crate::kafka::{ErrorCode, SecretsFingerprint};
 use crate::record::TopicPartition;
 
 /// More than a client has to say between two questions.
 const EVENTS_MAX: usize = 32;
 
 /// A client, what it was made of, and when.
-type Made = (Arc<Client>, Secrets, Instant);
+type Made = (Arc<Client>, SecretsFingerprint, Instant);
 
 pub(crate) struct GroupClient {
     source: PropertySource,
@@ -28,7 +28,7 @@ pub(crate) struct GroupClient {
     /// Under `read_committed` an offset that a transaction holds is waited for.
     isolation: &'static str,
     made: Mutex<Option<Made>>,
-    silence: Silence,
+    last_timeout: LastTimeout,
     /// The group was refused us, and nothing was answered since.
     is_refused: AtomicBool,
 }
@@ -55,21 +55,21 @@ impl super::Monitor {
 impl GroupClient {
     /// One that belongs to no store.
     pub(crate) fn alone(source: &PropertySource, group: &Arc<str>) -> Arc<Self> {
-        Self::new(source, group, "read_committed", &Silence::default())
+        Self::new(source, group, "read_committed", &LastTimeout::default())
     }
 
     pub(in crate::kafka) fn new(
         source: &PropertySource,
         group: &Arc<str>,
         isolation: &'static str,
-        silence: &Silence,
+        last_timeout: &LastTimeout,
     ) -> Arc<Self> {
         Arc::new(Self {
             source: Arc::clone(source),
             group: Arc::clone(group),
             isolation,
             made: Mutex::default(),
-            silence: silence.clone(),
+            last_timeout: last_timeout.clone(),
             is_refused: AtomicBool::default(),
         })
     }
@@ -123,7 +123,7 @@ impl GroupClient {
             let client = this.client().map_err(unmade)?;
             let began = Instant::now();
             let answer =
-                this.explained(&client, question(&client)).inspect_err(|_| this.silence.failed(began));
+                this.explained(&client, question(&client)).inspect_err(|_| this.last_timeout.failed(began));
             // The secrets may have been rotated.
             if answer.is_err() {
                 locked(&this.made).take_if(|(_, secrets, _)| secrets.are_outdated(&this.source));
@@ -151,13 +151,13 @@ impl GroupClient {
     fn client(&self) -> Result<Arc<Client>, String> {
         let mut made = locked(&self.made);
         close(made.take_if(|(_, secrets, at)| {
-            self.silence.came_after(*at) || secrets.is_look_due() && secrets.are_outdated(&self.source)
+            self.last_timeout.came_after(*at) || secrets.is_look_due() && secrets.are_outdated(&self.source)
         }));
         if let Some((client, ..)) = &*made {
             return Ok(Arc::clone(client));
         }
         let properties = (self.source)()?;
-        let secrets = Secrets::of(&properties);
+        let secrets = SecretsFingerprint::of(&properties);
         let mut config = config(&properties);
         config
             .set("group.id", &*self.group)

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::{Monitor, MonitorError, TIMEOUT, locked, missing};
 use crate::kafka::ErrorCode;
-use crate::kafka::ffi::{self, AdminError, OffsetAnswer, OffsetQuery};
+use crate::kafka::ffi::{self, AdminError, ListedOffset, OffsetQuery};
 use crate::record::TopicPartition;
 
 /// How long a client may not know a partition before it is replaced.
@@ -32,7 +32,7 @@ pub(super) struct Unknown(HashMap<TopicPartition, Instant>);
 
 impl Unknown {
     /// Takes answers in; gives whether one of these partitions has been unknown for too long.
-    fn lasts(&mut self, answers: &[OffsetAnswer], now: Instant) -> bool {
+    fn lasts(&mut self, answers: &[ListedOffset], now: Instant) -> bool {
         let mut lasts = false;
         for answer in answers {
             if is_unknown(answer) {
@@ -103,12 +103,12 @@ impl Monitor {
                 );
             }
         }
-        let by_place = |list: Vec<OffsetAnswer>| list.into_iter().map(|a| (a.place, a.found)).collect();
+        let by_place = |list: Vec<ListedOffset>| list.into_iter().map(|a| (a.place, a.found)).collect();
         Ok(answers.into_iter().map(by_place).collect())
     }
 }
 
-fn is_unknown(answer: &OffsetAnswer) -> bool {
+fn is_unknown(answer: &ListedOffset) -> bool {
     use ErrorCode::{UnknownPartition, UnknownTopic, UnknownTopicOrPartition};
     let code = answer.found.as_ref().err().map(|error| error.code);
     matches!(code, Some(UnknownPartition | UnknownTopic | UnknownTopicOrPartition))
@@ -127,9 +127,9 @@ fn ends_of(place: &TopicPartition, answers: &[Found]) -> Result<Ends, String> {
 mod tests {
     use super::*;
 
-    fn answer(partition: i32, code: Option<ErrorCode>) -> OffsetAnswer {
+    fn answer(partition: i32, code: Option<ErrorCode>) -> ListedOffset {
         let found = code.map_or(Ok((7, None)), |code| Err(AdminError { code, reason: String::new() }));
-        OffsetAnswer { place: TopicPartition::new("orders", partition), found }
+        ListedOffset { place: TopicPartition::new("orders", partition), found }
     }
 
     #[test]

@@ -10,7 +10,7 @@ use rdkafka::{ClientContext, config::RDKafkaLogLevel, error::KafkaError};
 use super::{Monitor, MonitorError, TIMEOUT, config, locked};
 use crate::kafka::ErrorCode;
 use crate::kafka::ffi::{self, AdminError};
-use crate::kafka::login::{self, LoggedIn};
+use crate::kafka::login::{self, AuthenticatedClient};
 use crate::kafka::producer::TRANSACTION_TIMEOUT;
 
 /// A topic as one to write to.
@@ -139,7 +139,7 @@ impl Monitor {
         config.set("transactional.id", id).set("transaction.timeout.ms", timeout_ms);
         config.set("socket.timeout.ms", TIMEOUT.as_millis().to_string());
         let asked = tokio::task::spawn_blocking(move || {
-            let producer: LoggedIn<BaseProducer<Quiet>> = login::create(&config, Quiet)?;
+            let producer: AuthenticatedClient<BaseProducer<Quiet>> = login::create(&config, Quiet)?;
             // Asked before a broker is connected, librdkafka looks again only after half a second.
             producer.client().fetch_cluster_id(TIMEOUT);
             producer.init_transactions(TRANSACTION_TIMEOUT)

@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 
 use super::{RETRY_AFTER, TRANSACTION_TIMEOUT, Trouble};
 use crate::kafka::ffi::transaction;
-use crate::kafka::login::{self, LoggedIn};
+use crate::kafka::login::{self, AuthenticatedClient};
 use crate::kafka::{CLIENT_ID, ErrorCode, FORCED_PROPERTIES};
 use crate::position::after;
 use crate::record::TopicPartition;
@@ -61,7 +61,7 @@ fn config(properties: &BTreeMap<String, String>, id: &str) -> ClientConfig {
 
 /// The delivery reports for the records of the open transaction.
 #[derive(Debug, Default)]
-pub(super) struct Reports {
+pub(super) struct DeliveryReports {
     pub(super) delivered: usize,
     /// The end offset of each run of consecutive records for one partition.
     pub(super) ends: Vec<(TopicPartition, i64)>,
@@ -72,7 +72,7 @@ pub(super) struct Reports {
     pub(super) trouble: Option<Trouble>,
 }
 
-impl Reports {
+impl DeliveryReports {
     /// Records a failure, and keeps that of the earliest rejected record. One rejection fails many other
     /// records, which only report that they were purged.
     pub(super) fn failed(&mut self, trouble: Trouble) {
@@ -84,10 +84,10 @@ impl Reports {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Context(Mutex<Reports>);
+pub(super) struct Context(Mutex<DeliveryReports>);
 
 impl Context {
-    fn reports(&self) -> MutexGuard<'_, Reports> {
+    fn reports(&self) -> MutexGuard<'_, DeliveryReports> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -138,12 +138,12 @@ impl ProducerContext for Context {
     }
 }
 
-pub(super) type Native = LoggedIn<ThreadedProducer<Context>>;
-type Call = Box<dyn FnOnce(&Native) + Send>;
+pub(super) type NativeProducer = AuthenticatedClient<ThreadedProducer<Context>>;
+type Call = Box<dyn FnOnce(&NativeProducer) + Send>;
 
 /// Waits for all delivery reports, or until a record is rejected. The records after a rejected one may get no
 /// report before they time out.
-pub(super) fn flush(native: &Native) -> Result<(), Trouble> {
+pub(super) fn flush(native: &NativeProducer) -> Result<(), Trouble> {
     let began = Instant::now();
     let is_doomed = || native.context().reports().trouble.as_ref().is_some_and(Trouble::is_refusal);
     loop {
@@ -156,15 +156,16 @@ pub(super) fn flush(native: &Native) -> Result<(), Trouble> {
 
 /// A native producer and the thread that runs its blocking calls. Dropping it never blocks, because that
 /// thread holds the last reference.
-pub(super) struct Client {
+pub(super) struct ProducerClient {
     // The fields must drop in this order, so that the thread ends after our reference is gone.
-    pub(super) native: Arc<Native>,
+    pub(super) native: Arc<NativeProducer>,
     calls: mpsc::Sender<Call>,
 }
 
-impl Client {
+impl ProducerClient {
     pub(super) fn new(properties: &BTreeMap<String, String>, id: &str) -> Result<Self, Trouble> {
-        let native: Arc<Native> = Arc::new(login::create(&config(properties, id), Context::default())?);
+        let native: Arc<NativeProducer> =
+            Arc::new(login::create(&config(properties, id), Context::default())?);
         let (calls, called) = mpsc::channel::<Call>();
         let owned = Arc::clone(&native);
         std::thread::Builder::new()
@@ -174,13 +175,13 @@ impl Client {
         Ok(Self { native, calls })
     }
 
-    pub(super) fn reports(&self) -> MutexGuard<'_, Reports> {
+    pub(super) fn reports(&self) -> MutexGuard<'_, DeliveryReports> {
         self.native.context().reports()
     }
 
     pub(super) async fn call(
         &self,
-        call: impl FnOnce(&Native) -> Result<(), Trouble> + Send + 'static,
+        call: impl FnOnce(&NativeProducer) -> Result<(), Trouble> + Send + 'static,
     ) -> Result<(), Trouble> {
         let (answer, answered) = oneshot::channel();
         let _ = self.calls.send(Box::new(move |native| drop(answer.send(call(native)))));
@@ -198,7 +199,7 @@ impl Client {
             ErrorCode::PurgeQueue | ErrorCode::State => {
                 self.native.begin_transaction().err().map_or(trouble, Trouble::from)
             }
-            _ => match self.native.tokens.lack() {
+            _ => match self.native.tokens.error() {
                 Some(lack) => Trouble { reason: format!("{trouble}; {lack}"), ..trouble },
                 None => trouble,
             },

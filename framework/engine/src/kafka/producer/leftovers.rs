@@ -17,7 +17,7 @@ use crate::record::TopicPartition;
 
 /// What is known about the leftover records of one transactional.id. The default suits an id that is new.
 #[derive(Debug, Default)]
-pub(crate) struct Leftovers {
+pub(crate) struct LeftoverTracker {
     /// The partitions that have received a marker since the last failure. `None` if nothing has ever failed.
     marked: Option<BTreeSet<TopicPartition>>,
     /// The records of failed transactions that the brokers acknowledged. Others may have arrived as well.
@@ -35,7 +35,7 @@ enum OpenRecords {
     Unidentified,
 }
 
-impl Leftovers {
+impl LeftoverTracker {
     /// Returns the state of an id that an earlier process may have used.
     pub(crate) fn unknown() -> Self {
         Self { marked: Some(BTreeSet::new()), delivered: Receipt::new() }
@@ -114,7 +114,7 @@ mod tests {
     #[test]
     fn open_records_are_identified_by_the_receipts() {
         let place = TopicPartition::new("orders", 0);
-        let mut leftovers = Leftovers::unknown();
+        let mut leftovers = LeftoverTracker::unknown();
         assert_eq!(leftovers.open_before(&place, 20, 20, Some(10)), None);
         assert_eq!(leftovers.open_before(&place, 20, 10, Some(10)), Some(Unidentified));
         assert_eq!(leftovers.open_before(&place, 20, 9, Some(10)), Some(Committed));

@@ -5,10 +5,10 @@ use std::collections::HashMap;
 use std::slice;
 use std::sync::Arc;
 
-use super::repair::Repaired;
-use super::stored::{Found, HELD_MAX, Stored, count};
+use super::repair::CheckedOffsets;
+use super::stored::{HELD_MAX, StoredOffset, StoredOffsets, count};
 use super::topics::{from_kafka, partitions};
-use super::tx::{Change, Tx};
+use super::tx::{OffsetChange, Tx};
 use super::{Kafka, Session, failures};
 use crate::kafka::TopicState;
 use crate::kafka::monitor::locked;
@@ -57,17 +57,17 @@ impl Kafka {
         let found = self.0.offsets.latest(&partitions(name, 0..all)).await?;
         let recorded = count(&found, name).max(locked(&self.0.recorded).get(name).copied());
         let offsets = if recorded.is_none() { &starts.first } else { &starts.beginning };
-        let mut new = Found::new();
+        let mut new = StoredOffsets::new();
         for (partition, offset) in (0..).zip(offsets).filter(|(partition, _)| Some(*partition) >= recorded) {
-            let mut stored = Stored::new(*offset, all);
+            let mut stored = StoredOffset::new(*offset, all);
             stored.set_identity(&identity.cluster_id, &starts.topic);
             new.insert(TopicPartition::new(Arc::clone(name), partition), stored);
         }
         if new.is_empty() {
             return Ok(());
         }
-        let tenancy = self.0.seat.with(&[], HELD_MAX).await.ok_or_else(failures::no_member)?;
-        self.write(Change { tenancy, old: Found::new(), new }).await
+        let membership = self.0.seat.with(&[], HELD_MAX).await.ok_or_else(failures::no_member)?;
+        self.write(OffsetChange { membership, old: StoredOffsets::new(), new }).await
     }
 
     /// Claims partitions. If a transaction holds any of their offsets, all are reported as busy, because
@@ -83,12 +83,14 @@ impl Kafka {
             return busy();
         };
         let _locks = locks?;
-        let tenancy = self.0.seat.with(&places, HELD_MAX).await.ok_or_else(failures::no_member)?;
+        let membership = self.0.seat.with(&places, HELD_MAX).await.ok_or_else(failures::no_member)?;
         let Some(old) = self.0.offsets.decided(&places).await? else { return busy() };
-        let Some(Repaired { offsets, mut warnings }) = self.repaired(&old).await? else { return busy() };
+        let Some(CheckedOffsets { offsets, mut warnings }) = self.repaired(&old).await? else {
+            return busy();
+        };
         let rows = offsets.iter().map(|(place, stored)| (place.clone(), stored.locked())).collect();
         let (claims, raises) = claim_rules::claims(identity, wanted, self.absent(wanted, &old).await?, rows);
-        let mut new = Found::new();
+        let mut new = StoredOffsets::new();
         for (want, fence) in raises {
             let Some(mut stored) = offsets.get(&want.place).cloned() else { continue };
             stored.set_fence(fence);
@@ -101,7 +103,7 @@ impl Kafka {
         }
         let claimed: Vec<TopicPartition> = new.keys().cloned().collect();
         if !new.is_empty() {
-            self.write(Change { tenancy, old, new }).await?;
+            self.write(OffsetChange { membership, old, new }).await?;
         }
         for place in claimed {
             locked(&self.0.repairs).claimed(&place);
@@ -117,7 +119,7 @@ impl Kafka {
     async fn absent(
         &self,
         wanted: &[Wanted],
-        found: &Found,
+        found: &StoredOffsets,
     ) -> Result<HashMap<TopicPartition, Claim>, Failure> {
         let mut absent = HashMap::new();
         for want in wanted.iter().filter(|want| !found.contains_key(&want.place)) {
@@ -133,7 +135,7 @@ impl Kafka {
     /// its transaction will time out.
     pub(super) async fn end_holder(&self, place: &TopicPartition) -> Result<(), Failure> {
         // Several claims wait for the same process, and their attempts would fence each other.
-        let Ok(_turn) = self.0.noting.try_lock() else { return Ok(()) };
+        let Ok(_turn) = self.0.offsets_only.try_lock() else { return Ok(()) };
         let mut found = self.0.offsets.latest(slice::from_ref(place)).await?;
         match found.remove(place).and_then(|stored| stored.producers) {
             Some(signature) => self.0.producers.end(&signature).await,
@@ -148,11 +150,11 @@ impl Kafka {
         place: &TopicPartition,
         fence: Fence,
         at: Option<i64>,
-        change: impl FnOnce(&mut Stored),
+        change: impl FnOnce(&mut StoredOffset),
     ) -> Result<bool, Failure> {
         let _locks = self.lock_recovered(slice::from_ref(place)).await?;
-        let tenancy = self.0.seat.now().filter(|tenancy| tenancy.places.contains(place));
-        let tenancy = tenancy.ok_or_else(failures::no_member)?;
+        let membership = self.0.seat.now().filter(|membership| membership.places.contains(place));
+        let membership = membership.ok_or_else(failures::no_member)?;
         let old = self.0.offsets.decided(slice::from_ref(place)).await?.ok_or_else(failures::held)?;
         let mut new = old.clone();
         match new.get_mut(place) {
@@ -161,11 +163,11 @@ impl Kafka {
             }
             _ => return Ok(false),
         }
-        self.write(Change { tenancy, old, new }).await.map(|()| true)
+        self.write(OffsetChange { membership, old, new }).await.map(|()| true)
     }
 
-    async fn write(&self, change: Change) -> Result<(), Failure> {
-        let _turn = self.0.noting.lock().await;
+    async fn write(&self, change: OffsetChange) -> Result<(), Failure> {
+        let _turn = self.0.offsets_only.lock().await;
         let mut tx = Tx::new(self.clone(), Session { letter_room: None });
         tx.begin(change).await?;
         if let Err(failure) = tx.guard().await {

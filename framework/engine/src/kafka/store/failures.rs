@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::producers::{Producers, transactional_prefix};
+use super::producers::{ProducerPool, transactional_prefix};
 use crate::kafka::producer::{TRANSACTION_TIMEOUT, Trouble};
 use crate::kafka::{ErrorCode, Right};
 use crate::{Class, DataError, Failure, Reason};
@@ -23,7 +23,7 @@ pub(super) fn copy(failure: &Failure) -> Failure {
     Failure { refused: failure.refused, ..Failure::new(failure.class, failure.message.clone()) }
 }
 
-impl Producers {
+impl ProducerPool {
     /// Classifies an error of the producer `id`, whose transaction has been open for `age`.
     pub(super) fn failure(&self, trouble: &Trouble, id: &str, age: Duration) -> Failure {
         use ErrorCode::*;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-use super::stored::{Found, Stored};
+use super::stored::{StoredOffset, StoredOffsets};
 use super::topics::from_kafka;
 use super::{GROUP_OFFSETS, Kafka, failures};
 use crate::command_hints::quoted;
@@ -75,7 +75,7 @@ impl Kafka {
         let found = self.0.offsets.latest(&self.places(&topics).await?).await?;
         // A process that has left the group can no longer record that it has ended.
         let has_ended = !self.has_members().await?;
-        let row = |(place, stored): (TopicPartition, Stored)| StatusRow {
+        let row = |(place, stored): (TopicPartition, StoredOffset)| StatusRow {
             group: self.0.group.to_string(),
             place,
             offset: stored.offset,
@@ -97,14 +97,14 @@ impl Kafka {
 
     /// Skips the record at which a partition has stopped.
     pub async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError> {
-        let found = self.unattended(&place.topic).await?;
+        let found = self.offsets_without_members(&place.topic).await?;
         let moved = rules::skipped(place, expect, &self.standing(&found, place)?)?;
         self.carry_out(found, slice::from_ref(&moved), Some(reason)).await.map(|()| moved)
     }
 
     /// Resumes a stopped or paused partition.
     pub async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, VerbError> {
-        let found = self.unattended(&place.topic).await?;
+        let found = self.offsets_without_members(&place.topic).await?;
         let moved = rules::resumed(place, &self.standing(&found, place)?)?;
         self.carry_out(found, slice::from_ref(&moved), reason).await.map(|()| moved)
     }
@@ -113,7 +113,7 @@ impl Kafka {
     /// first of its topic to get an offset, the others stop until they are reset too.
     pub async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, VerbError> {
         let name = &reset.topic.name;
-        let mut found = self.unattended(name).await?;
+        let mut found = self.offsets_without_members(name).await?;
         let all = i32::try_from(self.places(slice::from_ref(name)).await?.len()).unwrap_or(i32::MAX);
         let (moves, count) = match reset.to {
             ResetTo::One { partition, expect, to } => {
@@ -141,16 +141,16 @@ impl Kafka {
     }
 
     /// Returns the offsets of a topic. Fails if the group has members, which could move them.
-    async fn unattended(&self, topic: &Arc<str>) -> Result<Found, VerbError> {
+    async fn offsets_without_members(&self, topic: &Arc<str>) -> Result<StoredOffsets, VerbError> {
         self.0.offsets.prepare();
         let places = self.places(slice::from_ref(topic)).await?;
         if self.has_members().await? {
-            return Err(self.attended());
+            return Err(self.members_error());
         }
         Ok(self.0.offsets.decided(&places).await?.ok_or_else(failures::held)?)
     }
 
-    fn attended(&self) -> VerbError {
+    fn members_error(&self) -> VerbError {
         VerbError::Refused(format!(
             "group {} has members, and Kafka lets nobody else move its offsets; nothing was changed. Stop every process of the sink, repeat this, and start \
              them again. One that was killed is a member until its session has timed out",
@@ -158,7 +158,7 @@ impl Kafka {
         ))
     }
 
-    fn standing(&self, found: &Found, place: &TopicPartition) -> Result<Standing, VerbError> {
+    fn standing(&self, found: &StoredOffsets, place: &TopicPartition) -> Result<Standing, VerbError> {
         let row =
             found.get(place).map(|stored| Standing { offset: stored.offset, state: stored.state.clone() });
         rules::standing(row, &self.0.group, place)
@@ -166,7 +166,7 @@ impl Kafka {
 
     async fn carry_out(
         &self,
-        mut found: Found,
+        mut found: StoredOffsets,
         moves: &[Moved],
         reason: Option<&str>,
     ) -> Result<(), VerbError> {
@@ -178,6 +178,6 @@ impl Kafka {
             Some((place, stored))
         });
         let new = new.collect();
-        if self.0.offsets.overwrite(new).await? { Ok(()) } else { Err(self.attended()) }
+        if self.0.offsets.overwrite(new).await? { Ok(()) } else { Err(self.members_error()) }
     }
 }

@@ -9,12 +9,12 @@ use std::time::{Duration, Instant};
 
 use uuid::Uuid;
 
+use crate::kafka::last_timeout::LastTimeout;
 use crate::kafka::monitor::locked;
 use crate::kafka::producer::{
-    GroupOffset, Leftovers, Member, Producer, TRANSACTION_TIMEOUT, Transaction, Trouble,
+    GroupOffset, LeftoverTracker, Member, Producer, TRANSACTION_TIMEOUT, Transaction, Trouble,
 };
 use crate::kafka::receipt::Receipt;
-use crate::kafka::silence::Silence;
 use crate::kafka::{Monitor, MonitorError, PropertySource};
 use crate::{Class, Failure, TopicPartition};
 
@@ -23,12 +23,12 @@ pub fn transactional_prefix(group: &str) -> String {
     format!("oncesink-{group}-")
 }
 
-pub(super) struct Producers {
+pub(super) struct ProducerPool {
     pub(super) properties: PropertySource,
     pub(super) group: Arc<str>,
     process: String,
     idle: Mutex<IdleProducers>,
-    silence: Silence,
+    last_timeout: LastTimeout,
 }
 
 #[derive(Default)]
@@ -48,34 +48,34 @@ struct IdleProducers {
 #[derive(Default)]
 struct IdHistory {
     committed: Receipt,
-    leftovers: Leftovers,
+    leftovers: LeftoverTracker,
     /// The input partitions of the last failed transaction. Their retry gets the same id, so that it writes
     /// to the same output partitions and ends what is open there.
     retry: Vec<TopicPartition>,
 }
 
 /// The exclusive use of one `transactional.id`. Dropping it returns the id to the pool.
-pub(super) struct Lease {
-    from: Arc<Producers>,
+pub(super) struct ProducerLease {
+    from: Arc<ProducerPool>,
     number: usize,
     /// When its transaction began.
     began: Option<Instant>,
     /// When the previous transaction of its producer ended.
-    pub(super) rests_since: Option<Instant>,
+    pub(super) idle_since: Option<Instant>,
     /// The producer, while no transaction is using it.
-    back: Option<Producer>,
+    idle_producer: Option<Producer>,
     history: IdHistory,
 }
 
-impl Producers {
-    pub(super) fn new(properties: &PropertySource, group: &Arc<str>, silence: Silence) -> Self {
+impl ProducerPool {
+    pub(super) fn new(properties: &PropertySource, group: &Arc<str>, last_timeout: LastTimeout) -> Self {
         let process = format!("{:016x}", Uuid::new_v4().as_u64_pair().1);
         Self {
             properties: Arc::clone(properties),
             group: Arc::clone(group),
             process,
             idle: Mutex::default(),
-            silence,
+            last_timeout,
         }
     }
 
@@ -106,31 +106,32 @@ impl Producers {
     pub(super) async fn begin(
         self: &Arc<Self>,
         places: &[TopicPartition],
-    ) -> Result<(Transaction, Lease), Failure> {
+    ) -> Result<(Transaction, ProducerLease), Failure> {
         let mut lease = self.lease(places);
-        let producer = match lease.back.take().filter(|producer| !producer.is_outdated(&self.properties)) {
-            Some(producer) => producer,
-            None => self.open(&self.process, lease.number).await?,
-        };
+        let producer =
+            match lease.idle_producer.take().filter(|producer| !producer.is_outdated(&self.properties)) {
+                Some(producer) => producer,
+                None => self.open(&self.process, lease.number).await?,
+            };
         let transaction = producer.begin().map_err(|trouble| lease.failure(&trouble))?;
         lease.began = Some(Instant::now());
         Ok((transaction, lease))
     }
 
-    fn lease(self: &Arc<Self>, places: &[TopicPartition]) -> Lease {
+    fn lease(self: &Arc<Self>, places: &[TopicPartition]) -> ProducerLease {
         let mut idle = locked(&self.idle);
         let is_retry = |number: &usize| {
             idle.histories.get(number).is_some_and(|of| of.retry.iter().any(|place| places.contains(place)))
         };
         let index = idle.open.iter().position(|(number, ..)| is_retry(number)).unwrap_or(0);
-        let (number, back, rests_since) = match idle.open.remove(index) {
-            Some((number, _, since)) if self.silence.came_after(since) => (number, None, None),
+        let (number, idle_producer, idle_since) = match idle.open.remove(index) {
+            Some((number, _, since)) if self.last_timeout.came_after(since) => (number, None, None),
             Some((number, producer, since)) => (number, Some(producer), Some(since)),
             None => (idle.free.pop().unwrap_or(idle.numbers), None, None),
         };
         idle.numbers = idle.numbers.max(number + 1);
         let history = idle.histories.remove(&number).unwrap_or_default();
-        Lease { from: Arc::clone(self), number, began: None, rests_since, back, history }
+        ProducerLease { from: Arc::clone(self), number, began: None, idle_since, idle_producer, history }
     }
 
     fn id(&self, process: &str, number: usize) -> String {
@@ -144,7 +145,7 @@ impl Producers {
     }
 }
 
-impl Lease {
+impl ProducerLease {
     pub(super) fn failure(&self, trouble: &Trouble) -> Failure {
         let age = self.began.map(|began| began.elapsed()).unwrap_or_default();
         self.from.failure(trouble, &self.from.id(&self.from.process, self.number), age)
@@ -152,20 +153,20 @@ impl Lease {
 
     /// Returns the id to the pool, with its producer if that can be reused.
     pub(super) fn end(mut self, survivor: Option<Producer>) {
-        self.back = survivor;
+        self.idle_producer = survivor;
     }
 
     /// Lets the other clients of the store know if the transaction failed for lack of an answer.
     pub(super) fn note_failure(&self) {
         if let Some(began) = self.began {
-            self.from.silence.failed(began);
+            self.from.last_timeout.failed(began);
         }
     }
 
     /// Opens a new producer, which ends the transaction of the previous one.
     pub(super) async fn reopen(&mut self) -> Result<(), Failure> {
-        self.back = None;
-        self.back = Some(self.from.open(&self.from.process, self.number).await?);
+        self.idle_producer = None;
+        self.idle_producer = Some(self.from.open(&self.from.process, self.number).await?);
         Ok(())
     }
 
@@ -173,7 +174,9 @@ impl Lease {
     /// offsets of this id that the brokers left without a marker (KAFKA-20734), which would stay locked
     /// forever.
     pub(super) async fn abort_offsets(&mut self, places: &[TopicPartition]) -> Result<(), Failure> {
-        let (Some(producer), Some(place)) = (self.back.take(), places.first()) else { return Ok(()) };
+        let (Some(producer), Some(place)) = (self.idle_producer.take(), places.first()) else {
+            return Ok(());
+        };
         let mut transaction = producer.begin().map_err(|trouble| self.failure(&trouble))?;
         // The group rejects this member, but only after its partition has joined the transaction.
         let group = self.from.group.to_string();
@@ -184,7 +187,7 @@ impl Lease {
         Ok(())
     }
 
-    /// See [`Leftovers::need_abort`].
+    /// See [`LeftoverTracker::need_abort`].
     pub(super) async fn needs_abort(
         &self,
         monitor: &Monitor,
@@ -213,11 +216,11 @@ impl Lease {
     }
 }
 
-impl Drop for Lease {
+impl Drop for ProducerLease {
     fn drop(&mut self) {
         let mut idle = locked(&self.from.idle);
         idle.histories.insert(self.number, std::mem::take(&mut self.history));
-        match self.back.take() {
+        match self.idle_producer.take() {
             Some(producer) => idle.open.push_back((self.number, producer, Instant::now())),
             None => idle.free.push(self.number),
         }

@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use tokio::sync::{OwnedMutexGuard, oneshot};
 
-use super::producers::Lease;
-use super::stored::Found;
+use super::producers::ProducerLease;
+use super::stored::StoredOffsets;
 use super::topics::from_kafka;
-use super::tx::Change;
-use super::{Kafka, Shared, failures};
+use super::tx::OffsetChange;
+use super::{Kafka, StoreState, failures};
 use crate::back_off::back_off;
 use crate::kafka::monitor::locked;
 use crate::kafka::receipt::{OPEN_WAIT, Receipt, RecordState, last_records};
@@ -24,7 +24,7 @@ const RETRY: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(1)
 
 /// How far a Kafka transaction has progressed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Stage {
+pub(super) enum TransactionStage {
     Writing,
     OffsetsSent,
     CommitSent,
@@ -32,11 +32,11 @@ pub(super) enum Stage {
 }
 
 /// Everything that is needed to recover from a transaction.
-pub(super) struct Progress {
-    pub(super) lease: Lease,
-    pub(super) change: Change,
+pub(super) struct TransactionProgress {
+    pub(super) lease: ProducerLease,
+    pub(super) change: OffsetChange,
     pub(super) receipt: Receipt,
-    pub(super) stage: Stage,
+    pub(super) stage: TransactionStage,
     /// The locks of the input partitions, unless the caller holds them.
     pub(super) _locks: Vec<OwnedMutexGuard<()>>,
 }
@@ -44,21 +44,21 @@ pub(super) struct Progress {
 /// Starts the recovery when it is dropped, unless the transaction was [finished](Self::finish).
 pub(super) struct RecoveryGuard {
     store: Kafka,
-    progress: Option<Progress>,
+    progress: Option<TransactionProgress>,
     outcome: Option<oneshot::Sender<bool>>,
 }
 
 impl RecoveryGuard {
-    pub(super) fn new(store: Kafka, progress: Progress) -> Self {
+    pub(super) fn new(store: Kafka, progress: TransactionProgress) -> Self {
         Self { store, progress: Some(progress), outcome: None }
     }
 
-    pub(super) fn progress(&mut self) -> Result<&mut Progress, Failure> {
+    pub(super) fn progress(&mut self) -> Result<&mut TransactionProgress, Failure> {
         self.progress.as_mut().ok_or_else(|| Failure::fatal("the transaction has already ended"))
     }
 
     /// Disarms the guard, because the outcome is certain.
-    pub(super) fn finish(mut self) -> Option<Progress> {
+    pub(super) fn finish(mut self) -> Option<TransactionProgress> {
         self.progress.take()
     }
 
@@ -88,9 +88,9 @@ impl Drop for RecoveryGuard {
     }
 }
 
-impl Progress {
+impl TransactionProgress {
     /// Tries until it has an answer or the store is dropped.
-    async fn recover(mut self, mut store: Arc<Shared>) -> bool {
+    async fn recover(mut self, mut store: Arc<StoreState>) -> bool {
         let places = self.change.places();
         let mut attempts = 0;
         loop {
@@ -100,7 +100,7 @@ impl Progress {
             if let Ok(is_committed) = outcome {
                 return is_committed;
             }
-            let weak: Weak<Shared> = Arc::downgrade(&store);
+            let weak: Weak<StoreState> = Arc::downgrade(&store);
             drop(store);
             tokio::time::sleep(back_off(RETRY[0], attempts).min(RETRY[1])).await;
             attempts += 1;
@@ -109,18 +109,18 @@ impl Progress {
         }
     }
 
-    async fn look_up(&mut self, store: &Shared, places: &[TopicPartition]) -> Result<bool, Failure> {
+    async fn look_up(&mut self, store: &StoreState, places: &[TopicPartition]) -> Result<bool, Failure> {
         // A new producer of the same id ends the transaction, one way or the other.
         self.lease.reopen().await?;
         let found = match self.stage {
-            Stage::Writing => Some(Found::new()),
+            TransactionStage::Writing => Some(StoredOffsets::new()),
             _ => store.offsets.decided(places).await?,
         };
         let Some(found) = found else {
             self.lease.abort_offsets(places).await?;
             return Err(failures::held());
         };
-        if self.stage < Stage::CommitSent {
+        if self.stage < TransactionStage::CommitSent {
             self.lease.failed(&self.receipt, places);
             return Ok(false);
         }
@@ -129,7 +129,7 @@ impl Progress {
             store.monitor.read_back(&store.group, &self.receipt, OPEN_WAIT).await.map_err(from_kafka)?;
         let has_offsets = self.change.is_applied(&found);
         let has_records = records.any(RecordState::Committed)
-            || self.stage == Stage::CommitConfirmed && !self.receipt.is_empty();
+            || self.stage == TransactionStage::CommitConfirmed && !self.receipt.is_empty();
         if !has_offsets && !has_records {
             self.lease.failed(&self.receipt, places);
             return Ok(false);

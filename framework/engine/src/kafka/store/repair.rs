@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 
 use super::Kafka;
-use super::stored::{Found, Stored};
+use super::stored::{StoredOffset, StoredOffsets};
 use super::topics::from_kafka;
 use crate::command_hints::command;
 use crate::kafka::monitor::locked;
@@ -67,15 +67,15 @@ impl StoredReceipt {
 
 /// What this process remembers about partitions that need a repair.
 #[derive(Default)]
-pub(super) struct Repairs {
+pub(super) struct PendingRepairs {
     /// The offsets that transactions tried to write before they were found to be partly committed.
-    partial: Found,
+    partial: StoredOffsets,
     /// Since when the claim of a partition has been waiting for open records.
     waiting: HashMap<TopicPartition, Instant>,
 }
 
-impl Repairs {
-    pub(super) fn add(&mut self, offsets: Found) {
+impl PendingRepairs {
+    pub(super) fn add(&mut self, offsets: StoredOffsets) {
         self.partial.extend(offsets);
     }
 
@@ -90,22 +90,22 @@ impl Repairs {
     }
 
     /// Returns the offset as it would be if Kafka had not aborted it, unless somebody has claimed it since.
-    fn completed(&self, place: &TopicPartition, stored: &Stored) -> Option<Stored> {
+    fn completed(&self, place: &TopicPartition, stored: &StoredOffset) -> Option<StoredOffset> {
         let written = self.partial.get(place).filter(|written| written.fence() == stored.fence())?;
         (written.receipt.as_ref()?.from == stored.offset).then(|| written.clone())
     }
 }
 
 /// Offsets after their check, and the warnings to log once a claim has stored them.
-pub(super) struct Repaired {
-    pub(super) offsets: Found,
+pub(super) struct CheckedOffsets {
+    pub(super) offsets: StoredOffsets,
     pub(super) warnings: HashMap<TopicPartition, String>,
 }
 
 impl Kafka {
     /// Reads the receipts of these offsets back. Returns `None` while it is worth waiting for open records.
-    pub(super) async fn repaired(&self, found: &Found) -> Result<Option<Repaired>, Failure> {
-        let mut repaired = Repaired { offsets: Found::new(), warnings: HashMap::new() };
+    pub(super) async fn repaired(&self, found: &StoredOffsets) -> Result<Option<CheckedOffsets>, Failure> {
+        let mut repaired = CheckedOffsets { offsets: StoredOffsets::new(), warnings: HashMap::new() };
         // Partitions that were written by one transaction share a receipt.
         let mut read: BTreeMap<Receipt, ReadBack> = BTreeMap::new();
         for (place, found) in found {
@@ -150,7 +150,7 @@ impl Kafka {
 fn repair(
     sink: &str,
     place: &TopicPartition,
-    stored: &mut Stored,
+    stored: &mut StoredOffset,
     written: StoredReceipt,
     records: &ReadBack,
 ) -> Option<String> {
@@ -195,7 +195,7 @@ mod tests {
         let written = StoredReceipt::new(5, 9, &receipt);
         assert!(serde_json::json!(written).to_string().len() < RECEIPT_CHARACTERS + 100);
 
-        let mut stored = Stored::new(9, 1);
+        let mut stored = StoredOffset::new(9, 1);
         let records = ReadBack::all(&written.receipt(), RecordState::Aborted);
         repair("copy", &TopicPartition::new("input", 0), &mut stored, written, &records);
         assert_eq!((stored.offset, stored.state.as_deref()), (9, Some("paused")));

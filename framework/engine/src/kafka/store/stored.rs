@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::repair::StoredReceipt;
+use crate::kafka::last_timeout::LastTimeout;
 use crate::kafka::monitor::GroupClient;
 use crate::kafka::producer::{GroupOffset, Trouble};
-use crate::kafka::silence::Silence;
 use crate::kafka::{ErrorCode, PropertySource, refusal};
 use crate::store::claim_rules::Locked;
 use crate::store::{Fence, Row, TopicIdentity};
@@ -23,11 +23,11 @@ const ANSWER_MAX: Duration = Duration::from_secs(8);
 /// The maximum number of characters in a state's reason. Brokers accept 4,095 for the whole metadata.
 const REASON_MAX: usize = 1_000;
 
-pub(super) type Found = BTreeMap<TopicPartition, Stored>;
+pub(super) type StoredOffsets = BTreeMap<TopicPartition, StoredOffset>;
 
 /// A committed offset and its metadata. The field names are stored in Kafka, so they must not change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Stored {
+pub(super) struct StoredOffset {
     #[serde(skip)]
     pub(super) offset: i64,
     epoch: i64,
@@ -51,7 +51,7 @@ pub(super) struct Stored {
     pub(super) receipt: Option<StoredReceipt>,
 }
 
-impl Stored {
+impl StoredOffset {
     pub(super) fn new(offset: i64, partitions: i32) -> Self {
         Self { offset, partitions, ..Self::default() }
     }
@@ -102,23 +102,23 @@ fn now() -> i64 {
 }
 
 /// Returns the recorded partition count of a topic.
-pub(super) fn count(found: &Found, topic: &str) -> Option<i32> {
+pub(super) fn count(found: &StoredOffsets, topic: &str) -> Option<i32> {
     found.iter().filter(|(place, _)| &*place.topic == topic).map(|(_, stored)| stored.partitions).max()
 }
 
 /// Accesses a consumer group's offsets without joining it. Results omit partitions that have no offset.
-pub(super) struct Offsets {
+pub(super) struct GroupOffsets {
     latest: Arc<GroupClient>,
     decided: Arc<GroupClient>,
     properties: PropertySource,
     group: Arc<str>,
 }
 
-impl Offsets {
-    pub(super) fn new(properties: &PropertySource, group: &Arc<str>, silence: &Silence) -> Self {
+impl GroupOffsets {
+    pub(super) fn new(properties: &PropertySource, group: &Arc<str>, last_timeout: &LastTimeout) -> Self {
         Self {
-            latest: GroupClient::new(properties, group, "read_uncommitted", silence),
-            decided: GroupClient::new(properties, group, "read_committed", silence),
+            latest: GroupClient::new(properties, group, "read_uncommitted", last_timeout),
+            decided: GroupClient::new(properties, group, "read_committed", last_timeout),
             properties: Arc::clone(properties),
             group: Arc::clone(group),
         }
@@ -130,16 +130,16 @@ impl Offsets {
     }
 
     /// Returns the committed offsets without waiting for open transactions.
-    pub(super) async fn latest(&self, places: &[TopicPartition]) -> Result<Found, Failure> {
+    pub(super) async fn latest(&self, places: &[TopicPartition]) -> Result<StoredOffsets, Failure> {
         let found =
             self.latest.offsets(places, ANSWER_MAX).await.map_err(|trouble| self.failure(&trouble))?;
-        Ok(found.into_iter().map(Stored::read).collect())
+        Ok(found.into_iter().map(StoredOffset::read).collect())
     }
 
     /// Returns the committed offsets once no transaction holds any of them, or `None` if that takes too long.
-    pub(super) async fn decided(&self, places: &[TopicPartition]) -> Result<Option<Found>, Failure> {
+    pub(super) async fn decided(&self, places: &[TopicPartition]) -> Result<Option<StoredOffsets>, Failure> {
         match self.decided.offsets(places, HELD_MAX).await {
-            Ok(found) => Ok(Some(found.into_iter().map(Stored::read).collect())),
+            Ok(found) => Ok(Some(found.into_iter().map(StoredOffset::read).collect())),
             // Unreachable brokers cause the same error. A request that need not wait tells the two cases
             // apart.
             Err(Trouble { code: ErrorCode::OperationTimedOut | ErrorCode::UnstableOffsetCommit, .. }) => {
@@ -151,7 +151,7 @@ impl Offsets {
 
     /// Commits offsets without a transaction. Returns `false` if the brokers refuse because the group has
     /// members.
-    pub(super) async fn overwrite(&self, new: Found) -> Result<bool, Failure> {
+    pub(super) async fn overwrite(&self, new: StoredOffsets) -> Result<bool, Failure> {
         match self.latest.commit(new.into_iter().map(|(place, stored)| stored.written(place)).collect()).await
         {
             Ok(()) => Ok(true),

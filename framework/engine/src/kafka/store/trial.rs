@@ -12,18 +12,18 @@ use rdkafka::client::DefaultClientContext;
 use uuid::Uuid;
 
 use super::topics::partitions;
-use super::{Kafka, Shared, dead_letter_topic};
+use super::{Kafka, StoreState, dead_letter_topic};
 use crate::config::OnBadRecord;
 use crate::kafka::Ends;
 use crate::kafka::monitor::locked;
 use crate::kafka::producer::Member;
-use crate::kafka::seat::Tenancy;
+use crate::kafka::seat::GroupMembership;
 use crate::position::Interval;
 use crate::{Failure, Record, SinkSettings, TopicPartition};
 
 /// The largest number of partitions that a test scenario reads.
 const PARTITIONS: i32 = 8;
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The topics and consumer group for one run of the conformance kit.
 ///
@@ -39,7 +39,7 @@ pub struct Trial {
     outputs: BTreeMap<String, i64>,
     made: Vec<String>,
     looking: Kafka,
-    stores: Mutex<Vec<Weak<Shared>>>,
+    stores: Mutex<Vec<Weak<StoreState>>>,
 }
 
 fn failed(cause: impl Display) -> Failure {
@@ -98,11 +98,13 @@ impl Trial {
     /// Creates a store that assumes it owns every partition. A group without members accepts offsets from any
     /// client, so only the claims fence stale owners here.
     pub fn store(&self) -> Result<Kafka, Failure> {
-        let shared =
-            Arc::new(Shared { offsets: Arc::clone(&self.looking.0.offsets), ..Shared::new(&self.settings)? });
+        let shared = Arc::new(StoreState {
+            offsets: Arc::clone(&self.looking.0.offsets),
+            ..StoreState::new(&self.settings)?
+        });
         let member =
             Member { group: shared.group.to_string(), generation: -1, id: String::new(), instance: None };
-        shared.seat.set(Some(Tenancy { member, places: self.inputs.iter().cloned().collect() }));
+        shared.seat.set(Some(GroupMembership { member, places: self.inputs.iter().cloned().collect() }));
         locked(&self.stores).push(Arc::downgrade(&shared));
         Ok(Kafka(shared))
     }
@@ -127,7 +129,7 @@ impl Trial {
     /// on purpose.
     async fn ends(&self, topic: &str) -> Result<Ends, Failure> {
         let is_writing =
-            |store: Arc<Shared>| locked(&store.locks).values().any(|lock| lock.try_lock().is_err());
+            |store: Arc<StoreState>| locked(&store.locks).values().any(|lock| lock.try_lock().is_err());
         let is_kept_open = locked(&self.stores).iter().filter_map(Weak::upgrade).any(is_writing);
         let began = Instant::now();
         loop {
@@ -135,7 +137,7 @@ impl Trial {
                 Ok([Ok(ends)]) if is_kept_open || ends.last_stable == ends.high_watermark => {
                     return Ok(*ends);
                 }
-                other if began.elapsed() > PATIENCE => {
+                other if began.elapsed() > TIMEOUT => {
                     return Err(failed(format!(
                         "topic {topic} has an open transaction or cannot be read: {other:?}"
                     )));

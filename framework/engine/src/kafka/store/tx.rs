@@ -8,15 +8,15 @@ use std::time::Duration;
 
 use tokio::sync::OwnedMutexGuard;
 
-use super::recovery::{Progress, RecoveryGuard, Stage};
+use super::recovery::{RecoveryGuard, TransactionProgress, TransactionStage};
 use super::repair::StoredReceipt;
-use super::stored::{Found, Stored};
+use super::stored::{StoredOffset, StoredOffsets};
 use super::topics::from_kafka;
 use super::{Kafka, Session, failures, places_of};
 use crate::kafka::monitor::locked;
 use crate::kafka::producer::{Header, Outgoing, Transaction, Verdict};
 use crate::kafka::receipt::Receipt;
-use crate::kafka::seat::Tenancy;
+use crate::kafka::seat::GroupMembership;
 use crate::store::Step;
 use crate::{Class, CommitFailure, DeadLetter, Failure, TopicPartition};
 
@@ -29,18 +29,18 @@ const REST: Duration = Duration::from_millis(50);
 pub struct Tx {
     pub(super) store: Kafka,
     pub(super) session: Session,
-    open: Option<Open>,
+    open: Option<OpenTransaction>,
     /// The topic of the last record, which need not be looked up again.
     topic: Option<String>,
     sent: usize,
     /// The index of the first dead letter among the sent records.
-    letters_from: Option<usize>,
+    first_dead_letter: Option<usize>,
     /// Why a record could not be sent. It prevents the commit even if the sink ignores the error.
     unsent: Option<(Class, String)>,
     locks: Vec<OwnedMutexGuard<()>>,
 }
 
-struct Open {
+struct OpenTransaction {
     transaction: Transaction,
     recovery: RecoveryGuard,
     has_offsets: bool,
@@ -50,19 +50,19 @@ struct Open {
 
 /// A conditional update of offsets: their old and new values, and the group membership from before they were
 /// read.
-pub(super) struct Change {
-    pub(super) tenancy: Arc<Tenancy>,
-    pub(super) old: Found,
-    pub(super) new: Found,
+pub(super) struct OffsetChange {
+    pub(super) membership: Arc<GroupMembership>,
+    pub(super) old: StoredOffsets,
+    pub(super) new: StoredOffsets,
 }
 
-impl Change {
+impl OffsetChange {
     pub(super) fn places(&self) -> Vec<TopicPartition> {
         self.new.keys().cloned().collect()
     }
 
     /// Returns whether these offsets, read after the transaction ended, show that its offsets were committed.
-    pub(super) fn is_applied(&self, found: &Found) -> bool {
+    pub(super) fn is_applied(&self, found: &StoredOffsets) -> bool {
         self.new.iter().any(|(place, new)| match (self.old.get(place), found.get(place)) {
             // The claim of another process changes the metadata too, so the offset is the better evidence.
             (Some(old), Some(found)) if old.offset != new.offset => found.offset != old.offset,
@@ -116,7 +116,7 @@ impl Tx {
             open: None,
             topic: None,
             sent: 0,
-            letters_from: None,
+            first_dead_letter: None,
             unsent: None,
             locks: Vec::new(),
         }
@@ -125,25 +125,32 @@ impl Tx {
     pub(super) async fn advance(&mut self, steps: &[Step]) -> Result<Vec<bool>, Failure> {
         let places = places_of(steps);
         self.locks = self.store.lock_recovered(&places).await?;
-        let Some(tenancy) = self.store.0.seat.now() else { return Ok(vec![false; steps.len()]) };
+        let Some(membership) = self.store.0.seat.now() else { return Ok(vec![false; steps.len()]) };
         let old = self.store.0.offsets.decided(&places).await?.ok_or_else(failures::held)?;
-        let ours = steps.iter().filter(|step| tenancy.places.contains(&step.place));
+        let ours = steps.iter().filter(|step| membership.places.contains(&step.place));
         let ours = ours.filter(|step| !locked(&self.store.0.repairs).is_due(&step.place));
-        let new: Found =
+        let new: StoredOffsets =
             ours.filter_map(|step| Some((step.place.clone(), moved(old.get(&step.place)?, step)?))).collect();
         let matched: Vec<bool> = places.iter().map(|place| new.contains_key(place)).collect();
         if !matched.contains(&false) {
-            self.begin(Change { tenancy, old, new }).await?;
+            self.begin(OffsetChange { membership, old, new }).await?;
         }
         Ok(matched)
     }
 
-    pub(super) async fn begin(&mut self, change: Change) -> Result<(), Failure> {
+    pub(super) async fn begin(&mut self, change: OffsetChange) -> Result<(), Failure> {
         let (transaction, lease) = self.store.0.producers.begin(&change.places()).await?;
         let _locks = std::mem::take(&mut self.locks);
-        let progress = Progress { lease, change, receipt: Receipt::new(), stage: Stage::Writing, _locks };
+        let progress = TransactionProgress {
+            lease,
+            change,
+            receipt: Receipt::new(),
+            stage: TransactionStage::Writing,
+            _locks,
+        };
         let recovery = RecoveryGuard::new(self.store.clone(), progress);
-        self.open = Some(Open { transaction, recovery, has_offsets: false, clears_leftovers: false });
+        self.open =
+            Some(OpenTransaction { transaction, recovery, has_offsets: false, clears_leftovers: false });
         Ok(())
     }
 
@@ -151,7 +158,7 @@ impl Tx {
     /// could be rejected or expire at once.
     pub(super) async fn keep(&mut self, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
         let topic = super::dead_letter_topic(&self.store.0.sink);
-        self.letters_from = Some(self.sent);
+        self.first_dead_letter = Some(self.sent);
         for letter in letters {
             let key = format!("{}@{}", letter.topic_partition(), letter.offset());
             let timestamp = letter.timestamp().map(|timestamp| timestamp.to_string());
@@ -174,12 +181,12 @@ impl Tx {
         }
         let open = self.open.as_mut().ok_or_else(not_open)?;
         let flushed = open.transaction.flush().await;
-        let Progress { lease, receipt, .. } = open.recovery.progress()?;
+        let TransactionProgress { lease, receipt, .. } = open.recovery.progress()?;
         *receipt = open.transaction.ends();
         if let Err(trouble) = flushed {
             let failure = lease.failure(&trouble);
             let is_of_a_letter =
-                trouble.record.zip(self.letters_from).is_some_and(|(record, first)| record >= first);
+                trouble.record.zip(self.first_dead_letter).is_some_and(|(record, first)| record >= first);
             // The failure of a dead letter must not be blamed on a good record.
             let of_letter =
                 |failure| Failure::new(Class::SickObject, format!("a dead letter cannot be kept: {failure}"));
@@ -192,18 +199,18 @@ impl Tx {
                        records of a failed transaction cannot be committed with it";
             return Err(Failure::new(Class::Transient, why));
         }
-        if let (0, Some(since)) = (self.sent, lease.rests_since) {
+        if let (0, Some(since)) = (self.sent, lease.idle_since) {
             tokio::time::sleep_until((since + REST).into()).await;
         }
         open.send_offsets(&self.store).await
     }
 
     pub(super) async fn commit(self) -> Result<(), CommitFailure> {
-        let Some(Open { transaction, mut recovery, has_offsets: true, .. }) = self.open else {
+        let Some(OpenTransaction { transaction, mut recovery, has_offsets: true, .. }) = self.open else {
             return Err(CommitFailure::RolledBack(Failure::fatal("commit was called before guard")));
         };
         let progress = recovery.progress().map_err(CommitFailure::RolledBack)?;
-        progress.stage = Stage::CommitSent;
+        progress.stage = TransactionStage::CommitSent;
         let survivor = match transaction.commit().await {
             (Verdict::Committed, survivor) => survivor,
             (Verdict::Aborted(trouble), _) => {
@@ -213,14 +220,14 @@ impl Tx {
                 return Err(CommitFailure::InDoubt(progress.lease.failure(&trouble)));
             }
         };
-        progress.stage = Stage::CommitConfirmed;
+        progress.stage = TransactionStage::CommitConfirmed;
         // The offsets become visible a moment after the answer. Until then, the supervisor would take them
         // for rewound.
         let found = self.store.0.offsets.decided(&progress.change.places()).await;
         let is_applied = found.ok().flatten().is_some_and(|found| progress.change.is_applied(&found));
         // The producer survives only a commit without a retry, which rules out a change of the coordinator.
         if is_applied && survivor.is_some() {
-            if let Some(Progress { mut lease, receipt, .. }) = recovery.finish() {
+            if let Some(TransactionProgress { mut lease, receipt, .. }) = recovery.finish() {
                 lease.committed(&receipt);
                 lease.end(survivor);
             }
@@ -235,14 +242,19 @@ impl Tx {
     }
 
     pub(super) async fn abort(self) {
-        let Some(Open { transaction, mut recovery, clears_leftovers, .. }) = self.open else { return };
+        let Some(OpenTransaction { transaction, mut recovery, clears_leftovers, .. }) = self.open else {
+            return;
+        };
         let receipt = transaction.ends();
         let aborted = transaction.try_abort().await;
         let Ok(progress) = recovery.progress() else { return };
         match aborted {
             // Offsets may have been left without their marker, which the recovery checks.
-            Ok(survivor) if progress.stage == Stage::Writing && (clears_leftovers || survivor.is_some()) => {
-                let Some(Progress { mut lease, change, .. }) = recovery.finish() else { return };
+            Ok(survivor)
+                if progress.stage == TransactionStage::Writing
+                    && (clears_leftovers || survivor.is_some()) =>
+            {
+                let Some(TransactionProgress { mut lease, change, .. }) = recovery.finish() else { return };
                 if clears_leftovers {
                     lease.cleared(&receipt);
                 } else {
@@ -259,11 +271,11 @@ impl Tx {
     }
 }
 
-impl Open {
+impl OpenTransaction {
     async fn send_offsets(&mut self, store: &Kafka) -> Result<(), Failure> {
-        let Progress { lease, change, receipt, stage, .. } = self.recovery.progress()?;
+        let TransactionProgress { lease, change, receipt, stage, .. } = self.recovery.progress()?;
         let places = change.places();
-        let Change { tenancy, old, new } = change;
+        let OffsetChange { membership, old, new } = change;
         let mut offsets = Vec::new();
         for (place, stored) in new.iter_mut() {
             stored.producers = Some(store.0.producers.signature());
@@ -272,8 +284,8 @@ impl Open {
             }
             offsets.push(stored.clone().written(place.clone()));
         }
-        *stage = Stage::OffsetsSent;
-        let sent = self.transaction.offsets(&offsets, &tenancy.member).await;
+        *stage = TransactionStage::OffsetsSent;
+        let sent = self.transaction.offsets(&offsets, &membership.member).await;
         sent.map_err(|trouble| lease.failure(&trouble))?;
         // Check the offsets again now that our transaction holds them. First offsets are also written for
         // other members' partitions, and no generation protects those.
@@ -287,7 +299,7 @@ impl Open {
 }
 
 /// Returns the stored offset after a step, or `None` if its fence or current offset does not match the step.
-fn moved(stored: &Stored, step: &Step) -> Option<Stored> {
+fn moved(stored: &StoredOffset, step: &Step) -> Option<StoredOffset> {
     (stored.fence() == step.fence && stored.offset == step.interval.from).then(|| {
         let mut moved = stored.clone();
         moved.offset = step.interval.to;

@@ -29,7 +29,7 @@ impl<S: Store> Supervisor<S> {
         let properties = settings.properties().map_err(Failure::fatal)?;
         let credentials = Credentials::new(properties.clone());
         let consumer = settings.consumer(&topics, partitions, &properties);
-        let mirror = options.mirror_offsets.then(kafka::Mirror::default);
+        let mirror = options.mirror_offsets.then(kafka::MirroredOffsets::default);
         let (consumer, queues) =
             kafka::start_mirrored(&consumer, settings.writers, events, store.seat(), mirror.clone())
                 .map_err(|error| Failure::fatal(error.to_string()))?;

@@ -26,7 +26,7 @@ impl<S: Store> Supervisor<S> {
         let (Some(mirror), Some(Over::Ended(_))) = (&self.mirror, &self.over) else { return };
         match tokio::time::timeout(READ_MAX, self.store.rows(&mirror.places())).await {
             Ok(Ok(rows)) => rows.iter().for_each(|row| mirror.set(&row.place, Some(row.offset))),
-            _ => kafka::Mirror::warn_behind(&self.settings.group),
+            _ => kafka::MirroredOffsets::warn_behind(&self.settings.group),
         }
     }
 }

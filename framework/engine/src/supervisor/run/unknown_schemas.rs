@@ -4,14 +4,14 @@
 
 use super::*;
 use crate::config::show_duration;
-use crate::schemas::Awaited;
+use crate::schemas::AwaitedSchemas;
 
 fn is_at_bad_record(partition: &Partition) -> bool {
     matches!(partition.life, Life::Halted(Halt { bad_record: true, .. }))
 }
 
 impl<S: Store> Supervisor<S> {
-    pub(super) fn await_schemas(&mut self, place: TopicPartition, schemas: Option<Awaited>) {
+    pub(super) fn await_schemas(&mut self, place: TopicPartition, schemas: Option<AwaitedSchemas>) {
         match schemas {
             Some(schemas) => self.awaited.insert(place, schemas),
             None => self.awaited.remove(&place),
@@ -24,7 +24,7 @@ impl<S: Store> Supervisor<S> {
             tracing::info!(
                 "{place}: asking the schema registry again every {}. The partition resumes by itself when the \
                  schema is there",
-                show_duration(Awaited::INTERVAL)
+                show_duration(AwaitedSchemas::INTERVAL)
             );
         }
     }

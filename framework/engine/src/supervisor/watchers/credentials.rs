@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use crate::kafka::Secrets;
+use crate::kafka::SecretsFingerprint;
 
 /// A refusal that lasts is said this often.
 const SAID_EVERY: Duration = Duration::from_secs(60);
@@ -15,7 +15,7 @@ pub(crate) struct Credentials {
     made_with: BTreeMap<String, String>,
     said: Option<Instant>,
     /// The same with the content of the certificates.
-    pub(crate) secrets: Secrets,
+    pub(crate) secrets: SecretsFingerprint,
     pub(crate) lacks_token: bool,
 }
 
@@ -34,7 +34,7 @@ pub(crate) enum Verdict {
 
 impl Credentials {
     pub(crate) fn new(made_with: BTreeMap<String, String>) -> Self {
-        Self { secrets: Secrets::of(&made_with), made_with, said: None, lacks_token: false }
+        Self { secrets: SecretsFingerprint::of(&made_with), made_with, said: None, lacks_token: false }
     }
 
     /// A login was refused; `now` are the properties with the secrets as they are now.

@@ -60,7 +60,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             let place = part.topic_partition();
             let first = records.iter().filter(|bad| bad.place == *place).min_by_key(|bad| bad.offset);
             if let Some(first) = first {
-                let schemas = Awaited::of(part).filter(|_| first.code() == BadRecord::UNKNOWN_SCHEMA);
+                let schemas = AwaitedSchemas::of(part).filter(|_| first.code() == BadRecord::UNKNOWN_SCHEMA);
                 self.say(WriterMessage::Awaits { place: place.clone(), schemas });
             }
         }

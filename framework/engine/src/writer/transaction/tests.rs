@@ -426,7 +426,7 @@ async fn a_batch_whose_session_was_closed_while_it_was_encoded_is_out_of_time() 
         let steps = parts.iter().map(step).collect();
         let sink = Opened { sink: Arc::new(told.clone()), topics: Arc::default(), number: 0 };
         let mut attempt = told.attempt(Batch::new(parts), steps);
-        match attempt.encode_and_write(&sink, (), &crate::inbox::Sifted::default()).await.0 {
+        match attempt.encode_and_write(&sink, (), &crate::inbox::DedupePlan::default()).await.0 {
             Outcome::Committed(_) => assert!(there),
             Outcome::RolledBack(failure) => assert_eq!((there, failure.class), (false, Class::Timeout)),
             outcome => panic!("{outcome:?}"),

@@ -9,9 +9,9 @@ use std::path::Path;
 use jiff::Timestamp;
 use ureq::http::Method;
 
-use super::{Msk, sts, variable};
-use crate::kafka::login::http::{self, Call};
-use crate::kafka::login::token::{self, NoToken};
+use super::{MskLogin, sts, variable};
+use crate::kafka::login::http::{self, HttpRequest};
+use crate::kafka::login::token::{self, TokenError};
 
 const SOURCES: &str = "AWS_ACCESS_KEY_ID, AWS_PROFILE, or the role of the service account, task or instance";
 
@@ -29,8 +29,8 @@ impl Credentials {
         get: impl Fn(&str) -> Option<String>,
         session: &str,
         from: &str,
-    ) -> Result<Self, NoToken> {
-        let without = |name: &str| NoToken::away(format!("the response from {from} lacks {name}"));
+    ) -> Result<Self, TokenError> {
+        let without = |name: &str| TokenError::transient(format!("the response from {from} lacks {name}"));
         let field = |name| get(name).ok_or_else(|| without(name));
         Ok(Self {
             id: field("AccessKeyId")?,
@@ -47,29 +47,29 @@ impl Credentials {
     }
 }
 
-pub(super) fn find(msk: &Msk) -> Result<Credentials, NoToken> {
+pub(super) fn find(msk: &MskLogin) -> Result<Credentials, TokenError> {
     if variable("AWS_ACCESS_KEY_ID").or_else(|| variable("AWS_SECRET_ACCESS_KEY")).is_some() {
-        let half = || NoToken::refused("set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY".to_owned());
+        let half = || TokenError::refused("set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY".to_owned());
         return Credentials::written(variable).ok_or_else(half);
     }
     if let Some(file) = variable(sts::WEB_IDENTITY) {
         return sts::by_web_identity(msk, &file);
     }
-    if let Some(credentials) = of_profile()? {
+    if let Some(credentials) = from_profile()? {
         return Ok(credentials);
     }
     let of_task =
         variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI").map(|path| format!("http://169.254.170.2{path}"));
     if let Some(url) = of_task.or_else(|| variable("AWS_CONTAINER_CREDENTIALS_FULL_URI")) {
-        return of_container(&url).map_err(|lack| lack.look_at("the role of the task or pod"));
+        return from_container(&url).map_err(|error| error.with_hint("the role of the task or pod"));
     }
     if variable("AWS_EC2_METADATA_DISABLED").is_some_and(|value| value.eq_ignore_ascii_case("true")) {
-        return Err(NoToken::refused("there are no AWS credentials".to_owned()).look_at(SOURCES));
+        return Err(TokenError::refused("there are no AWS credentials".to_owned()).with_hint(SOURCES));
     }
-    of_instance().map_err(|lack| lack.look_at(SOURCES))
+    from_instance().map_err(|error| error.with_hint(SOURCES))
 }
 
-fn of_profile() -> Result<Option<Credentials>, NoToken> {
+fn from_profile() -> Result<Option<Credentials>, TokenError> {
     const FILE: &str = "AWS_SHARED_CREDENTIALS_FILE";
     let usual =
         || Some(format!("{}/.aws/credentials", variable("HOME")?)).filter(|file| Path::new(file).exists());
@@ -80,7 +80,7 @@ fn of_profile() -> Result<Option<Credentials>, NoToken> {
     match Credentials::written(|key| keys.get(key).cloned()) {
         None if keys.is_empty() && named.is_none() => Ok(None),
         Some(credentials) if !keys.contains_key("ROLE_ARN") => Ok(Some(credentials)),
-        _ => Err(NoToken::refused(format!(
+        _ => Err(TokenError::refused(format!(
             "the AWS profile {name} has no plain access keys in the credentials file; SSO, \
              credential_process and role_arn are not supported. Set the variables printed by: aws configure \
              export-credentials --format env"
@@ -98,7 +98,7 @@ fn section(text: &str, name: &str) -> HashMap<String, String> {
 }
 
 /// Fetches the credentials of an ECS task or of EKS Pod Identity.
-fn of_container(url: &str) -> Result<Credentials, NoToken> {
+fn from_container(url: &str) -> Result<Credentials, TokenError> {
     const FILE: &str = "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE";
     let pass = variable(FILE).map(|file| token::read(FILE, &file)).transpose()?;
     let pass = pass.or_else(|| variable("AWS_CONTAINER_AUTHORIZATION_TOKEN"));
@@ -106,21 +106,22 @@ fn of_container(url: &str) -> Result<Credentials, NoToken> {
 }
 
 /// Fetches the credentials of an EC2 instance from version 2 of its metadata service.
-fn of_instance() -> Result<Credentials, NoToken> {
+fn from_instance() -> Result<Credentials, TokenError> {
     let base =
         variable("AWS_EC2_METADATA_SERVICE_ENDPOINT").unwrap_or_else(|| "http://169.254.169.254".to_owned());
     let base = base.trim_end_matches('/');
     let (url, header) =
         (format!("{base}/latest/api/token"), Some(("X-aws-ec2-metadata-token-ttl-seconds", "60")));
-    let pass = Call { method: Method::PUT, url: &url, header, ..Call::default() }.send(|_| None)?;
+    let pass =
+        HttpRequest { method: Method::PUT, url: &url, header, ..HttpRequest::default() }.send(|_| None)?;
     let header = Some(("X-aws-ec2-metadata-token", pass.trim()));
     let roles = format!("{base}/latest/meta-data/iam/security-credentials/");
-    let role = Call { url: &roles, header, ..Call::default() }.send(|_| None)?;
+    let role = HttpRequest { url: &roles, header, ..HttpRequest::default() }.send(|_| None)?;
     fetch(&format!("{roles}{}", role.trim()), header)
 }
 
-fn fetch(url: &str, header: Option<(&str, &str)>) -> Result<Credentials, NoToken> {
-    let answer = Call { url, header, ..Call::default() }.send(|_| None)?;
+fn fetch(url: &str, header: Option<(&str, &str)>) -> Result<Credentials, TokenError> {
+    let answer = HttpRequest { url, header, ..HttpRequest::default() }.send(|_| None)?;
     let answer: serde_json::Value = serde_json::from_str(&answer).unwrap_or_default();
     Credentials::temporary(|name| answer[name].as_str().map(str::to_owned), "Token", http::place(url))
 }

@@ -10,20 +10,20 @@ use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use jiff::Timestamp;
 
 use self::signature::Request;
-use super::token::{self, NoToken, Token};
+use super::token::{self, Token, TokenError};
 
 #[derive(PartialEq)]
-pub(super) struct Msk {
+pub(super) struct MskLogin {
     pub(super) region: String,
     /// A role to assume with the credentials that were found.
     pub(super) role: Option<String>,
     pub(super) ca: Option<String>,
 }
 
-impl Msk {
+impl MskLogin {
     /// Creates a token. It fetches fresh credentials each time, because the token expires with them and
     /// brokers reject a token that expires soon.
-    pub(super) fn token(&self) -> Result<Token, NoToken> {
+    pub(super) fn token(&self) -> Result<Token, TokenError> {
         let mut credentials = credentials::find(self)?;
         if let Some(role) = &self.role {
             credentials = sts::assume(self, role, &credentials)?;

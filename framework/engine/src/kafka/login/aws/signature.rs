@@ -9,7 +9,7 @@ use openssl::sha::sha256;
 use openssl::sign::Signer;
 
 use super::credentials::Credentials;
-use crate::kafka::login::{NoToken, http};
+use crate::kafka::login::{TokenError, http};
 
 /// How long a signature is valid.
 pub(super) const SECONDS: u64 = 900;
@@ -24,7 +24,7 @@ pub(super) struct Request<'r> {
 
 impl Request<'_> {
     /// Returns the complete query string, including the signature.
-    pub(super) fn signed(&self, credentials: &Credentials, now: Timestamp) -> Result<String, NoToken> {
+    pub(super) fn signed(&self, credentials: &Credentials, now: Timestamp) -> Result<String, TokenError> {
         let time = now.strftime("%Y%m%dT%H%M%SZ").to_string();
         let scope = format!("{}/{}/{}/aws4_request", now.strftime("%Y%m%d"), self.region, self.service);
         let (credential, seconds) = (format!("{}/{scope}", credentials.id), SECONDS.to_string());
@@ -44,7 +44,7 @@ impl Request<'_> {
         let key = format!("AWS4{}", credentials.secret).into_bytes();
         let signature = scope.split('/').chain([text.as_str()]).try_fold(key, |key, text| hmac(&key, text));
         let signature =
-            signature.map_err(|error| NoToken::refused(format!("OpenSSL cannot sign: {error}")))?;
+            signature.map_err(|error| TokenError::refused(format!("OpenSSL cannot sign: {error}")))?;
         Ok(format!("{query}&X-Amz-Signature={}", hex::encode(signature)))
     }
 }

@@ -7,18 +7,19 @@ use ureq::http::Method;
 
 use super::credentials::Credentials;
 use super::signature::Request;
-use super::{Msk, variable};
-use crate::kafka::login::http::{self, Call};
+use super::{MskLogin, variable};
+use crate::kafka::login::http::{self, HttpRequest};
 use crate::kafka::login::method::ROLE;
-use crate::kafka::login::token::{self, NoToken};
+use crate::kafka::login::token::{self, TokenError};
 
 pub(super) const WEB_IDENTITY: &str = "AWS_WEB_IDENTITY_TOKEN_FILE";
 const VERSION: (&str, &str) = ("Version", "2011-06-15");
 
 /// Exchanges the token of a Kubernetes service account for credentials.
-pub(super) fn by_web_identity(msk: &Msk, file: &str) -> Result<Credentials, NoToken> {
+pub(super) fn by_web_identity(msk: &MskLogin, file: &str) -> Result<Credentials, TokenError> {
     let role = variable("AWS_ROLE_ARN");
-    let role = role.ok_or_else(|| NoToken::refused(format!("{WEB_IDENTITY} is set without AWS_ROLE_ARN")))?;
+    let role =
+        role.ok_or_else(|| TokenError::refused(format!("{WEB_IDENTITY} is set without AWS_ROLE_ARN")))?;
     let form = [
         ("Action", "AssumeRoleWithWebIdentity"),
         ("RoleArn", &role),
@@ -26,18 +27,24 @@ pub(super) fn by_web_identity(msk: &Msk, file: &str) -> Result<Credentials, NoTo
         ("WebIdentityToken", &token::read(WEB_IDENTITY, file)?),
         VERSION,
     ];
-    ask(&Call { method: Method::POST, url: &endpoint(msk), header: None, form: &form, ca: msk.ca.as_deref() })
-        .map_err(|lack| lack.look_at("AWS_ROLE_ARN and the trust policy of that role"))
+    ask(&HttpRequest {
+        method: Method::POST,
+        url: &endpoint(msk),
+        header: None,
+        form: &form,
+        ca: msk.ca.as_deref(),
+    })
+    .map_err(|error| error.with_hint("AWS_ROLE_ARN and the trust policy of that role"))
 }
 
-pub(super) fn assume(msk: &Msk, role: &str, own: &Credentials) -> Result<Credentials, NoToken> {
+pub(super) fn assume(msk: &MskLogin, role: &str, own: &Credentials) -> Result<Credentials, TokenError> {
     let endpoint = endpoint(msk);
     let host = endpoint.split('/').nth(2).unwrap_or_default();
     let query = [("Action", "AssumeRole"), ("RoleArn", role), ("RoleSessionName", &session_name()), VERSION];
     let request = Request { host, region: &msk.region, service: "sts", query: &query };
     let url = format!("{}/?{}", endpoint.trim_end_matches('/'), request.signed(own, Timestamp::now())?);
-    ask(&Call { url: &url, ca: msk.ca.as_deref(), ..Call::default() })
-        .map_err(|lack| lack.look_at(&format!("{ROLE} and the trust policy of that role")))
+    ask(&HttpRequest { url: &url, ca: msk.ca.as_deref(), ..HttpRequest::default() })
+        .map_err(|error| error.with_hint(&format!("{ROLE} and the trust policy of that role")))
 }
 
 /// Returns the role session name. It is constant because it is part of the principal, which must not change
@@ -46,23 +53,23 @@ fn session_name() -> String {
     variable("AWS_ROLE_SESSION_NAME").unwrap_or_else(|| "oncesink".to_owned())
 }
 
-fn endpoint(msk: &Msk) -> String {
+fn endpoint(msk: &MskLogin) -> String {
     variable("AWS_ENDPOINT_URL_STS").or_else(|| variable("AWS_ENDPOINT_URL")).unwrap_or_else(|| {
         let china = if msk.region.starts_with("cn-") { ".cn" } else { "" };
         format!("https://sts.{}.amazonaws.com{china}/", msk.region)
     })
 }
 
-fn ask(call: &Call<'_>) -> Result<Credentials, NoToken> {
+fn ask(call: &HttpRequest<'_>) -> Result<Credentials, TokenError> {
     let mut code = None;
     let answer = call.send(|body| {
         code = element(body, "Code");
         code.clone()
     });
-    let answer = answer.map_err(|lack| match code.as_deref() {
+    let answer = answer.map_err(|error| match code.as_deref() {
         // These errors are temporary, although they come with the HTTP status of a refusal.
-        Some("Throttling" | "IDPCommunicationError") => NoToken::away(lack.why),
-        _ => lack,
+        Some("Throttling" | "IDPCommunicationError") => TokenError::transient(error.why),
+        _ => error,
     })?;
     Credentials::temporary(|name| element(&answer, name), "SessionToken", http::place(call.url))
 }

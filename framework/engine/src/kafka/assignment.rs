@@ -17,7 +17,7 @@ use rdkafka::{Offset, TopicPartitionList};
 
 use super::context::places;
 use super::events::{Event, Start};
-use super::ffi::{SharedClient, SharedQueue, nudge, set_leader_epoch};
+use super::ffi::{SharedClient, SharedQueue, set_leader_epoch, wake_leaders};
 use crate::record::TopicPartition;
 
 /// The timeout of a seek. A seek only involves librdkafka's own thread, and takes about a millisecond.
@@ -183,6 +183,6 @@ fn answer(start: Start, outcome: Result<(), String>) -> Event {
 /// assign nor the end of a rebalance wakes them.
 pub(super) fn wake_brokers(client: &SharedClient, wanted: &[TopicPartition]) {
     if !wanted.is_empty() {
-        nudge(client, wanted);
+        wake_leaders(client, wanted);
     }
 }

@@ -6,10 +6,10 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use super::deletions::{ForeignDeletes, Sample};
-use super::floor::Floor;
-use super::run::Running;
-use super::{Backlog, Link, Outbox};
+use super::deletions::{DeleteCounts, ForeignDeletes};
+use super::floor::ScanFloor;
+use super::run::RunningRelay;
+use super::{Backlog, Outbox, OutboxConnection};
 use crate::plural::counted;
 use crate::store::Store;
 use crate::supervisor::standstill::{Cause, Scope};
@@ -25,11 +25,11 @@ const EVERY_UNTIL_END: Duration = Duration::from_millis(100);
 const OVERDUE: Duration = Duration::from_secs(60);
 
 /// Monitors the outbox. It returns only if `until_end` is set.
-pub(super) async fn run<S: Store, K: Outbox<S>>(running: &Running<S, K>, until_end: bool) -> Ended {
-    let mut survey = Survey {
+pub(super) async fn run<S: Store, K: Outbox<S>>(running: &RunningRelay<S, K>, until_end: bool) -> Ended {
+    let mut monitor = BacklogMonitor {
         running,
-        link: None,
-        sightings: VecDeque::new(),
+        connection: None,
+        waiting_since: VecDeque::new(),
         first: None,
         end: None,
         remarks: None,
@@ -38,16 +38,16 @@ pub(super) async fn run<S: Store, K: Outbox<S>>(running: &Running<S, K>, until_e
     let scope = Scope::Topic(running.relay.ledger.topic.clone());
     loop {
         let began = Instant::now();
-        let counted = running.relay.timed(survey.count()).await;
+        let counted = running.relay.timed(monitor.count()).await;
         let took = began.elapsed();
         let pause = match counted {
             Ok(backlog) => {
                 running.live.moves(&scope, Cause::Database);
-                survey.measure(&backlog);
-                if let Some(ended) = until_end.then(|| survey.ended(&backlog)).flatten() {
+                monitor.measure(&backlog);
+                if let Some(ended) = until_end.then(|| monitor.ended(&backlog)).flatten() {
                     return ended;
                 }
-                survey.mind_owner().await;
+                monitor.check_owner().await;
                 (took * 10).min(OVERDUE)
             }
             Err(failure) => {
@@ -58,17 +58,17 @@ pub(super) async fn run<S: Store, K: Outbox<S>>(running: &Running<S, K>, until_e
                 took
             }
         };
-        survey.mind_readers().await;
+        monitor.check_readable().await;
         tokio::time::sleep(pause.max(if until_end { EVERY_UNTIL_END } else { EVERY })).await;
     }
 }
 
-struct Survey<'r, S: Store, K> {
-    running: &'r Running<S, K>,
-    link: Link<S, K>,
+struct BacklogMonitor<'r, S: Store, K> {
+    running: &'r RunningRelay<S, K>,
+    connection: OutboxConnection<S, K>,
     /// The last positions of earlier counts that are still waiting, each with the time at which it was first
     /// seen.
-    sightings: VecDeque<(i64, Instant)>,
+    waiting_since: VecDeque<(i64, Instant)>,
     /// The first position in the outbox, and since when it has been the first.
     first: Option<(i64, Instant)>,
     /// The last position when the relay started.
@@ -78,26 +78,29 @@ struct Survey<'r, S: Store, K> {
     deletes: ForeignDeletes,
 }
 
-impl<S: Store, K: Outbox<S>> Survey<'_, S, K> {
+impl<S: Store, K: Outbox<S>> BacklogMonitor<'_, S, K> {
     async fn count(&mut self) -> Result<Backlog, Failure> {
-        let (relay, floor) = (&self.running.relay, self.running.notes().floor.at);
-        let (mut tx, outbox) = relay.begin(&mut self.link).await?;
+        let (relay, floor) = (&self.running.relay, self.running.progress().floor.at);
+        let (mut tx, outbox) = relay.begin(&mut self.connection).await?;
         let backlog = outbox.backlog(&mut tx).await?;
         let claim = self.running.held.borrow().map(|held| held.fence);
         let deleted = if claim.is_some() { outbox.deleted_rows(&mut tx).await? } else { None };
         let own = relay.section.outbox.own_deletes.get();
-        self.warn_of_deletes(claim.zip(deleted).map(|(claim, all)| Sample { claim, all, own }), &outbox);
+        self.warn_of_deletes(
+            claim.zip(deleted).map(|(claim, all)| DeleteCounts { claim, all, own }),
+            &outbox,
+        );
         self.warn_of_new_remarks(outbox.remarks());
-        relay.end(&mut self.link, tx, outbox).await?;
+        relay.end(&mut self.connection, tx, outbox).await?;
         // A row below the floor comes from a position that was set by hand, a counter that was reset, or an
         // insert that was not yet visible as an open transaction.
         if backlog.positions.is_some_and(|(first, _)| first <= floor) {
-            self.running.notes().floor = Floor::default();
+            self.running.progress().floor = ScanFloor::default();
         }
         Ok(backlog)
     }
 
-    fn warn_of_deletes(&mut self, sample: Option<Sample>, outbox: &K) {
+    fn warn_of_deletes(&mut self, sample: Option<DeleteCounts>, outbox: &K) {
         if let Some(rows) = self.deletes.observe(sample, Instant::now()) {
             tracing::warn!(
                 "{}: another program has deleted {rows} rows from {}, so their events may never have been \
@@ -124,11 +127,11 @@ impl<S: Store, K: Outbox<S>> Survey<'_, S, K> {
         self.first = backlog
             .positions
             .map(|(first, _)| self.first.filter(|known| known.0 == first).unwrap_or((first, now)));
-        self.sightings.retain(|(seen, _)| backlog.positions.is_some_and(|(first, _)| first <= *seen));
-        let is_new = |last: &i64| self.sightings.back().is_none_or(|(seen, _)| seen < last);
-        let sighting = backlog.positions.map(|(_, last)| last).filter(is_new);
-        self.sightings.extend(sighting.map(|last| (last, now)));
-        let seen_for = self.sightings.front().map_or(0.0, |(_, since)| since.elapsed().as_secs_f64());
+        self.waiting_since.retain(|(seen, _)| backlog.positions.is_some_and(|(first, _)| first <= *seen));
+        let is_new = |last: &i64| self.waiting_since.back().is_none_or(|(seen, _)| seen < last);
+        let newest = backlog.positions.map(|(_, last)| last).filter(is_new);
+        self.waiting_since.extend(newest.map(|last| (last, now)));
+        let seen_for = self.waiting_since.front().map_or(0.0, |(_, since)| since.elapsed().as_secs_f64());
         let meter = &self.running.meter;
         meter.oldest.set(backlog.age_ms.map_or(seen_for, |age| age.max(0) as f64 / 1000.0));
         meter.waiting.set(backlog.events as f64);
@@ -137,7 +140,7 @@ impl<S: Store, K: Outbox<S>> Survey<'_, S, K> {
     }
 
     fn ended(&mut self, backlog: &Backlog) -> Option<Ended> {
-        let Running { relay, live, .. } = self.running;
+        let RunningRelay { relay, live, .. } = self.running;
         let name = &relay.settings.name;
         let Some((first, _)) =
             backlog.positions.filter(|(first, last)| *first <= *self.end.get_or_insert(*last))
@@ -148,7 +151,7 @@ impl<S: Store, K: Outbox<S>> Survey<'_, S, K> {
         let state = live.partitions().get(&relay.ledger).map(|shown| shown.state);
         let is_short = match state {
             Some("stopped" | "refused" | "paused") => true,
-            Some(_) => self.running.notes().stopped == Some(first),
+            Some(_) => self.running.progress().stopped == Some(first),
             None => self.is_overdue(),
         };
         is_short.then(|| {
@@ -167,8 +170,8 @@ impl<S: Store, K: Outbox<S>> Survey<'_, S, K> {
     /// Reports a stall if the process that owns the ledger seems to serve another database, because this one
     /// would stand by forever. The check at startup misses a copy of a database, which has the same source
     /// id.
-    async fn mind_owner(&self) {
-        let Running { relay, live, .. } = self.running;
+    async fn check_owner(&self) {
+        let RunningRelay { relay, live, .. } = self.running;
         let scope = Scope::Topic(relay.ledger.topic.clone());
         let stands_by = self.is_overdue() && live.partitions().is_empty();
         if stands_by && matches!(relay.timed(relay.store.state_reason(&relay.ledger)).await, Ok(None)) {
@@ -182,9 +185,9 @@ impl<S: Store, K: Outbox<S>> Survey<'_, S, K> {
 
     /// Reports committed events that stay unreadable. A coordinator can confirm a commit but leave a
     /// partition without its marker (KAFKA-20734).
-    async fn mind_readers(&self) {
-        let Running { relay, live, .. } = self.running;
-        let mut due = self.running.notes().written.clone();
+    async fn check_readable(&self) {
+        let RunningRelay { relay, live, .. } = self.running;
+        let mut due = self.running.progress().written.clone();
         due.retain(|_, (_, at)| at.elapsed() >= READABLE_AFTER);
         let places: Vec<_> = due.keys().cloned().collect();
         let Ok(ends) = relay.monitor.ends(&places).await else { return };
@@ -207,7 +210,7 @@ impl<S: Store, K: Outbox<S>> Survey<'_, S, K> {
                     tracing::warn!("{}: {why}", relay.settings.name);
                 }
             } else {
-                self.running.notes().written.retain(|known, since| (known, *since) != (&place, written));
+                self.running.progress().written.retain(|known, since| (known, *since) != (&place, written));
             }
         }
     }

@@ -14,9 +14,9 @@ const SILENT_AFTER: Duration = Duration::from_secs(4);
 
 /// The time at which a call last timed out. Clones share the value.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Silence(Arc<Mutex<Option<Instant>>>);
+pub(super) struct LastTimeout(Arc<Mutex<Option<Instant>>>);
 
-impl Silence {
+impl LastTimeout {
     /// Records a failed call if it was a timeout. Calls that waited concurrently count once.
     pub(super) fn failed(&self, began: Instant) {
         if began.elapsed() >= SILENT_AFTER && !self.came_after(began) {
@@ -27,6 +27,6 @@ impl Silence {
     /// Returns whether a timeout has occurred since `sound`. A client that last worked then should be
     /// replaced.
     pub(super) fn came_after(&self, sound: Instant) -> bool {
-        locked(&self.0).is_some_and(|silence| silence > sound)
+        locked(&self.0).is_some_and(|last_timeout| last_timeout > sound)
     }
 }

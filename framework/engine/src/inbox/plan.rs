@@ -11,11 +11,11 @@ use crate::error::BadRecord;
 use crate::record::TopicPartition;
 
 /// The event ids of a batch's records, except known bad ones. They are sorted by id, then in batch order.
-pub(crate) struct Ids(pub(crate) Vec<Sighting>);
+pub(crate) struct BatchIds(pub(crate) Vec<Sighting>);
 
 /// The ids that a transaction must store, and the records that it leaves out as duplicates.
 #[derive(Default)]
-pub(crate) struct Sifted {
+pub(crate) struct DedupePlan {
     /// The ids to store. They are sorted, because two writers could otherwise deadlock.
     pub(crate) new: Vec<Sighting>,
     /// The sorted offsets of the duplicates in each partition.
@@ -24,7 +24,7 @@ pub(crate) struct Sifted {
     pairs: Vec<(Sighting, Sighting)>,
 }
 
-impl Ids {
+impl BatchIds {
     /// Reads the ids of a batch. If some records have no id, returns all of those as bad records.
     pub(crate) fn of(batch: &Batch, dedupe: &Dedupe, group: &str) -> Result<Self, Vec<BadRecord>> {
         let (mut ids, mut without) = (Vec::with_capacity(batch.len()), Vec::new());
@@ -44,8 +44,8 @@ impl Ids {
         if without.is_empty() { Ok(Self(ids)) } else { Err(without) }
     }
 
-    pub(crate) fn sift(&self, known: &Known) -> Sifted {
-        let mut sifted = Sifted::default();
+    pub(crate) fn sift(&self, known: &Known) -> DedupePlan {
+        let mut sifted = DedupePlan::default();
         for same in self.0.chunk_by(|one, next| one.id == next.id) {
             let first = &same[0];
             let written = match known.get(&first.id) {
@@ -66,7 +66,7 @@ impl Ids {
     }
 }
 
-impl Sifted {
+impl DedupePlan {
     /// Keeps only those rejected records that are certainly bad. The duplicate of a bad record is written in
     /// its place, so records after that duplicate may have been rejected only because its row was missing.
     pub(crate) fn certain(&self, mut refused: Vec<BadRecord>) -> Vec<BadRecord> {
@@ -87,18 +87,18 @@ mod tests {
     use crate::{Part, Reason, SliceBuilder};
 
     /// Builds a batch with one partition per word and one record per letter. The letter is the event id.
-    fn batch(words: &str) -> (Batch, Ids) {
+    fn batch(words: &str) -> (Batch, BatchIds) {
         let parts = (0..).zip(words.split(' ')).map(|(partition, word)| {
             let mut slice = SliceBuilder::new(TopicPartition::new("t", partition), 0);
             (0..).zip(word.bytes()).for_each(|(at, id)| slice.push(at, None, None, Some(&[id]), None, []));
             Part::whole(Arc::new(slice.build()))
         });
         let batch = Batch::new(parts.collect());
-        let ids = Ids::of(&batch, &Dedupe::by("key").unwrap(), "g").unwrap();
+        let ids = BatchIds::of(&batch, &Dedupe::by("key").unwrap(), "g").unwrap();
         (batch, ids)
     }
 
-    fn written(batch: &mut Batch, sifted: &Sifted) -> Vec<(i32, i64)> {
+    fn written(batch: &mut Batch, sifted: &DedupePlan) -> Vec<(i32, i64)> {
         batch.leave_out(&sifted.duplicates);
         assert_eq!(batch.len(), batch.records().count());
         batch.records().map(|record| (record.partition(), record.offset())).collect()

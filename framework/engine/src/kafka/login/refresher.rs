@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use super::http;
 use super::method::Login;
-use super::token::{NoToken, Token};
+use super::token::{Token, TokenError};
 use crate::back_off::back_off;
-use crate::kafka::ffi::Inlet;
+use crate::kafka::ffi::TokenHandle;
 use crate::kafka::monitor::locked;
 use crate::kafka::secrets;
 
@@ -20,69 +20,71 @@ const PAUSE_MIN: Duration = Duration::from_millis(500);
 /// The pause after a rejection. Issuers lock out a client that keeps sending a wrong secret.
 const AFTER_REFUSAL: Duration = Duration::from_secs(20);
 
-static KEEPERS: Mutex<Vec<Weak<Keeper>>> = Mutex::new(Vec::new());
+static REFRESHERS: Mutex<Vec<Weak<TokenRefresher>>> = Mutex::new(Vec::new());
 
-pub(super) struct Keeper {
+pub(super) struct TokenRefresher {
     login: Login,
     wake: SyncSender<()>,
-    state: Mutex<State>,
+    state: Mutex<RefresherState>,
     tried: Condvar,
 }
 
 #[derive(Default)]
-struct State {
-    inlets: Vec<Inlet>,
+struct RefresherState {
+    handles: Vec<TokenHandle>,
     token: Option<Token>,
     /// The error of the last attempt, if it failed.
-    failure: Option<NoToken>,
+    failure: Option<TokenError>,
     /// The number of consecutive failures.
     failures: u32,
 }
 
 /// Renews all tokens now, even those that are still valid.
 pub(in crate::kafka) fn renew_all() {
-    for keeper in locked(&KEEPERS).iter().filter_map(Weak::upgrade) {
-        let _ = keeper.wake.try_send(());
+    for refresher in locked(&REFRESHERS).iter().filter_map(Weak::upgrade) {
+        let _ = refresher.wake.try_send(());
     }
 }
 
-impl Keeper {
-    pub(super) fn of(login: Login) -> std::io::Result<Arc<Self>> {
-        let mut all = locked(&KEEPERS);
-        all.retain(|keeper| keeper.strong_count() > 0);
-        if let Some(keeper) = all.iter().filter_map(Weak::upgrade).find(|keeper| keeper.login == login) {
-            return Ok(keeper);
+impl TokenRefresher {
+    pub(super) fn shared(login: Login) -> std::io::Result<Arc<Self>> {
+        let mut all = locked(&REFRESHERS);
+        all.retain(|refresher| refresher.strong_count() > 0);
+        if let Some(refresher) =
+            all.iter().filter_map(Weak::upgrade).find(|refresher| refresher.login == login)
+        {
+            return Ok(refresher);
         }
         let (wake, woken) = mpsc::sync_channel(1);
-        let keeper = Arc::new(Self { login, wake, state: Mutex::default(), tried: Condvar::new() });
-        let weak = Arc::downgrade(&keeper);
+        let refresher = Arc::new(Self { login, wake, state: Mutex::default(), tried: Condvar::new() });
+        let weak = Arc::downgrade(&refresher);
         std::thread::Builder::new().name("oncesink-token".into()).spawn(move || run(&weak, &woken))?;
-        all.push(Arc::downgrade(&keeper));
-        Ok(keeper)
+        all.push(Arc::downgrade(&refresher));
+        Ok(refresher)
     }
 
-    pub(super) fn serve(&self, inlet: Inlet) {
+    pub(super) fn serve(&self, handle: TokenHandle) {
         let mut state = locked(&self.state);
         if let Some(token) = &state.token {
-            self.give(token, &inlet);
+            self.give(token, &handle);
         }
-        state.inlets.retain(Inlet::is_open);
-        state.inlets.push(inlet);
+        state.handles.retain(TokenHandle::is_open);
+        state.handles.push(handle);
     }
 
-    pub(super) fn lack(&self) -> Option<NoToken> {
+    pub(super) fn error(&self) -> Option<TokenError> {
         let state = locked(&self.state);
         let is_valid = state.token.as_ref().is_some_and(|token| !token.left().is_zero());
         if is_valid { None } else { state.failure.clone() }
     }
 
     pub(super) fn wait_until_tried(&self) {
-        let untried = |state: &mut State| state.token.is_none() && state.failure.is_none();
+        let untried = |state: &mut RefresherState| state.token.is_none() && state.failure.is_none();
         drop(self.tried.wait_timeout_while(locked(&self.state), http::TIMEOUT + PAUSE_MIN, untried));
     }
 
-    fn give(&self, token: &Token, inlet: &Inlet) {
-        let taken = inlet.give(&token.text, token.expires.as_millisecond(), &self.login.extensions);
+    fn give(&self, token: &Token, handle: &TokenHandle) {
+        let taken = handle.give(&token.text, token.expires.as_millisecond(), &self.login.extensions);
         if !taken && !token.left().is_zero() {
             tracing::error!("librdkafka rejected a token that had passed validation; this is a bug");
         }
@@ -100,7 +102,7 @@ impl Keeper {
 
     fn got(&self, token: Token) -> Duration {
         let mut state = locked(&self.state);
-        state.inlets.iter().for_each(|inlet| self.give(&token, inlet));
+        state.handles.iter().for_each(|handle| self.give(&token, handle));
         if state.failure.take().is_some() && state.token.is_some() {
             tracing::info!("tokens for Kafka are available again");
         }
@@ -110,7 +112,7 @@ impl Keeper {
         pause
     }
 
-    fn failed(&self, failure: NoToken) -> Duration {
+    fn failed(&self, failure: TokenError) -> Duration {
         let mut state = locked(&self.state);
         // If there has never been a token, the code that needs one reports the failure.
         if let (Some(token), None) = (&state.token, &state.failure) {
@@ -121,15 +123,15 @@ impl Keeper {
         }
         state.failures = state.failures.saturating_add(1);
         if state.failure.insert(failure).is_refusal {
-            secrets::look_again();
+            secrets::request_check();
             return AFTER_REFUSAL;
         }
         back_off(PAUSE_MIN, state.failures)
     }
 }
 
-fn run(keeper: &Weak<Keeper>, woken: &Receiver<()>) {
-    while let Some(pause) = keeper.upgrade().map(|keeper| keeper.renew()) {
+fn run(refresher: &Weak<TokenRefresher>, woken: &Receiver<()>) {
+    while let Some(pause) = refresher.upgrade().map(|refresher| refresher.renew()) {
         std::thread::sleep(PAUSE_MIN);
         let _ = woken.recv_timeout(pause.saturating_sub(PAUSE_MIN));
     }
