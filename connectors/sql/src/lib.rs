@@ -3,17 +3,23 @@
 //!
 //! Must not: know a driver. Each database's connector makes its own statements.
 
+mod batch;
 #[doc(hidden)]
 pub mod bookkeeping;
-mod format;
+mod compat;
+mod config;
+mod decode;
 #[doc(hidden)]
 pub mod hosts;
+mod inspect;
+mod map;
 #[doc(hidden)]
 pub mod offsets;
 #[doc(hidden)]
 pub mod outbox;
 pub mod plan;
 mod read_tables;
+mod route;
 #[doc(hidden)]
 pub mod sink;
 pub use sink::{Database, TableSink};

@@ -14,14 +14,13 @@ use oncesink_engine::{
     Statements, Touches, Written,
 };
 
+use crate::compat::capability::Target;
+use crate::config::Way;
+use crate::inspect::dry::Declarer;
 use crate::offsets::undo::{TracedTable, TracesRows};
-use crate::plan::capability::Target;
-use crate::plan::dry::Declarer;
-use crate::plan::keys::Way;
-use crate::plan::{
-    Changes, Config, Mappings, Mode, RecordAt, Same, Section, Table, TableKeys, TableName, Taker,
-};
+use crate::plan::{Changes, Config, Mappings, Mode, RecordAt, Same, Section, Table, TableKeys, TableName};
 use crate::read_tables::ReadTables;
+use crate::route::topic::Taker;
 use crate::statement::Statement;
 
 /// A row of the offsets table: topic, partition, stored offset, and `sink: target, target`.

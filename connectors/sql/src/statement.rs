@@ -4,8 +4,8 @@
 
 use oncesink_engine::names;
 
-use crate::plan::capability::{Class, Target};
-use crate::plan::keys::Conversion;
+use crate::compat::capability::{Class, Target};
+use crate::config::Conversion;
 use crate::plan::{Column, Section, Takes};
 use crate::value::{Reading, Unit};
 

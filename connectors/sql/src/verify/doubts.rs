@@ -10,8 +10,8 @@ use oncesink_engine::config::{OnBadRecord, SinkSection};
 use super::TableFacts;
 use super::report::Limit;
 use super::sources::Source;
+use crate::inspect::scratch::{Destination, Usage};
 use crate::plan::Table;
-use crate::plan::scratch::{Destination, Usage};
 
 /// The number of partitions that a message lists.
 const LISTED_MAX: usize = 5;

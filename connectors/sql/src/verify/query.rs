@@ -7,9 +7,9 @@ use oncesink_engine::Failure;
 use super::compare::{Column, Comparison, Layout, Rule, Side};
 use super::doubts::Evidence;
 use super::{RowVisitor, Verifiable};
+use crate::compat::capability::Class;
+use crate::inspect::scratch::RECORD_COLUMNS;
 use crate::plan::Table;
-use crate::plan::capability::Class;
-use crate::plan::scratch::RECORD_COLUMNS;
 
 /// Returns the columns that records have written, with those that identify a row first.
 pub(super) fn layout<T: Table>(evidence: &Evidence<'_, T>) -> Layout {

@@ -16,7 +16,7 @@ use super::report::{Limit, Records, Report, TableReport, Verdict};
 use super::sources::{Findings, Source};
 use super::{Request, ScratchOptions, TableFacts, Verifiable, query};
 use crate::TableSink;
-use crate::plan::scratch::Destination;
+use crate::inspect::scratch::Destination;
 use crate::plan::{Keys, Mode, Table};
 
 /// Rolling back to this savepoint releases the locks that reading a table has taken.

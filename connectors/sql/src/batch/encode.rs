@@ -1,0 +1,186 @@
+//! A batch into encoded rows, before its transaction begins and without the database.
+//!
+//! Invariant: a pure function of the batch and of the catalog as it was read. Either every record of the batch is accounted for, or all of its bad records are
+//! reported. Folding happens here, after the parts of the batch are chosen, and again whenever one of them leaves.
+
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+
+use oncesink_engine::{BadRecord, Batch, Class, Failure, Reason, SinkError, Written};
+
+use super::changes::{Changes, RecordAt};
+use super::equal_keys::Same;
+use super::stages::Stages;
+use crate::compat::column::Table;
+use crate::compat::table_config::Mode;
+use crate::map::mapping::Mapping;
+use crate::route::topic::{Taker, Topic};
+
+/// A table, and how it is written: topics that share all of this are written together.
+#[derive(Debug)]
+pub struct Target<T> {
+    /// The table.
+    pub table: Arc<T>,
+    /// How rows are written.
+    pub mode: Mode,
+    /// Indices of the key columns.
+    pub key: Vec<usize>,
+}
+
+/// The mappings of a sink's topics.
+#[derive(Debug)]
+pub struct Mappings<T> {
+    pub(crate) by_topic: BTreeMap<String, Topic<T>>,
+    targets: Vec<Target<T>>,
+    /// Present if the mappings write to the scratch tables of a verification.
+    pub(crate) usages: Option<crate::inspect::scratch::Usages>,
+}
+
+impl<T> Default for Mappings<T> {
+    fn default() -> Self {
+        Self { by_topic: BTreeMap::new(), targets: Vec::new(), usages: None }
+    }
+}
+
+impl<T: Table> Mappings<T> {
+    /// Adds a topic.
+    pub fn add(&mut self, topic: &str, mapping: Mapping<T>) {
+        self.add_sections(topic, vec![Taker::Write(Box::new(mapping))]);
+    }
+
+    /// Adds a topic with all its sections. Targets are written in the order of their indices, so a topic with several has them for itself.
+    pub(crate) fn add_sections(&mut self, topic: &str, sections: Vec<Taker<T>>) {
+        let mut targets: Vec<usize> = Vec::new();
+        for section in &sections {
+            let Some(mapping) = section.mapping() else {
+                targets.push(usize::MAX);
+                continue;
+            };
+            let is_alike = |other: &Mapping<T>| {
+                Arc::ptr_eq(&other.table, &mapping.table)
+                    && (other.mode, &other.key, &other.merge) == (mapping.mode, &mapping.key, &mapping.merge)
+            };
+            let others =
+                self.by_topic.values().filter(|other| other.sections.len() == 1 && sections.len() == 1);
+            let mut known = others
+                .flat_map(|other| other.sections.iter().zip(&other.targets))
+                .chain(sections.iter().zip(&targets));
+            let known =
+                known.find(|(other, _)| other.mapping().is_some_and(is_alike)).map(|(_, target)| *target);
+            targets.push(known.unwrap_or_else(|| {
+                let (table, mode, key) = (Arc::clone(&mapping.table), mapping.mode, mapping.key.clone());
+                self.targets.push(Target { table, mode, key });
+                self.targets.len() - 1
+            }));
+        }
+        self.by_topic.insert(topic.to_owned(), Topic { sections, targets });
+    }
+
+    /// The mapping of a topic; the first, where it has several sections.
+    pub fn of(&self, topic: &str) -> Option<&Mapping<T>> {
+        self.topic(topic).ok()?.mappings().next()
+    }
+
+    /// All mappings of a topic; none for one that is not known.
+    pub(crate) fn all_of(&self, topic: &str) -> Option<Vec<&Mapping<T>>> {
+        Some(self.topic(topic).ok()?.mappings().collect())
+    }
+
+    pub(crate) fn topic(&self, topic: &str) -> Result<&Topic<T>, Failure> {
+        self.by_topic.get(topic).ok_or_else(|| not_opened(topic))
+    }
+
+    /// The targets.
+    pub fn targets(&self) -> &[Target<T>] {
+        &self.targets
+    }
+
+    /// Encodes a batch.
+    ///
+    /// # Errors
+    /// All bad records of the batch; `StaleCatalog` for a topic that was not there when the sink was opened.
+    pub fn encode(&self, batch: &Batch) -> Result<Planned, SinkError> {
+        self.encode_same(batch, &Same::default())
+    }
+
+    /// The same, where the database was asked which keys of the batch it takes for one.
+    ///
+    /// # Errors
+    /// As [`Mappings::encode`].
+    pub fn encode_same(&self, batch: &Batch, same: &Same) -> Result<Planned, SinkError> {
+        let mut stages = Stages::new(self.targets.len(), batch, same);
+        for (index, part) in batch.parts().iter().enumerate().filter(|(_, part)| !part.is_empty()) {
+            stages.part(self.topic(&part.topic_partition().topic)?, index, part);
+        }
+        stages.finish(batch).map(|planned| self.confine_to_scratch(planned))
+    }
+}
+
+/// The bad records of a mode that needs their rows to be there: of these places in the batch, in the order of its records.
+pub fn missing_rows<'r>(
+    batch: &Batch,
+    table: &str,
+    records: impl Iterator<Item = &'r RecordAt>,
+) -> Vec<BadRecord> {
+    without_rows(batch, table, format!("no row of {table} has this key"), records)
+}
+
+/// The same for the records for which a statement of the file found no row.
+///
+/// # Errors
+/// These records, if there are any.
+pub fn none_unmatched<'r>(
+    batch: &Batch,
+    records: impl Iterator<Item = &'r RecordAt>,
+) -> Result<(), SinkError> {
+    let message = "the UPDATE in sql matches no row (set missing_row = \"ignore\" to allow that)";
+    let bad = without_rows(batch, crate::statement::NAME, message.to_owned(), records);
+    if bad.is_empty() { Ok(()) } else { Err(SinkError::Bad(bad)) }
+}
+
+fn without_rows<'r>(
+    batch: &Batch,
+    table: &str,
+    message: String,
+    records: impl Iterator<Item = &'r RecordAt>,
+) -> Vec<BadRecord> {
+    let wanted: HashSet<(usize, i64)> = records.map(|at| (at.part, at.offset)).collect();
+    if wanted.is_empty() {
+        return Vec::new();
+    }
+    let parts = batch.parts().iter().enumerate();
+    let records = parts.flat_map(|(nth, part)| part.records().map(move |record| (nth, record)));
+    records
+        .filter(|(nth, record)| wanted.contains(&(*nth, record.offset())))
+        .map(|(_, record)| {
+            let mut bad = record.bad_record(Reason::MissingRow, message.clone());
+            bad.table = Some(table.to_owned());
+            bad
+        })
+        .collect()
+}
+
+fn not_opened(topic: &str) -> Failure {
+    Failure::new(Class::StaleCatalog, format!("topic {topic:?} did not exist when the sink was opened"))
+}
+
+/// What `write` does for a batch.
+#[derive(Debug)]
+pub struct Planned {
+    /// Index of the target in [`Mappings::targets`], and what is to be written into it, in this order. A target comes more than once where its records
+    /// cannot be folded into one change for each key.
+    pub targets: Vec<(usize, Changes)>,
+    /// The books.
+    pub written: Written,
+}
+
+/// Appends a key column so that keys are equal exactly when the database takes them for the same.
+pub(crate) fn append_key<T: Table>(table: &T, column: usize, encoded: &[u8], key: &mut Vec<u8>) {
+    let start = key.len();
+    key.extend_from_slice(&[0; 4]);
+    table.key_form(column, encoded, key);
+    let length = (key.len() - start - 4) as u32;
+    if let Some(slot) = key.get_mut(start..start + 4) {
+        slot.copy_from_slice(&length.to_be_bytes());
+    }
+}

@@ -1,0 +1,197 @@
+//! How a record meets the row that is there, where it does not just overwrite it: `add` and `newer`.
+//!
+//! Invariant: two versions compare in a batch as they do in the table, so that it does not matter where a batch ends.
+
+use std::cmp::Ordering;
+
+use oncesink_engine::Reason;
+
+use super::text_version;
+use crate::compat::capability::Class;
+use crate::compat::column::{NonFinite, Table};
+use crate::config::Place;
+use crate::map::cell::RowCell;
+use crate::map::convert::Converter;
+use crate::map::mapping::{Mapping, column_of};
+use crate::map::source::Source;
+use crate::value::{self, Fault};
+use oncesink_engine::path::Path;
+
+/// What statements by key do beside setting columns.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Merge {
+    /// Columns whose values are added to those of the row; NULL there counts as 0.
+    pub sums: Vec<usize>,
+    /// A row that has a greater value in this column than the change is left alone. Texts compare as in [`text_version`].
+    pub version: Option<usize>,
+}
+
+impl Merge {
+    pub(crate) fn of<T: Table>(mapping: &Mapping<T>) -> Result<Self, String> {
+        let mut merge = Self::default();
+        for (name, keys) in mapping.section.columns.iter().filter(|(_, keys)| keys.value.add) {
+            let column = column_of(&*mapping.table, "columns", name)?;
+            let why = if mapping.converters[column].is_number() {
+                mapping.table.refuses_sums(column)
+            } else {
+                Some("add needs a numeric column")
+            };
+            merge.sums.push(
+                changing(mapping, column, why)
+                    .map_err(|error| keys.mistake(&format!("columns.{name}: {error}")))?,
+            );
+        }
+        if let Some(newer) = &mapping.section.newer {
+            let column = version_column(mapping, &newer.value).and_then(|column| {
+                let converter = &mapping.converters[column];
+                let orders = converter.is_number()
+                    || converter.is_moment()
+                    || converter.class == Class::Text
+                    || mapping.table.columns()[column].type_name == "pg_lsn";
+                let why = if !orders {
+                    Some("a version must be a number, a date, a timestamp or text")
+                } else if is_binlog_offset(mapping, column) {
+                    Some(
+                        "the position starts again in each binlog file; use a text column with { from = \
+                         [\"value.source.file\", \"value.source.pos\"], join = \":\" }",
+                    )
+                } else {
+                    None
+                };
+                changing(mapping, column, why)
+            });
+            merge.version =
+                Some(column.map_err(|error| newer.mistake(&format!("newer = {:?}: {error}", newer.value)))?);
+        }
+        Ok(merge)
+    }
+
+    /// The column of the version, where it is among these.
+    pub fn version_among(&self, columns: &[usize]) -> Option<usize> {
+        self.version.filter(|version| columns.contains(version))
+    }
+}
+
+/// Returns whether a column holds only the position within a MySQL binlog file.
+fn is_binlog_offset<T: Table>(mapping: &Mapping<T>, column: usize) -> bool {
+    mapping.section.is_debezium
+        && matches!(&mapping.sources[column], Some(Source::Value(path)) if *path == ["source", "pos"])
+}
+
+/// A column that records change, unless there is a reason against it.
+fn changing<T: Table>(mapping: &Mapping<T>, index: usize, against: Option<&str>) -> Result<usize, String> {
+    let column = &mapping.table.columns()[index];
+    let why = match against {
+        _ if mapping.converters[index].detail.element.is_some() => "use a column that holds a single value",
+        Some(why) => why,
+        None if mapping.key.contains(&index) || column.insert_only => {
+            "a key or identity column is never updated; use another column"
+        }
+        None if matches!(mapping.sources[index], None | Some(Source::Gone)) => {
+            "no field is mapped to it; set its field path in columns"
+        }
+        None => return Ok(index),
+    };
+    Err(format!("column {}.{} is {}: {why}", mapping.table.display(), column.name, column.type_name))
+}
+
+/// The column of this name, or the one that takes this place.
+fn version_column<T: Table>(mapping: &Mapping<T>, word: &str) -> Result<usize, String> {
+    let named = column_of(&*mapping.table, "it is not a field path", word);
+    let (Err(_), Ok(place)) = (&named, Place::try_from(word.to_owned())) else { return named };
+    if let Some((name, _)) = mapping.section.columns.iter().find(|(_, keys)| keys.value.from.contains(&place))
+    {
+        return column_of(&*mapping.table, "columns", name);
+    }
+    let names = match &place {
+        // A flattened event is its row.
+        Place::Record(Path::Value(names)) if mapping.section.is_debezium && names.len() == 1 => {
+            Some(&names[..])
+        }
+        place => mapping.in_row(place),
+    };
+    let field = names
+        .filter(|names| names.len() == 1)
+        .and_then(|names| mapping.slot_for(&names[0]))
+        .map(Source::Field);
+    let found = mapping.sources.iter().position(|source| field.is_some() && *source == field);
+    found.ok_or_else(|| {
+        format!(
+            "no column of {} stores it, so later records cannot be compared with it; set columns.<column> = \
+         {word:?}",
+            mapping.table.display()
+        )
+    })
+}
+
+/// A record's version, as its column keeps it.
+#[derive(Clone, Debug, PartialEq, PartialOrd)]
+pub(crate) enum Version {
+    Least,
+    /// Of a number: its sign, then the number of its digits before the point and these and all others, each with that sign.
+    Digits(Vec<i64>),
+    Float(f64),
+    Time(i64),
+    Text(TextVersion),
+    Greatest,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct TextVersion(String);
+
+impl PartialEq for TextVersion {
+    fn eq(&self, other: &Self) -> bool {
+        text_version::compare(&self.0, &other.0).is_eq()
+    }
+}
+
+impl PartialOrd for TextVersion {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(text_version::compare(&self.0, &other.0))
+    }
+}
+
+impl Version {
+    pub(crate) fn of(cell: &RowCell<'_>, converter: &Converter) -> Result<Self, Fault> {
+        let (raw, form) = match (cell.text(&converter.form), cell) {
+            (Some(text), _) => text,
+            (_, RowCell::NonFinite(NonFinite::Infinity)) => return Ok(Self::Greatest),
+            (_, RowCell::NonFinite(NonFinite::MinusInfinity)) => return Ok(Self::Least),
+            (_, RowCell::Unfit(fault)) => return Err((**fault).clone()),
+            _ => return Err(Fault::new(Reason::WrongType, "a value that cannot be ordered")),
+        };
+        Ok(match converter.class {
+            Class::Instant => Self::Time(value::instant(raw, converter.detail.digits, form)?),
+            Class::WallTime => Self::Time(value::wall(raw, converter.detail.digits, form)?),
+            Class::Date => Self::Time(value::date(raw, form)?),
+            Class::Float => Self::Float(value::double(&value::number(raw)?)?),
+            Class::Text if value::Decimal::parse(raw).is_some() => Self::Text(TextVersion(raw.to_owned())),
+            // The only parsed type that can be a version is pg_lsn.
+            class if class == Class::Text || converter.detail.is_parsed => {
+                Self::Text(TextVersion(value::text(raw)?.into_owned()))
+            }
+            _ => {
+                let text = value::number(raw)?;
+                let number = value::decimal(&text)?;
+                let (Some(high), Some(low)) = (number.integer_digits(), number.fraction_digits()) else {
+                    return Ok(Self::Digits(vec![0]));
+                };
+                let digits = (-low..high).rev().map(|power| i64::from(number.digit(power)));
+                let sign = if number.negative { -1 } else { 1 };
+                // The last one lets -1.2 stand behind -1.25.
+                Self::Digits(
+                    [1, high].into_iter().chain(digits).chain([-1]).map(|part| part * sign).collect(),
+                )
+            }
+        })
+    }
+
+    /// Whether it is what Debezium puts into `before` for a NOT NULL column that the source's log does not have.
+    pub(crate) fn is_filler(&self) -> bool {
+        match self {
+            Self::Text(text) => text.0.is_empty(),
+            _ => [Self::Digits(vec![0]), Self::Float(0.0), Self::Time(0)].contains(self),
+        }
+    }
+}

@@ -1,0 +1,390 @@
+//! The steps of a batch, gathered by target for as long as their order does not matter.
+//!
+//! Invariant: the tables end as they would record by record. Within a stage each target's steps are folded, deletes go before rows, and targets go in the order of
+//! their sections; a step for which that would make a difference begins the next stage.
+
+use std::sync::Arc;
+
+use oncesink_engine::schemas::Framed;
+use oncesink_engine::{BadRecord, Batch, Counts, Part, Reason, Record, SinkError, Written};
+
+use super::changes::{Changes, RecordAt};
+use super::encode::{Planned, append_key};
+use super::equal_keys::Same;
+use super::fold::{Counted, Entry, Fold, Folded, Need};
+use super::rows::{Groups, RowAt};
+use crate::compat::column::Table;
+use crate::compat::table_config::Mode;
+use crate::decode::arena::Arena;
+use crate::map::cell::{RowCell, encode_cell};
+use crate::map::mapping::Mapping;
+use crate::map::row::RowReader;
+use crate::map::straight::Straight;
+use crate::route::records::Records;
+use crate::route::topic::{Action, Outcome, Step, Topic};
+
+/// Bytes of a row for one of Avro or Protobuf, about.
+const DENSITY: usize = 2;
+
+/// What a stage does to one target.
+struct Work<'m, T> {
+    mapping: &'m Mapping<T>,
+    groups: Groups,
+    /// None where each row stands for itself.
+    fold: Option<Fold>,
+    /// Where the order across groups matters, and no key tells which rows exclude each other.
+    order: Vec<RowAt>,
+    /// Of a statement: the record of each row.
+    sources: Vec<Vec<RecordAt>>,
+    truncate: Option<RecordAt>,
+    has_rows: bool,
+    has_deletes: bool,
+}
+
+impl<'m, T: Table> Work<'m, T> {
+    fn new(mapping: &'m Mapping<T>, room: usize) -> Self {
+        let (groups, fold) = (Groups::with_room(room), Fold::of(mapping));
+        Self {
+            mapping,
+            groups,
+            fold,
+            order: Vec::new(),
+            sources: Vec::new(),
+            truncate: None,
+            has_rows: false,
+            has_deletes: false,
+        }
+    }
+
+    fn finish(self) -> Changes {
+        let changes = match self.fold {
+            Some(fold) => fold.finish(self.mapping, self.groups),
+            None => Changes::all(self.groups, self.order, self.sources),
+        };
+        Changes { truncate: self.truncate, merge: self.mapping.merge.clone(), ..changes }
+    }
+
+    /// Whether it is certain that it leaves the row with this key alone.
+    fn spares(&self, mapping: &Mapping<T>, key: &[u8]) -> bool {
+        let is_comparable = self.mapping.key == mapping.key
+            && mapping.key.iter().all(|column| mapping.table.knows_equal_keys(*column));
+        is_comparable
+            && self.truncate.is_none()
+            && !mapping.table.deletes_reach_other_rows()
+            && self.fold.as_ref().is_some_and(|fold| !fold.has(key))
+    }
+}
+
+/// A batch on its way to a plan.
+pub(crate) struct Stages<'m, T> {
+    /// The stage at hand, by target.
+    open: Vec<Option<Work<'m, T>>>,
+    /// Its topic, where that has several sections.
+    ordered: Option<&'m Topic<T>>,
+    done: Vec<(usize, Changes)>,
+    same: &'m Same,
+    /// Bytes to make room for in the first work, which mostly is the only one.
+    room: usize,
+    /// By part: what became of its records, and how many rows they gave.
+    counts: Vec<Counts>,
+    rows: Vec<usize>,
+    /// Some record had more than one step.
+    has_several: bool,
+    /// A bad record has left steps behind, so that what they do to others says nothing.
+    is_spoilt: bool,
+    bad: Vec<BadRecord>,
+    /// The key of the step at hand.
+    key: Vec<u8>,
+}
+
+impl<'m, T: Table> Stages<'m, T> {
+    pub(crate) fn new(targets: usize, batch: &Batch, same: &'m Same) -> Self {
+        let parts = batch.parts().len();
+        Self {
+            open: (0..targets).map(|_| None).collect(),
+            ordered: None,
+            done: Vec::new(),
+            same,
+            room: batch.bytes(),
+            counts: vec![Counts::default(); parts],
+            rows: vec![0; parts],
+            has_several: false,
+            is_spoilt: false,
+            bad: Vec::new(),
+            key: Vec::new(),
+        }
+    }
+
+    /// Takes the records of the part with this index. Each counts once, by its first step.
+    pub(crate) fn part(&mut self, topic: &'m Topic<T>, index: usize, part: &Part) {
+        let ordered = Some(topic).filter(|topic| topic.mappings().nth(1).is_some());
+        if ordered.map(std::ptr::from_ref) != self.ordered.map(std::ptr::from_ref) {
+            self.end_stage();
+            self.ordered = ordered;
+        }
+        let mut records = part.records();
+        while self.some(topic, index, &mut records) {}
+    }
+
+    /// Takes records until the text that was decoded of them is worth letting go, and says whether more may be left.
+    fn some<'b>(
+        &mut self,
+        topic: &'m Topic<T>,
+        index: usize,
+        part: &mut impl Iterator<Item = Record<'b>>,
+    ) -> bool {
+        let arena = Arena::default();
+        let (mut records, mut straight) = (Records::new(topic, &arena), None);
+        while !arena.is_full() {
+            let Some(record) = part.next() else { return false };
+            if let Ok(framed) = record.framed_value()
+                && let Some(straight) = straight.get_or_insert_with(|| Straight::new(topic, &arena))
+                && self.straight(straight, topic.targets[0], index, &record, framed).is_some()
+            {
+                continue;
+            }
+            let mut steps = 0;
+            let outcome = records.read(&record, |step, row| {
+                match step.action {
+                    _ if steps > 0 => self.has_several = true,
+                    Action::Delete | Action::Truncate => self.counts[index].deleted += 1,
+                    _ => self.counts[index].records += 1,
+                }
+                self.rows[index] += usize::from(step.action == Action::Write);
+                self.step(topic, step, row, RecordAt { part: index, offset: record.offset() })?;
+                steps += 1;
+                Ok(())
+            });
+            match outcome {
+                Ok(()) => self.counts[index].skipped += usize::from(steps == 0),
+                Err(bad) => {
+                    self.is_spoilt |= steps > 0;
+                    self.bad.push(*bad);
+                }
+            }
+        }
+        true
+    }
+
+    /// Takes a record the short way; none where it has to go the long one, and has left nothing behind.
+    #[inline(never)]
+    fn straight<'b>(
+        &mut self,
+        straight: &mut Straight<'m, 'b, T>,
+        target: usize,
+        part: usize,
+        record: &Record<'b>,
+        framed: Option<Framed<'b>>,
+    ) -> Option<()> {
+        let mapping = straight.mapping;
+        let density = if framed.is_some() { DENSITY } else { 1 };
+        let work = self.open[target]
+            .get_or_insert_with(|| Work::new(mapping, density * std::mem::take(&mut self.room)));
+        let at = straight.row(record, framed, &mut work.groups)?;
+        work.has_rows = true;
+        self.counts[part].records += 1;
+        if let Some(fold) = &mut work.fold {
+            key_of(mapping, &work.groups, at, &mut self.key);
+            self.same.replace(target, &mut self.key);
+            let (from, counted) =
+                (RecordAt { part, offset: record.offset() }, Some(Counted { part, deletes: false }));
+            let entry = Entry { key: &self.key, from, counted, mapping, row: &straight.beside };
+            let need = if mapping.mode == Mode::Update { Need::Must } else { Need::Make };
+            if fold.put(&entry, at, need, &work.groups, &mut self.counts) != Folded::In {
+                work.groups.group_mut(at.group).drop_row();
+                self.counts[part].records -= 1;
+                return None;
+            }
+        } else if mapping.mode == Mode::InsertIgnore {
+            work.order.push(at);
+        }
+        self.rows[part] += 1;
+        Some(())
+    }
+
+    pub(crate) fn finish(mut self, batch: &Batch) -> Result<Planned, SinkError> {
+        if !self.bad.is_empty() {
+            return Err(SinkError::Bad(self.bad));
+        }
+        self.end_stage();
+        let mut written = Written::default();
+        for ((part, counts), rows) in batch.parts().iter().zip(&self.counts).zip(self.rows) {
+            written.topic(&part.topic_partition().topic).add(counts);
+            written.add_rows(&part.topic_partition().topic, rows);
+        }
+        self.done.retain(|(_, changes)| !changes.is_empty());
+        self.done.iter_mut().for_each(|(_, changes)| changes.is_one_each &= !self.has_several);
+        Ok(Planned { targets: self.done, written })
+    }
+
+    fn end_stage(&mut self) {
+        let open = self
+            .open
+            .iter_mut()
+            .enumerate()
+            .filter_map(|(target, work)| Some((target, work.take()?.finish())));
+        let mut stage: Vec<(usize, Changes)> = open.collect();
+        if self.ordered.is_some() {
+            // Parents stand before their children, and go behind them.
+            self.done
+                .extend(stage.iter_mut().rev().map(|(target, changes)| (*target, changes.take_deletes())));
+        }
+        self.done.append(&mut stage);
+    }
+
+    fn step(
+        &mut self,
+        topic: &'m Topic<T>,
+        step: &Step<'_, '_, T>,
+        row: &RowReader<'_>,
+        from: RecordAt,
+    ) -> Outcome {
+        let Some(mapping) = topic.sections[step.section].mapping() else { return Ok(()) };
+        let target = topic.targets[step.section];
+        // A soft delete is a change of the row.
+        let deletes = step.action != Action::Write && mapping.section.soft.is_none();
+        if self.must_wait(step, row, target, deletes)? {
+            self.end_stage();
+        }
+        // Twice at most: a new stage takes any step.
+        loop {
+            let work =
+                self.open[target].get_or_insert_with(|| Work::new(mapping, std::mem::take(&mut self.room)));
+            *(if deletes { &mut work.has_deletes } else { &mut work.has_rows }) = true;
+            if step.action == Action::Truncate {
+                work.truncate = Some(from);
+                return Ok(());
+            }
+            let at = if deletes { None } else { Some(encode_row(step, row, &mut work.groups)?) };
+            let Some(fold) = &mut work.fold else {
+                if mapping.mode == Mode::InsertIgnore {
+                    work.order.extend(at);
+                } else if mapping.is_statement() {
+                    work.sources.push(vec![from]);
+                }
+                return Ok(());
+            };
+            let key = &mut self.key;
+            match at {
+                Some(at) => key_of(mapping, &work.groups, at, key),
+                None => *key = row.key(step)?,
+            }
+            self.same.replace(target, key);
+            let counted =
+                step.is_sole().then_some(Counted { part: from.part, deletes: step.action == Action::Delete });
+            let entry = Entry { key, from, counted, mapping, row };
+            let folded = match at {
+                Some(at) => fold.put(&entry, at, need(step, row), &work.groups, &mut self.counts),
+                None => {
+                    let cells = fold.delete_columns().iter().map(|column| row.encoded(step, *column));
+                    let cells = cells.collect::<Result<Vec<_>, _>>()?;
+                    fold.delete(&entry, &cells, &mut self.counts)
+                }
+            };
+            match folded {
+                Folded::Apart => self.end_stage(),
+                Folded::Gone if !self.is_spoilt => {
+                    let message = format!(
+                        "no row of {} has this key: it was deleted just before",
+                        mapping.table.display()
+                    );
+                    return Err(Box::new(mapping.bad(step.input.record, Reason::MissingRow, message, None)));
+                }
+                Folded::In | Folded::Gone => return Ok(()),
+            }
+        }
+    }
+
+    /// Whether a step would overtake one that it must not, were it a part of the stage at hand.
+    fn must_wait(
+        &self,
+        step: &Step<'_, '_, T>,
+        row: &RowReader<'_>,
+        target: usize,
+        deletes: bool,
+    ) -> Result<bool, Box<BadRecord>> {
+        let (mapping, truncates) = (step.mapping, step.action == Action::Truncate);
+        // What a delete does to rows of other keys is done between the records before and behind it.
+        let apart = mapping.table.deletes_reach_other_rows();
+        if self.open[target].as_ref().is_some_and(|work| {
+            truncates || (apart && if deletes { work.has_rows } else { work.has_deletes })
+        }) {
+            return Ok(true);
+        }
+        for other in self
+            .ordered
+            .iter()
+            .flat_map(|topic| &topic.targets)
+            .filter(|other| **other != target && (**other > target || deletes))
+        {
+            let Some(Some(work)) = self.open.get(*other) else { continue };
+            let matters = if Arc::ptr_eq(&work.mapping.table, &mapping.table) {
+                truncates || !work.spares(mapping, &row.key(step)?)
+            } else {
+                // A statement may touch anything, and a delete the children of its row, unless these go with the same record.
+                let is_cleared = work.mapping.replaces() && step.input.is_taken_by(work.mapping);
+                mapping.is_statement()
+                    || work.mapping.is_statement()
+                    || (deletes && *other > target && work.has_rows && !is_cleared)
+            };
+            if matters {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+/// The key of an encoded row.
+#[inline]
+fn key_of<T: Table>(mapping: &Mapping<T>, groups: &Groups, at: RowAt, key: &mut Vec<u8>) {
+    key.clear();
+    for column in &mapping.key {
+        append_key(&*mapping.table, *column, groups.cell(at, *column).unwrap_or_default(), key);
+    }
+}
+
+/// Whether the row of a step has to be there.
+fn need<T: Table>(step: &Step<'_, '_, T>, row: &RowReader<'_>) -> Need {
+    let mapping = step.mapping;
+    let is_whole = || {
+        mapping
+            .table
+            .columns()
+            .iter()
+            .enumerate()
+            .all(|(index, column)| !column.required || row.carries(index))
+    };
+    match step.action {
+        // A delete that overtakes its row leaves its version for it, if the table takes a row of so little.
+        Action::Delete if mapping.mode == Mode::Upsert && row.version.is_some() && is_whole() => Need::Make,
+        Action::Delete => Need::IfThere,
+        _ if mapping.mode == Mode::Update || row.is_partial => Need::Must,
+        _ => Need::Make,
+    }
+}
+
+/// Appends a row to the group of those that carry the same columns.
+#[inline]
+fn encode_row<T: Table>(
+    step: &Step<'_, '_, T>,
+    row: &RowReader<'_>,
+    groups: &mut Groups,
+) -> Result<RowAt, Box<BadRecord>> {
+    let (mapping, record) = (step.mapping, step.input.record);
+    let columns = mapping.table.columns();
+    let carried = (0..columns.len()).filter(|index| row.carries(*index));
+    let at = groups.of(columns.len(), carried);
+    let group = groups.group_mut(at);
+    group.begin_row();
+    for nth in 0..group.columns.len() {
+        let index = group.columns[nth];
+        match &row.cells[index] {
+            Some(RowCell::Null) | None => group.null(),
+            Some(cell) => group
+                .value(|out| encode_cell(mapping, record, index, &columns[index], cell, out))
+                .inspect_err(|_| group.drop_row())?,
+        }
+    }
+    Ok(RowAt { group: at, row: group.len() - 1 })
+}

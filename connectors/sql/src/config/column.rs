@@ -1,0 +1,193 @@
+//! `columns.<column>`: a place, a list of places, or a table of `from`, `as`, `constant`, `join`, `add` and `optional`.
+
+use std::fmt;
+
+use serde::Deserialize;
+use serde::de::value::SeqAccessDeserializer;
+use serde::de::{self, Deserializer, MapAccess, SeqAccess, Visitor};
+
+use super::place::Place;
+use crate::compat::table_config::{ColumnConfig, ColumnFrom};
+use crate::value::Reading;
+
+/// What the file says of a column, or of a statement's parameter.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ColumnKeys {
+    /// The first of these that a record carries; without any, the field of its name.
+    pub(crate) from: Vec<Place>,
+    /// The separator with which all of `from` are joined into one text.
+    pub(crate) join: Option<String>,
+    /// The same for every record, as JSON.
+    pub(crate) constant: Option<String>,
+    pub(crate) reading: Option<Reading>,
+    pub(crate) conversion: Option<Conversion>,
+    /// The value is added to what the row has.
+    pub(crate) add: bool,
+    /// Null where a record does not carry it.
+    pub(crate) optional: bool,
+}
+
+/// The words of `as` that the plan carries out itself; a [`Reading`] is left to the connector.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Conversion {
+    /// A key or header of 1, 2, 4 or 8 bytes is a number.
+    BigEndian,
+    /// A string is base64 of an unscaled number with this scale.
+    Decimal(i32),
+    /// A string is a number's digits.
+    Number,
+    /// A string is a time: for parameters, where the database does not tell their types.
+    Time,
+    /// Only the day of a timestamp is kept.
+    Date,
+    /// A negative 64-bit integer is an unsigned one that overflowed.
+    Unsigned,
+}
+
+impl ColumnKeys {
+    /// Whether it says where the values come from.
+    pub(crate) fn has_place(&self) -> bool {
+        !self.from.is_empty() || self.constant.is_some()
+    }
+
+    fn read_as(&mut self, name: &str) -> Result<(), String> {
+        self.reading = Reading::ALL.iter().find(|(known, _)| *known == name).map(|(_, reading)| *reading);
+        self.conversion = match name {
+            "big-endian" => Some(Conversion::BigEndian),
+            "number" => Some(Conversion::Number),
+            "time" => Some(Conversion::Time),
+            "date" => Some(Conversion::Date),
+            "unsigned" => Some(Conversion::Unsigned),
+            _ => name.strip_prefix("decimal:").and_then(|scale| scale.parse().ok()).map(Conversion::Decimal),
+        };
+        if self.reading.is_some() || self.conversion.is_some() {
+            return Ok(());
+        }
+        let names = Reading::ALL.iter().map(|(name, _)| *name).chain([
+            "big-endian",
+            "decimal:<scale>",
+            "number",
+            "time",
+            "date",
+            "unsigned",
+        ]);
+        let names: Vec<String> = names.map(|name| format!("{name:?}")).collect();
+        Err(format!("unknown as = {name:?}; expected one of: {}", names.join(", ")))
+    }
+}
+
+impl From<&ColumnConfig> for ColumnKeys {
+    fn from(config: &ColumnConfig) -> Self {
+        let keys = Self { reading: config.reading, ..Self::default() };
+        match config.from.clone() {
+            Some(ColumnFrom::Path(path)) => Self { from: vec![Place::Record(path)], ..keys },
+            Some(ColumnFrom::Constant(raw)) => Self { constant: Some(raw), ..keys },
+            None => keys,
+        }
+    }
+}
+
+impl TryFrom<ColumnKeys> for ColumnConfig {
+    type Error = &'static str;
+
+    fn try_from(keys: ColumnKeys) -> Result<Self, Self::Error> {
+        const MORE: &str = "this connector accepts only one field path or a constant for a column, and does not support \
+             add, join or optional";
+        let from = match keys.from.as_slice() {
+            _ if keys.add || keys.optional || keys.join.is_some() || keys.conversion.is_some() => {
+                return Err(MORE);
+            }
+            [] => keys.constant.map(ColumnFrom::Constant),
+            [Place::Record(path)] => Some(ColumnFrom::Path(path.clone())),
+            _ => return Err(MORE),
+        };
+        Ok(Self { from, reading: keys.reading })
+    }
+}
+
+impl<'de> Deserialize<'de> for ColumnKeys {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(ColumnVisitor)
+    }
+}
+
+struct ColumnVisitor;
+
+#[derive(Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum ColumnKey {
+    From,
+    As,
+    Constant,
+    Join,
+    Add,
+    Optional,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged, expecting = "expected a path such as \"value.customer.id\", or a list of paths")]
+enum Paths {
+    One(String),
+    Several(Vec<String>),
+}
+
+fn places<E: de::Error>(paths: Vec<String>) -> Result<Vec<Place>, E> {
+    if paths.is_empty() {
+        return Err(E::invalid_length(0, &ColumnVisitor));
+    }
+    paths.into_iter().map(|path| Place::try_from(path).map_err(E::custom)).collect()
+}
+
+impl<'de> Visitor<'de> for ColumnVisitor {
+    type Value = ColumnKeys;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a path such as \"value.customer.id\", or a table with from and as, or with constant")
+    }
+
+    fn visit_str<E: de::Error>(self, path: &str) -> Result<ColumnKeys, E> {
+        Ok(ColumnKeys { from: places(vec![path.to_owned()])?, ..ColumnKeys::default() })
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<ColumnKeys, A::Error> {
+        Ok(ColumnKeys {
+            from: places(Vec::deserialize(SeqAccessDeserializer::new(list))?)?,
+            ..ColumnKeys::default()
+        })
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<ColumnKeys, A::Error> {
+        let mut keys: Option<ColumnKeys> = None;
+        while let Some(key) = map.next_key()? {
+            let keys = keys.get_or_insert_default();
+            match key {
+                ColumnKey::From => {
+                    keys.from = match map.next_value()? {
+                        Paths::One(path) => places(vec![path])?,
+                        Paths::Several(paths) => places(paths)?,
+                    }
+                }
+                ColumnKey::As => keys.read_as(&map.next_value::<String>()?).map_err(de::Error::custom)?,
+                ColumnKey::Constant => {
+                    keys.constant = Some(map.next_value::<serde_json::Value>()?.to_string())
+                }
+                ColumnKey::Join => keys.join = Some(map.next_value()?),
+                ColumnKey::Add => keys.add = map.next_value()?,
+                ColumnKey::Optional => keys.optional = map.next_value()?,
+            }
+        }
+        match keys {
+            Some(keys) if !keys.from.is_empty() && keys.constant.is_some() => {
+                Err(de::Error::custom("from and constant cannot be used together"))
+            }
+            Some(keys) if keys.join.is_some() && keys.from.len() < 2 => {
+                Err(de::Error::custom("join needs a list of at least two field paths in from"))
+            }
+            Some(keys) if keys.join.is_some() && (keys.reading.is_some() || keys.conversion.is_some()) => {
+                Err(de::Error::custom("join and as cannot be used together"))
+            }
+            Some(keys) => Ok(keys),
+            None => Err(de::Error::invalid_length(0, &self)),
+        }
+    }
+}

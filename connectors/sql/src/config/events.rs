@@ -1,0 +1,82 @@
+//! The options `flattened` and `delete_events`, which change what `format = "debezium"` makes of a record.
+
+use serde::Deserialize;
+
+use crate::decode::debezium::Event;
+use crate::decode::document::Document;
+use crate::decode::json::{self, Refusal};
+use crate::decode::key::Key;
+
+/// How a record that is not a full change event is read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Flattened {
+    /// `__deleted` and `__op` say what happened to the row.
+    Event,
+    /// Every field is a column.
+    Row,
+}
+
+/// What a delete event does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum DeleteEvents {
+    /// It does what `delete` says.
+    Apply,
+    /// The same, and tombstones are skipped.
+    ApplyOnly,
+    Skip,
+    /// The deleted row is written like any other.
+    Write,
+}
+
+/// The two options of a table mapping.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct EventOptions {
+    pub(super) flattened: Option<Flattened>,
+    pub(super) deletes: Option<DeleteEvents>,
+}
+
+impl EventOptions {
+    /// Returns the event that a record counts as.
+    pub(crate) fn read<'b>(
+        self,
+        value: &Document<'b>,
+        key: Option<&Key<'b>>,
+        is_column: &dyn Fn(&str) -> bool,
+    ) -> Result<Event<'b>, Refusal> {
+        if self.keeps_flat_rows() && !is_full_event(value)? {
+            return Ok(Event::Bare(value.node.clone()));
+        }
+        Ok(match (Event::read_for_table(value, key, is_column)?, self.deletes) {
+            (Event::Delete(Some(row)), Some(DeleteEvents::Write)) => Event::Row(row),
+            (Event::Delete(_), Some(DeleteEvents::Skip)) => Event::Other,
+            (event, _) => event,
+        })
+    }
+
+    /// Returns whether a record that is written as a row stands for a deleted one.
+    pub(crate) fn writes_deleted_row(self, value: &Document<'_>) -> bool {
+        (self.keeps_flat_rows() || self.writes_deletes())
+            && matches!(Event::read(value, None), Ok(Event::Delete(_)))
+    }
+
+    pub(crate) fn keeps_flat_rows(self) -> bool {
+        self.flattened == Some(Flattened::Row)
+    }
+
+    pub(crate) fn writes_deletes(self) -> bool {
+        self.deletes == Some(DeleteEvents::Write)
+    }
+
+    pub(crate) fn skips_tombstones(self) -> bool {
+        self.deletes == Some(DeleteEvents::ApplyOnly)
+    }
+}
+
+/// A row can have columns named `op`, `before` and `after`, but only an event has objects in them.
+fn is_full_event(value: &Document<'_>) -> Result<bool, Refusal> {
+    let members = value.members()?;
+    let is_object = |name| json::member(members, name).is_some_and(|raw| raw.starts_with('{'));
+    Ok(json::member(members, "op").is_some() && ["source", "after", "before"].into_iter().any(is_object))
+}

@@ -1,0 +1,157 @@
+//! The keys of tables as they stand in the file.
+//!
+//! Invariant: [`Config`] and the types in it have the fields and variants that they always had, since programs name every one of them. What the file says beside
+//! those stands here. Must not: look at a database.
+
+mod column;
+mod events;
+mod format;
+pub(crate) mod naming;
+mod place;
+pub(crate) mod router;
+mod section;
+pub(crate) mod template;
+mod when;
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use oncesink_engine::config::WithTopics;
+use oncesink_engine::{Failure, Topics};
+use serde::Deserialize;
+use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
+use serde::de::{self, DeserializeOwned, Deserializer, MapAccess, SeqAccess, Visitor};
+
+pub(crate) use column::{ColumnKeys, Conversion};
+pub(crate) use place::Place;
+pub use section::Section;
+pub(crate) use section::{Times, Truncate, Way};
+pub(crate) use when::When;
+
+use crate::compat::table_config::Config;
+
+/// What a sink that writes tables is opened with: a [`Config`] that a program made, or the [`Keys`] of a file.
+pub trait TableKeys: DeserializeOwned + Send + Sync + 'static {
+    /// The sections for a topic in their order, each with the name that messages call it by and that no other has.
+    fn sections(&self, topic: &str) -> Vec<(String, Section)>;
+}
+
+impl TableKeys for Config {
+    fn sections(&self, topic: &str) -> Vec<(String, Section)> {
+        vec![(self.section(topic), self.of(topic).into())]
+    }
+}
+
+/// The keys of a file.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(from = "WithTopics<WrittenKeys>")]
+pub struct Keys {
+    table: Sections,
+    tables: BTreeMap<String, Sections>,
+    /// The topics of the sink. Table names can use the capture groups of their patterns.
+    topics: Topics,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, rename = "Config")]
+struct WrittenKeys {
+    #[serde(default)]
+    table: Sections,
+    #[serde(default)]
+    tables: BTreeMap<String, Sections>,
+}
+
+impl From<WithTopics<WrittenKeys>> for Keys {
+    fn from(written: WithTopics<WrittenKeys>) -> Self {
+        Self { table: written.value.table, tables: written.value.tables, topics: written.topics }
+    }
+}
+
+impl Keys {
+    /// Whether any section makes or extends its table.
+    pub fn manage_tables(&self) -> bool {
+        self.tables.values().chain([&self.table]).flat_map(|sections| &sections.0).any(Section::manages)
+    }
+}
+
+impl TableKeys for Keys {
+    fn sections(&self, topic: &str) -> Vec<(String, Section)> {
+        let (path, Sections(sections)) = match self.tables.get(topic) {
+            Some(sections) => (format!("{}.tables.{topic:?}", Failure::SINK_SECTION), sections),
+            None => (format!("{}.table", Failure::SINK_SECTION), &self.table),
+        };
+        let name = |nth: usize| {
+            if sections.len() == 1 { format!("[{path}]") } else { format!("[[{path}]] number {nth}") }
+        };
+        let pattern = self.topics.pattern_of(topic);
+        let with_pattern = |section: &Section| Section { pattern: pattern.cloned(), ..section.clone() };
+        (1..).map(name).zip(sections.iter().map(with_pattern)).collect()
+    }
+}
+
+/// One section, or a list of them.
+#[derive(Clone, Debug)]
+struct Sections(Vec<Section>);
+
+impl Default for Sections {
+    fn default() -> Self {
+        Self(vec![Section::default()])
+    }
+}
+
+impl<'de> Deserialize<'de> for Sections {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(OneOrMore)
+    }
+}
+
+struct OneOrMore;
+
+impl<'de> Visitor<'de> for OneOrMore {
+    type Value = Sections;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a table mapping with options such as table and mode, or a list of table mappings")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Sections, A::Error> {
+        Ok(Sections(vec![Section::deserialize(MapAccessDeserializer::new(map))?]))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Sections, A::Error> {
+        let sections = Vec::<Section>::deserialize(SeqAccessDeserializer::new(list))?;
+        together(&sections).map_err(de::Error::custom)?;
+        Ok(Sections(sections))
+    }
+}
+
+/// What the sections of a topic may say beside each other.
+fn together(sections: &[Section]) -> Result<(), &'static str> {
+    let Some((_, before_last)) = sections.split_last() else {
+        return Err("the list of table mappings is empty; to skip a topic, use mode = \"skip\"");
+    };
+    if before_last.iter().any(|section| section.way == Way::Skip && section.when.is_empty()) {
+        return Err(
+            "mode = \"skip\" without when matches every record, so later table mappings would get none; put \
+             it last",
+        );
+    }
+    let mut texts = sections.iter().filter(|section| section.way != Way::Skip).map(|section| &section.text);
+    if texts.next().is_some_and(|first| texts.any(|other| other != first)) {
+        return Err(
+            "a value is decoded once for all table mappings; with format = \"text\" or \"csv\", every \
+             mapping that writes must have the same format, fields, delimiter, header and null",
+        );
+    }
+    let replaces_beside = |one: &Section| {
+        sections.iter().any(|other| other.way == Way::Replace && !other.when.excludes(&one.when))
+    };
+    if sections.iter().any(|section| section.newer.is_some() && replaces_beside(section)) {
+        return Err(
+            "newer cannot be combined with mode = \"replace\": an older record would leave one table \
+             unchanged but replace the rows of the other. Remove newer, or write both tables in a procedure \
+             (sql)",
+        );
+    }
+    Ok(())
+}

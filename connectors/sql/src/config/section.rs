@@ -1,0 +1,570 @@
+//! One section of the file: its keys, what they imply, and which of them go together.
+
+use std::collections::BTreeMap;
+
+use oncesink_engine::Pattern;
+use oncesink_engine::config::Located;
+use serde::Deserialize;
+use serde::de::value::{Error, StrDeserializer};
+
+use super::events::{DeleteEvents, EventOptions, Flattened};
+use super::format::Format;
+use super::{ColumnKeys, Place, When};
+use crate::compat::table_config::{ColumnConfig, Delete, KeyFrom, Mode, TableConfig, UnknownFields, rules};
+use crate::config::naming::Naming;
+use crate::config::router::Router;
+use crate::config::template::{TableName, TopicName};
+use crate::decode::csv::{Csv, Header};
+use crate::decode::text::Text;
+use oncesink_engine::path::Path;
+
+/// Where some records of a topic go, and how: a [`TableConfig`], and what a file can say beside it.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(try_from = "Written")]
+pub struct Section {
+    /// With what other keys imply filled in, and without its columns.
+    pub(crate) config: TableConfig,
+    pub(crate) columns: BTreeMap<String, Located<ColumnKeys>>,
+    pub(crate) way: Way,
+    /// `unknown_fields` is written, and so holds at any depth.
+    pub(crate) judges: bool,
+    pub(crate) is_debezium: bool,
+    pub(crate) text: Option<Text>,
+    /// What joins the names of an object and its field.
+    pub(crate) flatten: Option<String>,
+    /// The place of the rows in the value.
+    pub(crate) rows: Option<Vec<String>>,
+    pub(crate) when: When,
+    /// The column that a delete sets.
+    pub(crate) soft: Option<Located<String>>,
+    pub(crate) truncate: Option<Truncate>,
+    pub(crate) events: EventOptions,
+    pub(crate) times: Option<Times>,
+    /// `non_finite = "null"`.
+    pub(crate) nulls_non_finite: bool,
+    pub(crate) newer: Option<Located<String>>,
+    pub(crate) sql: Option<Located<String>>,
+    /// An UPDATE of `sql` may find no row.
+    pub(crate) may_miss: bool,
+    /// A table that is not there is made.
+    pub(crate) creates: bool,
+    /// `unknown_fields = "add"`; where no column can be added it is `"error"`.
+    pub(crate) adds_columns: bool,
+    /// `names`: how fields are matched to columns.
+    pub(crate) naming: Naming,
+    /// `exclude`: the fields of a row that are not written by name.
+    pub(crate) excluded: Vec<String>,
+    /// `rename_topic`.
+    pub(crate) routers: Vec<Router>,
+    /// `ignore_key_fields`, as paths within the record key.
+    pub(crate) ignored_key_fields: Vec<Vec<String>>,
+    /// The first pattern in the sink's `topics` that matches the topic of this section.
+    pub(crate) pattern: Option<Pattern>,
+}
+
+/// The words of `mode`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Way {
+    #[default]
+    Insert,
+    Upsert,
+    Update,
+    InsertIgnore,
+    Replace,
+    Skip,
+}
+
+/// What a truncate event does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Truncate {
+    Apply,
+    Skip,
+}
+
+/// The unit of numbers in time columns that no schema explains.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Times {
+    EpochS,
+    EpochMs,
+    EpochUs,
+    EpochNs,
+    /// By the column's digits of a second, as Debezium chooses.
+    Adaptive,
+}
+
+/// The values of `non_finite`.
+#[derive(Clone, Copy, PartialEq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum NonFiniteAs {
+    Keep,
+    Null,
+}
+
+#[derive(PartialEq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum MissingRow {
+    Error,
+    Ignore,
+}
+
+/// `delete`, with the column of `soft:<column>`.
+#[derive(Deserialize)]
+#[serde(try_from = "String")]
+struct Deletes(Delete, Option<String>);
+
+impl TryFrom<String> for Deletes {
+    type Error = String;
+
+    fn try_from(word: String) -> Result<Self, String> {
+        match (word.as_str(), word.strip_prefix("soft:")) {
+            ("none", _) => Ok(Self(Delete::None, None)),
+            ("tombstone", _) => Ok(Self(Delete::Tombstone, None)),
+            (_, Some(column)) => Ok(Self(Delete::Tombstone, Some(column.to_owned()))),
+            _ => Err(format!(
+                "unknown delete {word:?}; expected one of: \"none\", \"tombstone\", \"soft:<column>\""
+            )),
+        }
+    }
+}
+
+/// `unknown_fields`, with the word that [`UnknownFields`] does not have.
+#[derive(PartialEq, Deserialize)]
+#[serde(try_from = "String")]
+enum Unknown {
+    Add,
+    Other(UnknownFields),
+}
+
+impl TryFrom<String> for Unknown {
+    type Error = String;
+
+    fn try_from(word: String) -> Result<Self, String> {
+        match UnknownFields::deserialize(StrDeserializer::<Error>::new(&word)) {
+            Ok(other) => Ok(Self::Other(other)),
+            Err(_) if word == "add" => Ok(Self::Add),
+            Err(_) => Err(format!(
+                "unknown value {word:?}; expected one of: \"error\", \"ignore\", \"add\", \"column:<json \
+                 column>\""
+            )),
+        }
+    }
+}
+
+/// One section, key by key.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, rename = "TableConfig")]
+struct Written {
+    table: Option<String>,
+    mode: Option<Way>,
+    #[serde(default)]
+    key: Vec<String>,
+    #[serde(default)]
+    accept_unique_indexes: Vec<String>,
+    key_from: Option<KeyFrom>,
+    #[serde(default)]
+    ignore_key_fields: Vec<String>,
+    delete: Option<Located<Deletes>>,
+    unknown_fields: Option<Unknown>,
+    #[serde(default)]
+    create: bool,
+    zone: Option<String>,
+    by_name: Option<bool>,
+    #[serde(default)]
+    names: Naming,
+    #[serde(default)]
+    exclude: Vec<String>,
+    #[serde(default)]
+    rename_topic: Vec<Router>,
+    #[serde(default)]
+    columns: BTreeMap<String, Located<ColumnKeys>>,
+    format: Option<Format>,
+    fields: Option<Vec<String>>,
+    delimiter: Option<String>,
+    header: Option<Header>,
+    null: Option<String>,
+    flatten: Option<String>,
+    rows: Option<Place>,
+    #[serde(default)]
+    when: When,
+    truncate: Option<Truncate>,
+    flattened: Option<Flattened>,
+    delete_events: Option<DeleteEvents>,
+    times: Option<Times>,
+    non_finite: Option<NonFiniteAs>,
+    newer: Option<Located<String>>,
+    sql: Option<Located<String>>,
+    missing_row: Option<MissingRow>,
+}
+
+impl Written {
+    fn is_debezium(&self) -> bool {
+        self.format == Some(Format::Debezium)
+    }
+
+    /// How values are read that do not say what they are.
+    fn text(&self) -> Result<Option<Text>, String> {
+        let is_whole = |place: &Place| matches!(place, Place::Record(Path::Value(names)) | Place::Row(names) if names.is_empty());
+        let takes_whole = self.columns.values().flat_map(|column| &column.value.from).any(is_whole);
+        let mistake = match self.format {
+            Some(Format::Text | Format::Csv) if self.rows.is_some() || self.flatten.is_some() => {
+                "text and CSV have no nested objects; remove rows and flatten"
+            }
+            Some(Format::Csv) => {
+                let fields = self.fields.clone().unwrap_or_default();
+                let mut csv = Csv::new(fields, self.delimiter.as_deref())?;
+                (csv.header, csv.null) = (self.header.unwrap_or_default(), self.null.clone());
+                return Ok(Some(Text::Csv(csv)));
+            }
+            _ if self.fields.is_some() || self.delimiter.is_some() => {
+                "fields and delimiter require format = \"csv\"; set that, or remove them"
+            }
+            _ if self.header.is_some() || self.null.is_some() => {
+                "header and null require format = \"csv\"; set that, or remove them"
+            }
+            Some(Format::Text) if takes_whole || self.mode == Some(Way::Skip) => {
+                return Ok(Some(Text::Whole));
+            }
+            Some(Format::Text) => {
+                "format = \"text\" needs a column for the text; write for instance columns.line = \"value\""
+            }
+            Some(Format::Debezium) | None => return Ok(None),
+        };
+        Err(mistake.to_owned())
+    }
+
+    fn adds(&self) -> bool {
+        self.columns.values().any(|column| column.value.add)
+    }
+
+    /// Whether its keys make sense for rows by key only, so that mode and delete need no word.
+    fn implies_upsert(&self) -> bool {
+        self.sql.is_none() && (self.is_debezium() || self.newer.is_some() || self.adds())
+    }
+
+    /// The first pair of keys that do not go together.
+    fn conflict(&self, way: Way) -> Option<&'static str> {
+        let (debezium, newer, sql, adds) =
+            (self.is_debezium(), self.newer.is_some(), self.sql.is_some(), self.adds());
+        let by_key = matches!(way, Way::Upsert | Way::Update);
+        let delete = self.delete.as_ref().map(|delete| &delete.value);
+        let (deletes, soft) = (
+            matches!(delete, Some(Deletes(Delete::Tombstone, _))),
+            matches!(delete, Some(Deletes(_, Some(_)))),
+        );
+        let truncates = self.truncate == Some(Truncate::Apply);
+        let of_table = self.table.is_some() || !self.key.is_empty() || newer || adds || deletes || truncates;
+        let begins = |place: &Place, words: &[&str]| match place {
+            Place::Record(Path::Value(names)) | Place::Row(names) => {
+                names.first().is_some_and(|name| words.contains(&name.as_str()))
+            }
+            Place::Record(Path::Header(name)) => words.contains(&name.as_str()),
+            _ => false,
+        };
+        let chooses_by_row = self.when.places().any(|place| begins(place, &["before", "after"]));
+        let mut places =
+            self.when.places().chain(self.columns.values().flat_map(|column| &column.value.from));
+        let reads_op = places.any(|place| begins(place, &["op", "__op", "__deleted"]));
+        let adds_columns = self.unknown_fields == Some(Unknown::Add);
+        let conflicts = [
+            (
+                (self.create || adds_columns) && (sql || way == Way::Skip),
+                "create and unknown_fields = \"add\" need a table, so they cannot be used with sql or mode \
+                 = \"skip\"; remove them",
+            ),
+            (
+                (self.create || adds_columns) && matches!(self.format, Some(Format::Text | Format::Csv)),
+                "create and unknown_fields = \"add\" need a schema, which text and CSV do not have; remove \
+                 them, and use oncesink preview --ddl to print a CREATE TABLE statement",
+            ),
+            (
+                adds_columns && self.by_name == Some(false),
+                "unknown_fields = \"add\" names new columns after fields, and by_name = false would leave \
+                 them empty; remove one of the two options",
+            ),
+            (
+                debezium && by_key && chooses_by_row && (deletes || delete.is_none()),
+                "when on a field of before or after would miss events that lack that field, including \
+                 deletes; filter on the key or on value.source, or set delete = \"none\"",
+            ),
+            (
+                debezium && sql && !reads_op,
+                "sql would also run for delete events; set when = { \"value.op\" = [\"c\", \"r\", \"u\"] } \
+                 and add a table mapping for \"d\", or pass columns.op = \"value.op\"",
+            ),
+            (
+                sql && (of_table || self.mode.is_some()),
+                "sql cannot be combined with table, mode, key, newer or add; delete can only be \"none\", \
+                 and truncate only \"skip\"",
+            ),
+            (!sql && self.missing_row.is_some(), "missing_row requires sql; remove it"),
+            (
+                way == Way::Skip && (of_table || self.rows.is_some() || !self.columns.is_empty()),
+                "mode = \"skip\" writes nothing; remove every option except when",
+            ),
+            (
+                way == Way::Replace && self.key.is_empty(),
+                "mode = \"replace\" needs the columns that the rows of one record share; write for instance key = [\"order_id\"]",
+            ),
+            (
+                way == Way::Replace && self.rows.is_none(),
+                "mode = \"replace\" needs the field path of the rows; write for instance rows = \
+                 \"value.lines\"",
+            ),
+            (
+                way == Way::Replace && !self.accept_unique_indexes.is_empty(),
+                "mode = \"replace\" only deletes and inserts; remove accept_unique_indexes",
+            ),
+            (debezium && self.rows.is_some(), "format = \"debezium\" finds the row by itself; remove rows"),
+            (
+                debezium && way == Way::InsertIgnore,
+                "format = \"debezium\" requires mode = \"upsert\" (a copy), \"update\" or \"insert\" (a \
+                 history)",
+            ),
+            (
+                debezium && adds,
+                "a change event contains the whole row and may be delivered twice, so add would count it \
+                 each time. Replicate the table and compute the sum in a view",
+            ),
+            (
+                !debezium && self.truncate.is_some(),
+                "truncate requires format = \"debezium\"; set that, or remove truncate",
+            ),
+            (
+                !debezium && (self.flattened.is_some() || self.delete_events.is_some()),
+                "flattened and delete_events require format = \"debezium\"; set that, or remove them",
+            ),
+            (
+                !debezium && self.times == Some(Times::Adaptive),
+                "times = \"adaptive\" requires format = \"debezium\"; otherwise use a unit such as \
+                 \"epoch-ms\"",
+            ),
+            (
+                self.flatten.as_deref() == Some(""),
+                "flatten needs the separator that joins nested field names; write for instance flatten = \
+                 \"_\"",
+            ),
+            (adds && !by_key, "add requires mode = \"upsert\" or \"update\""),
+            (newer && !by_key, "newer requires mode = \"upsert\" or \"update\""),
+            (soft && !by_key, "delete = \"soft:...\" requires mode = \"upsert\" or \"update\""),
+            (
+                adds && newer,
+                "add and newer cannot be used together, because the amount of an older record would be \
+                 lost. Use two table mappings, one for each",
+            ),
+            (
+                truncates && (soft || newer),
+                "truncate = \"apply\" deletes all rows, which defeats newer and delete = \"soft:...\"; set \
+                 truncate = \"skip\"",
+            ),
+        ];
+        conflicts.into_iter().find_map(|(is, message)| is.then_some(message))
+    }
+}
+
+impl TryFrom<Written> for Section {
+    type Error = String;
+
+    fn try_from(written: Written) -> Result<Self, String> {
+        let implied = written.implies_upsert();
+        let way = written.mode.unwrap_or(if implied { Way::Upsert } else { Way::Insert });
+        if let Some(conflict) = written.conflict(way) {
+            return Err(conflict.to_owned());
+        }
+        let mode = match way {
+            Way::Upsert => Mode::Upsert,
+            Way::Update => Mode::Update,
+            Way::InsertIgnore => Mode::InsertIgnore,
+            Way::Insert | Way::Replace | Way::Skip => Mode::Insert,
+        };
+        let (is_debezium, text) = (written.is_debezium(), written.text()?);
+        let (delete, soft) = match written.delete {
+            Some(Located { value: Deletes(delete, soft), at }) => {
+                (Some(delete), soft.map(|value| Located { value, at }))
+            }
+            None => {
+                (is_debezium.then_some(if mode.folds() { Delete::Tombstone } else { Delete::None }), None)
+            }
+        };
+        let rows = match written.rows {
+            None => None,
+            Some(Place::Record(Path::Value(names))) => Some(names),
+            Some(place) => {
+                return Err(format!(
+                    "rows = \"{place}\": the path must be in the record's value; write for instance \
+                     \"value.lines\""
+                ));
+            }
+        };
+        let key_field = |field: &String| match Path::parse(&format!("key.{field}")) {
+            Ok(Path::Key(path)) => Ok(path),
+            _ => Err(format!(
+                "ignore_key_fields: {field:?} is not the name of a field; write for instance [\"tenant\"]"
+            )),
+        };
+        let ignored_key_fields = written.ignore_key_fields.iter().map(key_field).collect::<Result<_, _>>()?;
+        let (unknown_fields, judges, adds_columns) = match written.unknown_fields {
+            Some(Unknown::Other(word)) => (word, true, false),
+            add => (UnknownFields::Error, false, add.is_some()),
+        };
+        let config = TableConfig {
+            table: written.table,
+            mode,
+            key: written.key,
+            accept_unique_indexes: written.accept_unique_indexes,
+            key_from: written.key_from,
+            delete,
+            unknown_fields,
+            zone: written.zone,
+            by_name: written.by_name,
+            columns: BTreeMap::new(),
+        };
+        if way != Way::Replace {
+            rules(&config, implied)?;
+        }
+        let Written { columns, when, truncate, times, newer, sql, missing_row, .. } = written;
+        let may_miss = missing_row == Some(MissingRow::Ignore);
+        Ok(Self {
+            config,
+            columns,
+            way,
+            judges,
+            is_debezium,
+            text,
+            flatten: written.flatten,
+            rows,
+            when,
+            soft,
+            truncate,
+            events: EventOptions { flattened: written.flattened, deletes: written.delete_events },
+            times,
+            nulls_non_finite: written.non_finite == Some(NonFiniteAs::Null),
+            newer,
+            sql,
+            may_miss,
+            creates: written.create,
+            adds_columns,
+            naming: written.names,
+            excluded: written.exclude,
+            routers: written.rename_topic,
+            ignored_key_fields,
+            pattern: None,
+        })
+    }
+}
+
+impl Section {
+    /// How its rows are written; those of `replace` are inserted.
+    pub fn mode(&self) -> Mode {
+        self.config.mode
+    }
+
+    /// The key columns, where it names them.
+    pub fn key(&self) -> &[String] {
+        &self.config.key
+    }
+
+    /// Whether it takes rows out of its table.
+    pub fn deletes(&self) -> bool {
+        let by_key =
+            self.config.mode.folds() && self.config.delete == Some(Delete::Tombstone) && self.soft.is_none();
+        by_key || self.way == Way::Replace || self.truncate == Some(Truncate::Apply)
+    }
+
+    /// The name of its table for a topic.
+    pub(crate) fn table(&self, topic: &str) -> Result<TableName, String> {
+        let renamed = &Router::rename(&self.routers, topic);
+        let topic = TopicName { original: topic, renamed, pattern: self.pattern.as_ref() };
+        topic.expand(self.config.table.as_deref().unwrap_or("${topic}"))
+    }
+
+    /// Replaces each column name that the options mention.
+    pub(crate) fn rename_columns(&mut self, rename: impl Fn(&str) -> String) -> Result<(), String> {
+        let rest = match &mut self.config.unknown_fields {
+            UnknownFields::Column(name) => Some(name),
+            _ => None,
+        };
+        let located = self.soft.iter_mut().chain(&mut self.newer).map(|name| &mut name.value);
+        for name in self.config.key.iter_mut().chain(located).chain(rest) {
+            *name = rename(name);
+        }
+        for (name, keys) in std::mem::take(&mut self.columns) {
+            let column = rename(&name);
+            if let Some(other) = self.columns.insert(column.clone(), keys) {
+                return Err(
+                    other.mistake(&format!("columns has two entries for column {column:?}; remove one"))
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether a field of a flattened event describes the event, and therefore needs no column.
+    pub(crate) fn is_event_field(&self, field: &str) -> bool {
+        let is_mark = || self.soft.as_ref().is_some_and(|column| column.value == field);
+        self.is_debezium && field.starts_with("__") && (!self.events.keeps_flat_rows() || is_mark())
+    }
+
+    /// Whether it makes or extends its table.
+    pub(crate) fn manages(&self) -> bool {
+        self.creates || self.adds_columns
+    }
+
+    /// Whether it says no more than a [`TableConfig`] can.
+    pub(crate) fn is_plain(&self) -> bool {
+        let more = [
+            self.is_debezium,
+            self.rows.is_some(),
+            self.text.is_some(),
+            self.flatten.is_some(),
+            !self.when.is_empty(),
+            self.soft.is_some(),
+            self.times.is_some(),
+            self.nulls_non_finite,
+            self.newer.is_some(),
+            self.sql.is_some(),
+            self.way == Way::Skip,
+            self.manages(),
+        ];
+        !more.contains(&true)
+            && self.columns.values().all(|column| ColumnConfig::try_from(column.value.clone()).is_ok())
+    }
+}
+
+impl From<&TableConfig> for Section {
+    fn from(config: &TableConfig) -> Self {
+        let columns = config
+            .columns
+            .iter()
+            .map(|(name, column)| (name.clone(), Located { value: column.into(), at: None }));
+        let way = match config.mode {
+            Mode::Insert => Way::Insert,
+            Mode::Upsert => Way::Upsert,
+            Mode::Update => Way::Update,
+            Mode::InsertIgnore => Way::InsertIgnore,
+        };
+        let config = TableConfig { columns: BTreeMap::new(), ..config.clone() };
+        Self { config, columns: columns.collect(), way, ..Self::default() }
+    }
+}
+
+impl TryFrom<Section> for TableConfig {
+    type Error = &'static str;
+
+    fn try_from(section: Section) -> Result<Self, Self::Error> {
+        let columns =
+            section.columns.iter().map(|(name, column)| Ok((name.clone(), column.value.clone().try_into()?)));
+        let columns = columns.collect::<Result<_, Self::Error>>()?;
+        let has_lists = !(section.ignored_key_fields.is_empty()
+            && section.excluded.is_empty()
+            && section.routers.is_empty());
+        if !section.is_plain() || section.naming != Naming::Exact || has_lists {
+            return Err("this connector does not support format, rows, when, times, newer, sql, create, \
+                 names, ignore_key_fields, non_finite, exclude, rename_topic, unknown_fields = \"add\", \
+                 soft deletes or mode = \"skip\"; they need a connector that is opened with plan::Keys");
+        }
+        Ok(Self { columns, ..section.config })
+    }
+}

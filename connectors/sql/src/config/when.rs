@@ -1,0 +1,139 @@
+//! `when = { "value.type" = ["arrived", "moved"] }`: which records a section takes.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use oncesink_engine::Record;
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::place::Place;
+use crate::decode::document::{Document, Node};
+use crate::decode::json::Refusal;
+use crate::decode::key::Key;
+use crate::value::{self, Decimal};
+use oncesink_engine::path::Path;
+
+/// Places, each with the values of which it must have one.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(try_from = "BTreeMap<String, Value>")]
+pub(crate) struct When(Vec<(Place, Vec<Wanted>)>);
+
+/// A value by its text, since headers have no types.
+#[derive(Clone, Debug, PartialEq)]
+struct Wanted {
+    text: String,
+    is_number: bool,
+}
+
+impl Wanted {
+    fn is(&self, text: &str) -> bool {
+        self.text == text || (self.is_number && Decimal::parse(&self.text) == Decimal::parse(text))
+    }
+}
+
+impl TryFrom<BTreeMap<String, Value>> for When {
+    type Error = String;
+
+    fn try_from(written: BTreeMap<String, Value>) -> Result<Self, String> {
+        let condition = |(name, value): (String, Value)| {
+            let wanted = |value: &Value| match value {
+                Value::String(text) => Some(Wanted { text: text.clone(), is_number: false }),
+                Value::Number(_) | Value::Bool(_) => {
+                    Some(Wanted { text: value.to_string(), is_number: value.is_number() })
+                }
+                _ => None,
+            };
+            let values = value.as_array().map_or(std::slice::from_ref(&value), Vec::as_slice);
+            let Some(values) =
+                values.iter().map(wanted).collect::<Option<Vec<_>>>().filter(|values| !values.is_empty())
+            else {
+                return Err(format!(
+                    "{name}: expected a value or a list of values; put the field path in quotes: when = {{ \
+                     \"value.type\" = \"paid\" }}"
+                ));
+            };
+            match Place::try_from(name)? {
+                place @ (Place::Row(_) | Place::Index) => Err(format!(
+                    "{place}: when selects records, not rows; use a field path in value, key or headers"
+                )),
+                place => Ok((place, values)),
+            }
+        };
+        written.into_iter().map(condition).collect::<Result<_, _>>().map(Self)
+    }
+}
+
+impl When {
+    /// Whether it takes every record.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(crate) fn places(&self) -> impl Iterator<Item = &Place> {
+        self.0.iter().map(|(place, _)| place)
+    }
+
+    /// Whether it asks for what a record without a value does not have.
+    pub(crate) fn reads_value(&self) -> bool {
+        self.places().any(|place| matches!(place, Place::Record(Path::Value(_)) | Place::Schema))
+    }
+
+    /// Returns the field paths for which only one value is accepted.
+    pub(crate) fn fixed_places(&self) -> impl Iterator<Item = &Place> {
+        self.0.iter().filter(|(_, values)| values.len() == 1).map(|(place, _)| place)
+    }
+
+    /// Whether no record fits both.
+    pub(super) fn excludes(&self, other: &Self) -> bool {
+        self.0.iter().any(|(place, values)| {
+            other
+                .0
+                .iter()
+                .any(|(same, others)| place == same && !values.iter().any(|value| others.contains(value)))
+        })
+    }
+
+    /// Whether a record fits. Of one without a value only the places beside it are asked.
+    pub(crate) fn fits(
+        &self,
+        record: &Record<'_>,
+        value: Option<&Document<'_>>,
+        key: &Result<Key<'_>, Refusal>,
+    ) -> Result<bool, Refusal> {
+        for (place, values) in &self.0 {
+            let number = |number: i64| Cow::Owned(number.to_string());
+            let found = match (place, value) {
+                (Place::Record(Path::Value(path)), Some(value)) => value.at(path)?.and_then(text),
+                (Place::Schema, Some(value)) => {
+                    value.node.schema.as_ref().and_then(|schema| schema.name.as_deref()).map(Cow::Borrowed)
+                }
+                (Place::Record(Path::Value(_)) | Place::Schema | Place::Row(_) | Place::Index, _) => continue,
+                (Place::Record(Path::Key(path)), _) => match key.as_ref().map_err(Clone::clone)? {
+                    Key::Text(text) if path.is_empty() => Some(Cow::Borrowed(*text)),
+                    key => key.at(path).and_then(text),
+                },
+                (Place::Record(Path::Header(name)), _) => {
+                    record.headers().last(name).map(String::from_utf8_lossy)
+                }
+                (Place::Record(Path::Topic), _) => Some(record.topic().into()),
+                (Place::Record(Path::Partition), _) => Some(number(record.partition().into())),
+                (Place::Record(Path::Offset), _) => Some(number(record.offset())),
+                (Place::Record(Path::Timestamp), _) => record.timestamp().map(number),
+            };
+            if !found.is_some_and(|found| values.iter().any(|wanted| wanted.is(&found))) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+}
+
+/// The text of a string, a number or a boolean.
+fn text(node: Node<'_>) -> Option<Cow<'_, str>> {
+    match node.raw.as_bytes().first()? {
+        b'"' => value::unescape(node.raw).ok(),
+        b'{' | b'[' | b'n' => None,
+        _ => Some(node.raw.into()),
+    }
+}

@@ -1,0 +1,190 @@
+//! Bytes as the specification has them, and bytes and schemas that are meant to hurt.
+
+use oncesink_engine::schemas::Language;
+use serde_json::{Value as Json, json};
+
+use super::*;
+use crate::decode::schema::Type;
+
+fn registered(schema: &Json, references: Vec<Registered>) -> Registered {
+    let references = references.into_iter().map(|other| (String::new(), Arc::new(other))).collect();
+    Registered::new(Language::Avro, schema.to_string(), references)
+}
+
+fn record(name: &str, fields: &[(&str, Json)]) -> Json {
+    let fields: Vec<Json> = fields.iter().map(|(name, of)| json!({"name": name, "type": of})).collect();
+    json!({"type": "record", "name": name, "fields": fields})
+}
+
+fn array(items: Json) -> Json {
+    json!({"type": "array", "items": items})
+}
+
+/// The value as a document has it, and its type.
+fn decode(schema: &Registered, digits: &str) -> Result<(String, Arc<Schema>), String> {
+    let (compiled, bytes, mut out) = (compile(schema)?, hex::decode(digits).unwrap(), Output::default());
+    let (decoder, bytes) = compiled.select(&bytes, None).map_err(|(_, why)| why)?;
+    out.begin(bytes.len(), schema.text.len());
+    let fields = decoder
+        .schema()
+        .fields()
+        .map(|fields| decoder.fields(bytes, &mut vec![Value::Null; fields.len()], &mut out));
+    out.begin(bytes.len(), schema.text.len());
+    let json = decoder.json(bytes, &mut out);
+    assert!(
+        fields.is_none_or(|fields| fields.is_some() == json.is_ok()),
+        "both ways take {digits}, or neither"
+    );
+    json.and_then(|()| out.explain(0, decoder.schema())).map_err(|(_, why)| why)?;
+    Ok((out.between(0, out.len()).unwrap().to_owned(), Arc::clone(decoder.schema())))
+}
+
+fn field(of: &Json, digits: &str) -> Result<(String, Type), String> {
+    let (text, schema) = decode(&registered(&record("Top", &[("f", of.clone())]), vec![]), digits)?;
+    Ok((text[r#"{"f":"#.len()..text.len() - 1].to_owned(), schema.kind.field("f").unwrap().of))
+}
+
+#[test]
+fn types_mean_what_avro_or_connect_say() {
+    let logical = |of, word| json!({"type": of, "logicalType": word});
+    let fixed = |size, word| json!({"type": "fixed", "name": "F", "size": size, "logicalType": word, "precision": 4, "scale": 2});
+    let named = |of, name| json!({"type": of, "connect.name": format!("io.debezium.{name}")});
+    let variable = record(
+        "io.debezium.data.VariableScaleDecimal",
+        &[("scale", json!("int")), ("value", json!("bytes"))],
+    );
+    let pairs = array(record(
+        "io.confluent.connect.avro.MapEntry",
+        &[("key", json!("int")), ("value", logical("int", "date"))],
+    ));
+    for (of, digits, text, kind) in [
+        (json!("long"), "ffffffffffffffffff01", "-9223372036854775808", Type::Int64),
+        (json!({"type": "int", "connect.type": "int8"}), "03", "-2", Type::Int16),
+        (json!("float"), "cdcccc3d", "0.1", Type::Float32),
+        (json!("string"), "042200", r#""\"\u0000""#, Type::Text),
+        (fixed(2, "decimal"), "ff85", "-1.23", Type::Decimal { precision: Some(4), scale: 2 }),
+        (fixed(12, "duration"), "0100000002000000bc0b0000", r#""P1M2DT3.004S""#, Type::Span),
+        (
+            fixed(16, "uuid"),
+            "000102030405060708090a0b0c0d0e0f",
+            r#""00010203-0405-0607-0809-0a0b0c0d0e0f""#,
+            Type::Uuid,
+        ),
+        (logical("bytes", "big-decimal"), "06027b02", "12.3", Type::VariableDecimal),
+        (logical("long", "timestamp-nanos"), "01", r#""1969-12-31T23:59:59.999999Z""#, Type::Instant),
+        (logical("int", "time-millis"), "02", r#""00:00:00.001000""#, Type::TimeOfDay),
+        (logical("int", "timestamp-millis"), "02", "1", Type::Int32),
+        (named("long", "time.MicroTimestamp"), "02", r#""1970-01-01T00:00:00.000001""#, Type::Wall),
+        (named("string", "data.Json"), "045b5d", "[]", Type::Document),
+        (variable, "02027b", "12.3", Type::VariableDecimal),
+        (pairs, "020e0200", r#"{"7":"1970-01-02"}"#, Type::Document),
+        (array(json!("int")), "03040204020600", "[1,2,3]", Type::Array),
+    ] {
+        assert_eq!(field(&of, digits), Ok((text.to_owned(), kind)), "{of}");
+        assert_eq!(field(&json!([of, "null"]), &format!("00{digits}")), Ok((text.to_owned(), kind)), "{of}");
+        assert_eq!(
+            field(&json!(["boolean", of]), &format!("02{digits}")),
+            Ok((text.to_owned(), Type::Document)),
+            "{of}"
+        );
+    }
+}
+
+#[test]
+fn a_record_within_itself_keeps_its_types() {
+    let list = record(
+        "a.List",
+        &[("day", json!({"type": "int", "logicalType": "date"})), ("next", json!(["null", "List"]))],
+    );
+    assert_eq!(
+        field(&list, "00020200").unwrap().0,
+        r#"{"day":"1970-01-01","next":{"day":"1970-01-02","next":null}}"#
+    );
+}
+
+#[test]
+fn a_union_at_the_top_gives_each_record_its_own_type_and_references() {
+    let event = |name, of| {
+        let version = registered(&record("a.Id", &[("id", json!(of))]), vec![]);
+        registered(&record(name, &[("of", json!("Id"))]), vec![version])
+    };
+    let events =
+        registered(&json!(["a.Paid", "a.Sent"]), vec![event("a.Paid", "int"), event("a.Sent", "string")]);
+    for (digits, text, name) in
+        [("0002", r#"{"of":{"id":1}}"#, "a.Paid"), ("020278", r#"{"of":{"id":"x"}}"#, "a.Sent")]
+    {
+        let (found, schema) = decode(&events, digits).unwrap();
+        assert_eq!((&*found, schema.name.as_deref()), (text, Some(name)));
+    }
+    assert_eq!(decode(&registered(&json!("bytes"), vec![]), "ff").unwrap().0, r#""/w==""#);
+}
+
+#[test]
+fn bytes_that_do_not_fit_are_refused_with_their_place() {
+    for (of, digits, says) in [
+        (json!("int"), "0200", "extra bytes after its end at byte 1"),
+        (json!("int"), "80", r#"too few bytes at byte 1, in field "f""#),
+        (json!("int"), "8080808010", "a number too large"),
+        (json!("long"), "ffffffffffffffffff02", "a number too large"),
+        (json!("boolean"), "02", "a boolean"),
+        (json!("string"), "02ff", "a string that is not UTF-8"),
+        (json!("bytes"), "01", "an invalid length"),
+        (json!("bytes"), "feffffffffffffffff01", "too few bytes"),
+        (json!(["null", "int"]), "0402", "a union branch"),
+        (json!({"type": "enum", "name": "E", "symbols": ["A"]}), "01", "a union branch or enum symbol"),
+        (array(json!("int")), "01040200", "an invalid length"),
+    ] {
+        let told = field(&of, digits).unwrap_err();
+        assert!(told.starts_with(&format!("invalid_record: Avro with {says}")), "{told}");
+    }
+    for (of, digits) in [(json!("float"), "0000c07f"), (json!(["int", "double"]), "02000000000000f07f")] {
+        assert!(field(&of, digits).unwrap_err().starts_with("infinity or NaN"));
+    }
+}
+
+#[test]
+fn few_bytes_ask_for_neither_much_time_nor_much_memory() {
+    let doubling = (1..16).fold(record("T0", &[]), |inner, nth| {
+        record(&format!("T{nth}"), &[("a", inner), ("b", json!(format!("T{}", nth - 1)))])
+    });
+    let long_symbol = json!({"type": "enum", "name": "E", "symbols": ["A".repeat(5000)]});
+    for (of, digits, says) in [
+        (doubling, String::new(), "it expands"),
+        (array(long_symbol), format!("7e{}", "00".repeat(64)), "it expands"),
+        (array(json!("null")), "feffffffffffffffff0100".to_owned(), "far more items"),
+        (array(record("Empty", &[])), "7e".repeat(100) + "00", "far more items"),
+        (json!(["null", "Top"]), "02".repeat(64) + "00", "more than 64 levels"),
+        (json!("Top"), String::new(), "more than 64 levels"),
+    ] {
+        let told = field(&of, &digits).err().unwrap_or_default();
+        assert!(told.starts_with("invalid_record: ") && told.contains(says), "{told}");
+    }
+    field(&json!(["null", "Top"]), &("02".repeat(63) + "00")).unwrap();
+}
+
+#[test]
+fn a_schema_that_cannot_be_read_says_why() {
+    let tower = (1..100).map(|nth| record(&format!("T{nth}"), &[("a", json!(format!("T{}", nth - 1)))]));
+    for (of, says) in [
+        (json!("Nobody"), r#"uses the type "Nobody""#),
+        (json!([["int"]]), "has a union directly within"),
+        (json!({"type": "array"}), "lacks a type"),
+        (record("Top", &[]), r#"defines the type "Top" twice"#),
+        (record("R", &[("a", json!("int")), ("a", json!("int"))]), r#"has the field "a" twice"#),
+        (
+            json!({"type": "bytes", "connect.name": "org.apache.kafka.connect.data.Decimal"}),
+            "has a decimal without a scale",
+        ),
+        (std::iter::once(record("T0", &[])).chain(tower).collect(), "is nested more than 64"),
+    ] {
+        let told = field(&of, "").unwrap_err();
+        assert!(told.starts_with(says), "{told}");
+    }
+}
+
+#[test]
+fn comments_in_a_schema_are_ignored() {
+    let text = "// A boat.\n{\"type\": \"record\", \"name\": \"Boat\", \"doc\": \"See https://example.com\", \
+                \"fields\": [/* The key. */ {\"name\": \"id\", \"type\": \"int\"}]}";
+    assert_eq!(decode(&Registered::new(Language::Avro, text, vec![]), "0e").unwrap().0, r#"{"id":7}"#);
+}

@@ -1,0 +1,141 @@
+//! The texts of a schema and its references, with their members in order, and where a `$ref` leads in them.
+//!
+//! Must not: fetch anything, whatever address a `$ref` names.
+
+use std::borrow::Cow;
+use std::collections::HashMap;
+
+use oncesink_engine::schemas::Registered;
+use percent_encoding::percent_decode_str;
+
+use crate::decode::json;
+use crate::decode::registered::with_references;
+use crate::value;
+
+/// A JSON value.
+pub(super) struct Tree<'t> {
+    pub(super) raw: &'t str,
+    /// The place of its file.
+    file: usize,
+    /// Elements are named by their index, as in a JSON pointer.
+    pub(super) members: Vec<(Cow<'t, str>, Tree<'t>)>,
+}
+
+pub(super) struct File<'t> {
+    pub(super) top: Tree<'t>,
+    /// Names for other files, with their places.
+    references: Vec<(&'t str, usize)>,
+}
+
+/// The schema's own file is the first.
+pub(super) fn files(schema: &Registered) -> Result<Vec<File<'_>>, String> {
+    let all: Vec<&Registered> = with_references(schema).into_iter().rev().collect();
+    let place = |wanted: &Registered| all.iter().position(|schema| std::ptr::eq(*schema, wanted));
+    let mut files = Vec::new();
+    for schema in &all {
+        // This bounds the depth, too.
+        serde_json::from_str::<serde_json::Value>(&schema.text)
+            .map_err(|error| format!("is not valid JSON: {error}"))?;
+        let references =
+            schema.references.iter().filter_map(|(name, other)| Some((name.as_str(), place(other)?)));
+        files.push(File {
+            top: Tree::of(schema.text.trim_ascii(), files.len()),
+            references: references.collect(),
+        });
+    }
+    Ok(files)
+}
+
+impl<'t> Tree<'t> {
+    fn of(raw: &'t str, file: usize) -> Self {
+        let members = match raw.as_bytes().first() {
+            Some(b'{') => json::fields(raw).unwrap_or_default(),
+            Some(b'[') => (0..)
+                .map(|nth: usize| nth.to_string().into())
+                .zip(json::elements(raw).unwrap_or_default())
+                .collect(),
+            _ => Vec::new(),
+        };
+        Self {
+            raw,
+            file,
+            members: members.into_iter().map(|(name, raw)| (name, Self::of(raw, file))).collect(),
+        }
+    }
+
+    pub(super) fn get(&self, name: &str) -> Option<&Self> {
+        self.members.iter().find(|(member, _)| member == name).map(|(_, tree)| tree)
+    }
+
+    pub(super) fn text(&self, name: &str) -> Option<Cow<'t, str>> {
+        value::text(self.get(name)?.raw).ok()
+    }
+
+    /// The elements of a member, or itself where it is no array.
+    pub(super) fn list(&self, name: &str) -> Vec<&Self> {
+        match self.get(name) {
+            Some(list) if list.raw.starts_with('[') => list.members.iter().map(|(_, tree)| tree).collect(),
+            one => one.into_iter().collect(),
+        }
+    }
+}
+
+/// What a `$ref` can name.
+pub(super) struct Targets<'f> {
+    files: &'f [File<'f>],
+    /// By file and name: references, `$id` and `$anchor`.
+    named: HashMap<(usize, String), &'f Tree<'f>>,
+    /// The same by the last part of their address; none where two have that.
+    by_last_part: HashMap<String, Option<&'f Tree<'f>>>,
+}
+
+impl<'f> Targets<'f> {
+    pub(super) fn of(files: &'f [File<'f>]) -> Self {
+        let mut targets = Self { files, named: HashMap::new(), by_last_part: HashMap::new() };
+        for (place, file) in files.iter().enumerate() {
+            targets.note_ids(place, &file.top);
+            for (name, other) in &file.references {
+                let top = &files[*other].top;
+                top.text("$id").iter().for_each(|id| targets.note(place, id, top));
+                targets.note(place, name, top);
+            }
+        }
+        targets
+    }
+
+    fn note_ids(&mut self, file: usize, tree: &'f Tree<'f>) {
+        let anchor = tree.text("$anchor").map(|name| format!("#{name}").into());
+        [tree.text("$id"), tree.text("id"), anchor].iter().flatten().for_each(|id| self.note(file, id, tree));
+        tree.members.iter().for_each(|(_, below)| self.note_ids(file, below));
+    }
+
+    fn note(&mut self, file: usize, name: &str, tree: &'f Tree<'f>) {
+        let name = name.trim_end_matches('#');
+        self.named.insert((file, name.to_owned()), tree);
+        let known = self.by_last_part.entry(last_part(name).to_owned()).or_insert(Some(tree));
+        known.take_if(|known| known.raw != tree.raw);
+    }
+
+    /// Where a `$ref` leads that stands in `from`.
+    pub(super) fn find(&self, from: &Tree<'_>, address: &str) -> Option<&'f Tree<'f>> {
+        let named = |file, name: &str| self.named.get(&(file, name.to_owned())).copied();
+        let (name, fragment) = address.split_once('#').unwrap_or((address, ""));
+        let top = match name {
+            "" => &self.files[from.file].top,
+            // One of the two addresses may be relative.
+            name => named(from.file, name).or_else(|| *self.by_last_part.get(last_part(name))?)?,
+        };
+        let fragment = percent_decode_str(fragment).decode_utf8().ok()?;
+        match fragment.strip_prefix('/') {
+            Some(pointer) => pointer
+                .split('/')
+                .try_fold(top, |tree, name| tree.get(&name.replace("~1", "/").replace("~0", "~"))),
+            None if fragment.is_empty() => Some(top),
+            None => named(top.file, &format!("#{fragment}")),
+        }
+    }
+}
+
+fn last_part(address: &str) -> &str {
+    address.rsplit('/').next().unwrap_or(address)
+}

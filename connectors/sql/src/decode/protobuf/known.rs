@@ -1,0 +1,143 @@
+//! Messages of Google and Confluent that stand for one value: a time, a decimal, something that may be null.
+
+use jiff::civil::Date;
+use num_bigint::BigInt;
+use prost_reflect::{Kind as Declared, MessageDescriptor};
+
+use super::message::{Message, Shape};
+use super::wire::{Flaw, OTHER_TYPE, Wire};
+use crate::decode::decoder::Value;
+use crate::decode::output::Output;
+use crate::value::unscaled;
+
+const MICROS: i64 = 1_000_000;
+const NANOS: i64 = 1_000_000_000;
+/// In seconds: the years 1 to 9999.
+const MOMENTS: std::ops::Range<i64> = -62_135_596_800..253_402_300_800;
+
+/// One value has no room to keep it in.
+pub(super) const UNKNOWN_NUMBER: Flaw = "a field number that is not in its type";
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Known {
+    Wrapper,
+    /// Microseconds since 1970.
+    Timestamp,
+    /// Seconds with a fraction.
+    Duration,
+    /// Days since 1970.
+    Date,
+    /// Microseconds since midnight.
+    TimeOfDay,
+    Decimal,
+}
+
+/// By its name and its fields: anybody can register another message under such a name.
+pub(super) fn shape(message: &MessageDescriptor) -> Shape {
+    use Declared::{Bytes, Int32, Int64, Uint32};
+    let declared = &message.descriptor_proto().field;
+    let are_single = declared.iter().zip(1..).all(|(field, number)| field.number() == number)
+        && message.fields().all(|field| !field.is_list() && field.kind().as_message().is_none());
+    let kinds: Vec<Declared> = message.fields().filter(|_| are_single).map(|field| field.kind()).collect();
+    Shape::Known(match (message.full_name(), &kinds[..]) {
+        ("google.protobuf.Struct" | "google.protobuf.ListValue", _) if declared.len() == 1 => {
+            return Shape::Inner;
+        }
+        ("google.protobuf.Value", _)
+            if !declared.is_empty() && declared.iter().all(|field| field.oneof_index == Some(0)) =>
+        {
+            return Shape::Inner;
+        }
+        ("google.protobuf.Timestamp", [Int64, Int32]) => Known::Timestamp,
+        ("google.protobuf.Duration", [Int64, Int32]) => Known::Duration,
+        ("google.type.Date", [Int32, Int32, Int32]) => Known::Date,
+        ("google.type.TimeOfDay", [Int32, Int32, Int32, Int32]) => Known::TimeOfDay,
+        ("confluent.type.Decimal", [Bytes, Uint32, Int32]) => Known::Decimal,
+        ("google.type.Decimal", [Declared::String]) => Known::Wrapper,
+        (name, [_]) if name.starts_with("google.protobuf.") && name.ends_with("Value") => Known::Wrapper,
+        _ => return Shape::Object,
+    })
+}
+
+impl Known {
+    /// The value of all `parts` together. A number beyond 64 bits is appended to `out`.
+    #[inline(always)]
+    pub(super) fn read<'b>(
+        self,
+        message: &'b Message,
+        parts: impl IntoIterator<Item = &'b [u8]>,
+        out: &mut Output,
+    ) -> Result<Value<'b>, Flaw> {
+        use Value::{Bytes, Int};
+        let mut values = [message.fields[0].zero(), Int(0), Int(0), Int(0)];
+        for mut wire in parts.into_iter().map(Wire) {
+            while !wire.0.is_empty() {
+                let tag = wire.tag()?;
+                let nth = tag.number as usize - 1;
+                message.fields.get(nth).ok_or(UNKNOWN_NUMBER)?.read(tag, &mut wire, &mut values[nth])?;
+            }
+        }
+        match (self, &values) {
+            (Self::Wrapper, &[value, ..]) => Ok(value),
+            (Self::Timestamp, &[Int(seconds), Int(nanos @ 0..NANOS), ..]) if MOMENTS.contains(&seconds) => {
+                Ok(Int(seconds * MICROS + nanos / 1000))
+            }
+            (Self::Timestamp, _) => Err("a Timestamp whose seconds or nanos are out of range"),
+            (
+                Self::TimeOfDay,
+                &[Int(hours @ 0..=24), Int(minutes @ 0..60), Int(seconds @ 0..60), Int(nanos @ 0..NANOS)],
+            ) => Ok(Int(((hours * 60 + minutes) * 60 + seconds) * MICROS + nanos / 1000)),
+            (Self::TimeOfDay, _) => Err("an invalid TimeOfDay"),
+            (Self::Date, &[Int(year), Int(month), Int(day), _]) => {
+                days(year, month, day).map(Int).ok_or("a Date that is not a valid calendar day")
+            }
+            (Self::Duration, &[Int(seconds), Int(nanos), ..]) => duration(seconds, nanos, out),
+            (Self::Decimal, &[Bytes(bytes), _, Int(scale), _]) => decimal(bytes, scale as i32, out),
+            _ => Err(OTHER_TYPE),
+        }
+    }
+}
+
+fn days(year: i64, month: i64, day: i64) -> Option<i64> {
+    // The year 0 stands for any year.
+    let date = Date::new(
+        year.try_into().ok().filter(|year| *year > 0)?,
+        month.try_into().ok()?,
+        day.try_into().ok()?,
+    )
+    .ok()?;
+    Some(date.duration_since(Date::constant(1970, 1, 1)).as_hours() / 24)
+}
+
+/// With 0, 3, 6 or 9 digits behind the point, as Protobuf's own JSON has it.
+fn duration(seconds: i64, nanos: i64, out: &mut Output) -> Result<Value<'static>, Flaw> {
+    if nanos.abs() >= NANOS || seconds.signum() * nanos < 0 {
+        return Err("a Duration whose nanos are out of range or differ in sign from its seconds");
+    }
+    let (mut whole, mut scale) = (i128::from(seconds) * i128::from(NANOS) + i128::from(nanos), 9);
+    while scale > 0 && whole % 1000 == 0 {
+        (whole, scale) = (whole / 1000, scale - 3);
+    }
+    Ok(whole
+        .try_into()
+        .map_or_else(|_| wide(&whole.to_string(), scale, out), |whole| Value::Decimal(whole, scale)))
+}
+
+#[inline]
+fn decimal(bytes: &[u8], scale: i32, out: &mut Output) -> Result<Value<'static>, Flaw> {
+    match bytes {
+        [] => Err("a Decimal without bytes"),
+        [first, rest @ ..] if rest.len() < 8 => Ok(Value::Decimal(
+            rest.iter().fold(first.cast_signed().into(), |high, byte| high << 8 | i64::from(*byte)),
+            scale,
+        )),
+        _ if bytes.len() > unscaled::BYTES_MAX => Err("a Decimal of more than 8192 bytes"),
+        _ => Ok(wide(&BigInt::from_signed_bytes_be(bytes).to_string(), scale, out)),
+    }
+}
+
+fn wide(whole: &str, scale: i32, out: &mut Output) -> Value<'static> {
+    let start = out.len();
+    out.raw(&unscaled::scaled(whole, scale));
+    Value::Json(start, out.len())
+}

@@ -1,0 +1,127 @@
+//! The text of a schema with all that it imports, as descriptors.
+//!
+//! Must not: open a file. An import is a reference of the schema, or one of those that every registry takes for granted.
+
+use std::cell::RefCell;
+use std::collections::HashMap;
+use std::rc::Rc;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use oncesink_engine::names;
+use oncesink_engine::schemas::Registered;
+use prost_reflect::prost::Message as _;
+use prost_reflect::prost_types::FileDescriptorProto;
+use prost_reflect::{FileDescriptor, MessageDescriptor};
+use protox::file::{File, FileResolver, GoogleFileResolver};
+use protox::{Compiler, Error};
+
+use super::bundled;
+use super::options::Notes;
+use crate::decode::registered::with_references;
+
+/// A registry has no name for the file itself.
+const OWN: &str = "(schema)";
+
+pub(super) struct Source {
+    /// The one whose messages the indexes of a record count.
+    pub(super) file: FileDescriptor,
+    pub(super) notes: Notes,
+    places: HashMap<String, usize>,
+}
+
+impl Source {
+    /// The error completes "the schema ...".
+    pub(super) fn of(schema: &Registered) -> Result<Self, String> {
+        let references = with_references(schema).into_iter().flat_map(|schema| &schema.references);
+        let named: HashMap<&str, &Registered> =
+            references.map(|(name, schema)| (name.as_str(), &**schema)).chain([(OWN, schema)]).collect();
+        let texts = named.into_iter().map(|(name, schema)| (name.to_owned(), schema.text.clone())).collect();
+        let notes = Rc::<RefCell<Notes>>::default();
+        let missing = Rc::<RefCell<Vec<String>>>::default();
+        let files = Files { texts, notes: Rc::clone(&notes), missing: Rc::clone(&missing) };
+        let lacks_reference = || {
+            missing.borrow().first().map(|name| {
+                format!(
+                    "lacks a reference: it imports {}; register the schema with a reference of that name",
+                    names::field(name)
+                )
+            })
+        };
+        let mut compiler = Compiler::with_file_resolver(files);
+        let pool =
+            compiler.open_file(OWN).map_err(|error| unread(&error, lacks_reference()))?.descriptor_pool();
+        let places = pool.all_messages().map(|message| message.full_name().to_owned()).zip(0..).collect();
+        // A file of nothing but `import public` stands for the one that it imports.
+        let file = std::iter::successors(pool.get_file_by_name(OWN), |file| {
+            file.public_dependencies().next().filter(|_| file.public_dependencies().len() == 1)
+        })
+        .find(|file| file.messages().len() > 0);
+        let file =
+            file.ok_or_else(|| lacks_reference().unwrap_or_else(|| "declares no message".to_owned()))?;
+        Ok(Self { file, notes: notes.take(), places })
+    }
+
+    /// Among all messages.
+    pub(super) fn place(&self, message: &MessageDescriptor) -> usize {
+        self.places[message.full_name()]
+    }
+}
+
+fn unread(error: &Error, lacks_reference: Option<String>) -> String {
+    // Only its Debug has the line.
+    let (with_line, words) = (format!("{error:?}"), error.to_string());
+    if error.is_parse() || error.is_io() {
+        return format!(
+            "is neither proto2 nor proto3: {:.300}",
+            if error.is_io() { words } else { with_line }
+        );
+    }
+    match lacks_reference {
+        Some(message) => format!("{message} ({words:.300})"),
+        None => format!(
+            "cannot be compiled: {with_line:.300}; each type must be declared once, in the schema or in a file \
+             that it imports"
+        ),
+    }
+}
+
+struct Files {
+    texts: HashMap<String, String>,
+    notes: Rc<RefCell<Notes>>,
+    /// The imports that were not found. Each is replaced by an empty file, which is enough if it only declares
+    /// options, because options are removed before compiling.
+    missing: Rc<RefCell<Vec<String>>>,
+}
+
+impl FileResolver for Files {
+    fn open_file(&self, name: &str) -> Result<File, Error> {
+        let text = self.texts.get(name).cloned().or_else(|| bundled::text(name));
+        let (mut file, is_text) = match (text.as_deref().and_then(serialized), text) {
+            (Some(file), _) => (file, false),
+            (_, Some(text)) => (File::from_source(name, text.trim_start_matches('\u{feff}'))?.into(), true),
+            (_, None) => match GoogleFileResolver::new().open_file(name) {
+                Err(error) if error.is_file_not_found() => {
+                    self.missing.borrow_mut().push(name.to_owned());
+                    (FileDescriptorProto::default(), false)
+                }
+                file => (file?.into(), false),
+            },
+        };
+        // The library panics over any other.
+        if !matches!(file.syntax.as_deref(), None | Some("proto2" | "proto3")) {
+            return Err(Error::new(std::io::Error::other(format!(
+                "{name} has the syntax {:?}",
+                file.syntax()
+            ))));
+        }
+        file.name = Some(name.to_owned());
+        self.notes.borrow_mut().take_from(&mut file, is_text);
+        Ok(file.into())
+    }
+}
+
+/// Clients in Python and .NET register a descriptor in base64, and a registry may hand out what it was given.
+fn serialized(text: &str) -> Option<FileDescriptorProto> {
+    FileDescriptorProto::decode(&*STANDARD.decode(text.trim()).ok()?).ok()
+}

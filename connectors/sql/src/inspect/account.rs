@@ -1,0 +1,249 @@
+//! What records have of the places that the file names, and what of them goes nowhere: what would be missing without any record being at fault.
+//!
+//! Names of fields are told, values are not.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use oncesink_engine::config::nearest;
+use oncesink_engine::{Account, Met, Reason, Record, names};
+
+use super::ambiguous::{self, Readings};
+use crate::batch::encode::Mappings;
+use crate::compat::column::Table;
+use crate::config::Place;
+use crate::decode::arena::Arena;
+use crate::decode::json::{below, fields};
+use crate::decode::key::Key;
+use crate::map::mapping::{Mapping, Unknown};
+use crate::map::source::Source;
+use crate::map::used::places;
+use crate::route::topic::{Action, Step, Walker};
+use crate::value;
+use oncesink_engine::path::Path;
+
+/// Rows of one record that are looked at.
+const ROWS_MAX: usize = 10;
+/// Records that are looked at only to count their fields: a running sink asks again and again, with many.
+const RECORDS_FOR_FIELDS: usize = 20;
+
+/// What a section was given, by where paths begin.
+#[derive(Default)]
+struct Seen<'r> {
+    values: Vec<Root<'r>>,
+    rows: Vec<Root<'r>>,
+    keys: Vec<Root<'r>>,
+    headers: Vec<Root<'r>>,
+    readings: Readings,
+}
+
+impl<T: Table> Mappings<T> {
+    /// What these records of a topic have of the places that the file names; none for a topic that is not mapped.
+    pub fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
+        let topic = self.topic(topic).ok()?;
+        let arena = Arena::default();
+        let mut seen: Vec<Seen<'_>> = topic.sections.iter().map(|_| Seen::default()).collect();
+        let (mut left, mut known, mut walker) = (Vec::new(), BTreeMap::new(), Walker::new(topic, &arena));
+        let names_places =
+            topic.mappings().any(|mapping| !mapping.places.is_empty() || !mapping.section.is_plain());
+        for record in records.iter().take(if names_places { usize::MAX } else { RECORDS_FOR_FIELDS }) {
+            // What is wrong with a record is told by whoever writes it.
+            let _ = walker.walk(record, &mut |step| {
+                if step.element.max(step.input.nth) >= Some(ROWS_MAX) {
+                    return Ok(());
+                }
+                let members = step
+                    .row
+                    .filter(|row| {
+                        let may_be_whole = step.mapping.section.text.is_some()
+                            || step.mapping.has(&Source::Value(Vec::new()));
+                        (step.is_at_top() && !may_be_whole) || row.raw.starts_with('{')
+                    })
+                    .map(|row| fields(row.raw))
+                    .transpose();
+                for (name, _) in
+                    members.map_err(|_| record.bad_record(Reason::InvalidJson, ""))?.unwrap_or_default()
+                {
+                    let mapping = step.mapping;
+                    let is_known = matches!(mapping.unknown, Unknown::Column(_))
+                        || mapping.slot_for(&name).is_some()
+                        || mapping.flattens(&name)
+                        || step.is_taken(&name);
+                    *known.entry((mapping.section.rows.clone(), name)).or_insert(false) |= is_known;
+                }
+                seen[step.section].note(step);
+                left_out(step, &mut left);
+                Ok(())
+            });
+        }
+        let (mut places, mut misread) = (Vec::new(), Vec::new());
+        for (mapping, seen) in
+            topic.sections.iter().zip(&seen).filter_map(|(section, seen)| Some((section.mapping()?, seen)))
+        {
+            misread.extend(seen.readings.warnings(mapping));
+            let rows = mapping.section.rows.iter().filter(|path| !path.is_empty());
+            places
+                .extend(rows.map(|path| seen.met(mapping, "", &[Place::Record(Path::Value(path.clone()))])));
+            places.extend(
+                mapping.places.iter().map(|(column, places)| {
+                    seen.met(mapping, &mapping.table.columns()[*column].name, places)
+                }),
+            );
+        }
+        // With a section that skips the rest, a mistake in a `when` leaves records out without any being bad.
+        let unmet = (1..)
+            .zip(topic.sections.iter().zip(&seen))
+            .filter(|(_, (_, seen))| !records.is_empty() && seen.headers.is_empty());
+        let unmet = unmet.filter_map(|(nth, (section, _))| {
+            let mapping = section.mapping().filter(|mapping| !mapping.section.when.is_empty())?;
+            Some(format!("section {nth} ({})", mapping.table.display()))
+        });
+        let mut account = Account::new(places, left);
+        account.fields = Some((known.values().filter(|is_known| **is_known).count(), known.len()));
+        account.has_conditions = topic.mappings().any(|mapping| !mapping.section.when.is_empty());
+        account.has_ambiguous_columns =
+            topic.mappings().any(|mapping| ambiguous::columns(mapping).next().is_some());
+        account.misread = misread;
+        account.unmet = unmet.collect();
+        account.without_schema = topic.without_schema(records);
+        Some(account)
+    }
+}
+
+impl<'r> Seen<'r> {
+    fn note<T: Table>(&mut self, step: &Step<'_, 'r, T>) {
+        let input = step.input;
+        self.readings.note(step);
+        self.rows.extend(step.row.filter(|_| step.action == Action::Write).map(|row| Root::Json(row.raw)));
+        if step.element > Some(0) || matches!(step.action, Action::Clear | Action::Truncate) {
+            return;
+        }
+        self.values.extend(input.value.map(|value| Root::Json(value.node.raw)));
+        self.keys.extend(match input.key {
+            Ok(Key::Text(_)) => Some(Root::Json("\"\"")),
+            key => key.as_ref().ok().and_then(|key| key.at(&[])).map(|key| Root::Json(key.raw)),
+        });
+        self.headers
+            .push(Root::Headers(input.record.headers().iter().map(|(name, _)| name.into_owned()).collect()));
+    }
+
+    /// The one of these places that most records have.
+    fn met<T: Table>(&self, mapping: &Mapping<T>, column: &str, places: &[Place]) -> Met {
+        let one = |place: &Place| {
+            let (roots, names) = match (mapping.in_row(place), place) {
+                (Some(names), _) => (&self.rows, names),
+                (_, Place::Record(Path::Key(names))) => (&self.keys, &names[..]),
+                (_, Place::Record(Path::Header(name))) => (&self.headers, std::slice::from_ref(name)),
+                (_, Place::Record(Path::Value(names))) => (&self.values, &names[..]),
+                _ => (&self.values, &[][..]),
+            };
+            let found = roots.iter().filter(|root| root.at(names).is_some()).count();
+            let instead = if found == 0 { instead(place, names, roots) } else { String::new() };
+            Met::new(column.to_owned(), place.to_string(), found, roots.len(), instead)
+        };
+        places[1..]
+            .iter()
+            .map(one)
+            .fold(one(&places[0]), |best, met| if met.found > best.found { met } else { best })
+    }
+}
+
+/// Where a path begins in a record.
+enum Root<'r> {
+    Json(&'r str),
+    Headers(Vec<String>),
+}
+
+impl Root<'_> {
+    fn at(&self, names: &[String]) -> Option<&str> {
+        match self {
+            Self::Json(raw) => below(raw, names),
+            Self::Headers(there) => {
+                names.first().and_then(|name| there.iter().find(|one| *one == name)).map(String::as_str)
+            }
+        }
+    }
+}
+
+/// What the records have where the path ends, or where it comes off the way.
+fn instead(path: &Place, names: &[String], roots: &[Root<'_>]) -> String {
+    let root = match path {
+        Place::Record(Path::Header(_)) => {
+            let mut there = Vec::new();
+            for root in roots {
+                if let Root::Headers(headers) = root {
+                    headers.iter().for_each(|name| add(&mut there, name));
+                }
+            }
+            return has("a record", &there, names.last());
+        }
+        Place::Record(Path::Key(_)) => "the key",
+        Place::Row(_) => "the row",
+        _ => "the value",
+    };
+    for depth in (0..names.len()).rev() {
+        let above = names.get(..depth).unwrap_or_default();
+        let place = above.last().map_or(root, String::as_str);
+        let mut there: Vec<String> = Vec::new();
+        let mut shape = None;
+        for raw in roots.iter().filter_map(|root| root.at(above)) {
+            match fields(raw) {
+                Ok(fields) => fields.iter().for_each(|(name, _)| add(&mut there, name)),
+                Err(_) if value::is_null(raw) => {}
+                Err(_) => shape = Some(value::shape(raw)),
+            }
+        }
+        match shape {
+            _ if !there.is_empty() => return has(place, &there, names.get(depth)),
+            Some(shape) => return format!("{} is {shape}", names::kept(place)),
+            None => {}
+        }
+    }
+    String::new()
+}
+
+fn add(there: &mut Vec<String>, name: &str) {
+    if there.len() <= names::SHOWN && !there.iter().any(|one| one == name) {
+        there.push(names::kept(name));
+    }
+}
+
+/// `customer has id, name, address; did you mean name?`
+fn has(place: &str, there: &[String], wanted: Option<&String>) -> String {
+    if there.is_empty() {
+        return format!("{} has no fields", names::kept(place));
+    }
+    let near = wanted.and_then(|wanted| nearest(wanted, there.iter().map(String::as_str)));
+    let near = near.map(|near| format!("; did you mean {near}?")).unwrap_or_default();
+    format!("{} has {}{near}", names::kept(place), names::list(there.iter().map(String::as_str)))
+}
+
+/// What paths leave of the objects that they lead into, where the file does not say what becomes of it.
+fn left_out<T: Table>(step: &Step<'_, '_, T>, out: &mut Vec<String>) {
+    let mapping = step.mapping;
+    if mapping.deep || mapping.absent.is_some() || mapping.unknown == Unknown::Ignore {
+        return;
+    }
+    for (slot, used) in &mapping.parts_used {
+        let name = &mapping.slots[*slot];
+        let raw = step
+            .row
+            .filter(|_| !step.is_taken(name) && !mapping.flattens(name))
+            .and_then(|row| below(row.raw, std::slice::from_ref(name)));
+        if let Some(Ok(Some(left))) = raw.map(|raw| used.left(raw)) {
+            places(&[(Cow::Borrowed(name.as_str()), left)]).iter().for_each(|place| add(out, place));
+        }
+    }
+    if let (Some(used), Some(Ok(members))) =
+        (step.input.outer(), step.input.value.map(|value| value.members()))
+    {
+        places(&used.left_of(members.clone()).unwrap_or_default())
+            .iter()
+            .for_each(|place| add(out, &format!("value.{place}")));
+    }
+    if let Some(fields) = step.input.key.as_ref().ok().and_then(Key::members) {
+        let mut left = mapping.key_used.left_of(fields.clone()).unwrap_or_default();
+        left.retain(|(name, _)| mapping.key_used.asks(name));
+        places(&left).iter().for_each(|place| add(out, &format!("key.{place}")));
+    }
+}

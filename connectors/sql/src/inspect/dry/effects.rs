@@ -1,0 +1,131 @@
+//! What a record does, with each value as its column understands it: a wrong unit or zone shows, a mere spelling does not.
+
+use oncesink_engine::{Record, SinkError};
+
+use crate::compat::capability::Class;
+use crate::decode::arena::Arena;
+use crate::decode::json;
+use crate::map::cell::RowCell;
+use crate::map::convert::Converter;
+use crate::plan::{Mapping, Mappings, Mode, Table, Takes};
+use crate::route::records::Records;
+use crate::route::topic::Action;
+use crate::value::{self, Form, Reading, iso};
+
+/// One thing that a record does.
+#[derive(Debug)]
+pub struct Effect {
+    /// The table, or `sql` for a statement.
+    pub table: String,
+    /// A mode, `delete`, `truncate` or `run`.
+    pub verb: &'static str,
+    /// Columns with their values as JSON.
+    pub cells: Vec<(String, String)>,
+    /// The same for those that are added to.
+    pub adds: Vec<(String, String)>,
+}
+
+impl<T: Table> Mappings<T> {
+    pub(super) fn effects(&self, record: &Record<'_>) -> Result<Vec<Effect>, SinkError> {
+        let mut effects = Vec::new();
+        let arena = Arena::default();
+        let outcome = Records::new(self.topic(record.topic())?, &arena).read(record, |step, row| {
+            let mapping = step.mapping;
+            let mut effect = Effect {
+                table: name(mapping, record),
+                verb: verb(mapping, step.action),
+                cells: Vec::new(),
+                adds: Vec::new(),
+            };
+            for (index, column) in mapping.table.columns().iter().enumerate() {
+                row.encoded(step, index)?;
+                let cells =
+                    if mapping.merge.sums.contains(&index) { &mut effect.adds } else { &mut effect.cells };
+                cells.extend(
+                    row.cells[index]
+                        .as_ref()
+                        .map(|cell| (column.name.clone(), shown(cell, &mapping.converters[index]))),
+                );
+            }
+            effects.push(effect);
+            Ok(())
+        });
+        outcome.map(|()| effects).map_err(|bad| (*bad).into())
+    }
+}
+
+/// As the file names it: which schema a bare name is in, only the database knows.
+fn name<T: Table>(mapping: &Mapping<T>, record: &Record<'_>) -> String {
+    if mapping.is_statement() {
+        return crate::statement::NAME.to_owned();
+    }
+    mapping.section.table(record.topic()).map_or_else(|_| mapping.table.display(), |name| name.display())
+}
+
+fn verb<T: Table>(mapping: &Mapping<T>, action: Action) -> &'static str {
+    match action {
+        _ if mapping.is_statement() => "run",
+        Action::Write => mapping.mode.name(),
+        _ if mapping.section.soft.is_some() => "soft-delete",
+        Action::Truncate => "truncate",
+        _ => "delete",
+    }
+}
+
+/// What only the database can say of a mapping.
+pub(super) fn unknown<T: Table>(mapping: &Mapping<T>) -> Vec<String> {
+    let asked = [
+        (mapping.is_statement(), "what the statement in sql does, and the types of its parameters"),
+        (mapping.mode == Mode::Update, "whether the row to update exists"),
+        (mapping.merge.version.is_some(), "which record is newer"),
+    ];
+    let unwritten = mapping.table.columns().iter().filter(|column| column.takes == Takes::Unsupported);
+    let types = unwritten
+        .map(|column| format!("the type {:?}, for which only null is accepted here", column.type_name));
+    let columns = mapping.table.columns().iter().zip(&mapping.converters);
+    let parsed = columns
+        .filter(|(_, converter)| converter.detail.is_parsed)
+        .map(|(column, _)| format!("whether a string is valid for the type {:?}", column.type_name));
+    let asked = asked.into_iter().filter(|(holds, _)| *holds).map(|(_, what)| what.to_owned());
+    asked.chain(types).chain(parsed).collect()
+}
+
+fn shown(cell: &RowCell<'_>, converter: &Converter) -> String {
+    let one = |raw: &str, form| understood(raw, form, converter).unwrap_or_else(|| raw.to_owned());
+    match (cell, cell.text(&converter.form)) {
+        (_, Some((raw, form))) if converter.detail.element.is_some() => {
+            let elements: Vec<String> =
+                json::elements(raw).unwrap_or_default().iter().map(|raw| one(raw, form)).collect();
+            format!("[{}]", elements.join(","))
+        }
+        (_, Some((raw, form))) => one(raw, form),
+        (RowCell::Bytes(bytes), _) => hexadecimal(bytes),
+        (RowCell::NonFinite(value), _) => format!("\"{value:?}\""),
+        _ => "null".to_owned(),
+    }
+}
+
+fn hexadecimal(bytes: &[u8]) -> String {
+    json::string(&format!("\\x{}", hex::encode(bytes)))
+}
+
+/// None where the value says it as it stands.
+fn understood(raw: &str, form: &Form, converter: &Converter) -> Option<String> {
+    let digits = converter.detail.digits;
+    let trimmed = |time: String| time.trim_end_matches('0').trim_end_matches('.').to_owned();
+    let text = match converter.class {
+        _ if value::is_null(raw) => return None,
+        _ if form.reading == Some(Reading::JsonText) => raw.to_owned(),
+        _ if converter.is_number() => {
+            return Some(value::number(raw).ok()?.into_owned()).filter(|text| json::is_value(text));
+        }
+        Class::Bytes => return Some(hexadecimal(&value::bytes(raw, form).ok()?)),
+        Class::Text | Class::FoldedText if !raw.starts_with(['"', '[']) => raw.to_owned(),
+        Class::Instant => trimmed(iso::timestamp(value::instant(raw, digits, form).ok()?)) + "Z",
+        Class::WallTime => trimmed(iso::timestamp(value::wall(raw, digits, form).ok()?)),
+        Class::Date => iso::date(value::date(raw, form).ok()?.try_into().ok()?),
+        Class::TimeOfDay => trimmed(iso::time(value::time_of_day(raw, digits, form).ok()?)),
+        _ => return None,
+    };
+    Some(json::string(&text))
+}

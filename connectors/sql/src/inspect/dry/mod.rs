@@ -1,0 +1,163 @@
+//! Mappings without a database: tables as SQL declares them, what records would do to them, and the table that records ask for.
+//!
+//! Invariant: values are judged by the connector's own encoder, so that there is no second opinion on what a column takes.
+
+mod ddl;
+mod declared;
+mod decoded;
+mod effects;
+mod propose;
+
+use std::sync::Arc;
+
+use oncesink_engine::{Account, Record, SinkError, names};
+
+pub use self::ddl::tables;
+pub use self::declared::{Declared, DeclaredColumn, DeclaredType};
+pub use self::decoded::Decoded;
+pub use self::effects::Effect;
+pub use self::propose::{Proposal, Wish, toml_string};
+pub use super::make::limits::FEWER_COLUMNS;
+use crate::compat::capability::Target;
+use crate::config::Way;
+use crate::plan::{Keys, Mappings, Section, Table, TableKeys, TableName};
+use crate::route::topic::Taker;
+use crate::statement::Statement;
+
+/// A connector without its database. Errors are for people.
+pub trait Dry {
+    /// Which database that is.
+    fn target(&self) -> Target;
+
+    /// What records of one topic would do to these tables.
+    fn trial(
+        &self,
+        keys: &Keys,
+        tables: &[Declared],
+        topic: &str,
+        records: &[Record<'_>],
+    ) -> Result<Trial, String>;
+
+    /// The table and the keys that records of one topic ask for.
+    fn propose(&self, wish: &Wish<'_>, records: &[Record<'_>]) -> Result<Proposal, String>;
+
+    /// Name and CREATE TABLE of each table for which these records have rows: after their schema as `create` would, else after their values.
+    fn ddl(&self, keys: &Keys, topic: &str, records: &[Record<'_>]) -> Result<Vec<(String, String)>, String>;
+}
+
+/// What some records come to.
+#[derive(Debug)]
+pub struct Trial {
+    /// By record: what it does, or why it is bad.
+    pub effects: Vec<Result<Vec<Effect>, SinkError>>,
+    /// What the records have of the places that the file names.
+    pub account: Account,
+    /// What of this mapping only the database can judge.
+    pub unknown: Vec<String>,
+}
+
+/// All that a connector needs to be [`Dry`].
+#[derive(Debug)]
+pub struct Declarer<T> {
+    /// Its database.
+    pub target: Target,
+    /// The table as its catalog would tell it.
+    pub table: fn(&Declared) -> T,
+    /// A table with the columns of another behind its own.
+    pub extended: fn(&T, T) -> T,
+}
+
+impl<T> Clone for Declarer<T> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<T> Copy for Declarer<T> {}
+
+impl<T: Table> Dry for Declarer<T> {
+    fn target(&self) -> Target {
+        self.target
+    }
+
+    fn trial(
+        &self,
+        keys: &Keys,
+        tables: &[Declared],
+        topic: &str,
+        records: &[Record<'_>],
+    ) -> Result<Trial, String> {
+        let mut takers = Vec::new();
+        for (name, section) in keys.sections(topic) {
+            takers.push(self.taker(section, tables, topic).map_err(|error| format!("{name}: {error}"))?);
+        }
+        let unknown = takers.iter().filter_map(Taker::mapping).flat_map(effects::unknown).collect();
+        let mut mappings = Mappings::default();
+        mappings.add_sections(topic, takers);
+        if let Some(foreseen) = mappings.foresee(records).map_err(|failure| failure.message)? {
+            mappings = foreseen.sink;
+        }
+        Ok(Trial {
+            effects: records.iter().map(|record| mappings.effects(record)).collect(),
+            account: mappings.account(topic, records).unwrap_or_default(),
+            unknown,
+        })
+    }
+
+    fn propose(&self, wish: &Wish<'_>, records: &[Record<'_>]) -> Result<Proposal, String> {
+        propose::propose(self, wish, records)
+    }
+
+    fn ddl(&self, keys: &Keys, topic: &str, records: &[Record<'_>]) -> Result<Vec<(String, String)>, String> {
+        self.sampled(keys, topic, records)
+    }
+}
+
+impl<T: Table> Declarer<T> {
+    /// To try what a type takes.
+    pub(crate) fn of_one_column(&self, of: &str) -> T {
+        (self.table)(&Declared {
+            columns: vec![DeclaredColumn::new("", of, self.target)],
+            ..Declared::default()
+        })
+    }
+
+    fn taker(&self, section: Section, tables: &[Declared], topic: &str) -> Result<Taker<T>, String> {
+        if section.way == Way::Skip {
+            return Ok(Taker::Skip(section.when));
+        }
+        let declared = match &section.sql {
+            Some(sql) => {
+                let statement = Statement::of(&sql.value, &section, self.target)
+                    .map_err(|error| sql.mistake(&format!("sql: {error}")))?;
+                &Declared::of_statement(&statement, &section, self.target)
+            }
+            None => match section.table(topic)? {
+                name if section.creates && !tables.iter().any(|table| table.is(&name)) => {
+                    return self.before(section, name);
+                }
+                name => table_of(&name, tables)?,
+            },
+        };
+        self.onto(section, Arc::new((self.table)(declared)))
+    }
+}
+
+fn table_of<'t>(name: &TableName, tables: &'t [Declared]) -> Result<&'t Declared, String> {
+    match tables.iter().filter(|table| table.is(name)).collect::<Vec<_>>()[..] {
+        [table] => table.unread.clone().map_or(Ok(table), Err),
+        [] => Err(format!(
+            "no CREATE TABLE declares {:?} (declared: {})",
+            name.display(),
+            if tables.is_empty() {
+                "none".to_owned()
+            } else {
+                names::list(tables.iter().map(|table| table.name.as_str()))
+            }
+        )),
+        _ => Err(format!(
+            "{:?} is declared more than once; qualify it with its schema, or keep one declaration",
+            name.display()
+        )),
+    }
+}

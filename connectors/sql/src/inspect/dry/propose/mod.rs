@@ -1,0 +1,411 @@
+//! The table and the keys that some records ask for.
+//!
+//! Invariant: every field that was seen has a place, and what else of a record is not written is said in a note. Must not: quote a value.
+
+mod hints;
+mod names;
+mod sample;
+mod types;
+
+use oncesink_engine::Record;
+
+use self::names::Names;
+pub use self::names::toml_string;
+use self::sample::{Field, Sample, fields};
+use self::types::Choice;
+use super::Declarer;
+use crate::decode::arena::Arena;
+use crate::decode::document::Envelopes;
+use crate::decode::key::Key;
+use crate::decode::schema::Kind;
+use crate::inspect::make::sql::{Layout, NewColumn};
+use crate::inspect::make::types::Type;
+use crate::map::convert::Writer;
+use crate::plan::{Table, TableName, snake_case};
+
+/// An object with more fields, or deeper down, stays one document: its names are likely to be data.
+const FIELDS_MAX: usize = 20;
+const DEPTH_MAX: usize = 3;
+/// So many columns of text fit into a row of every database.
+const COLUMNS_MAX: usize = 180;
+
+/// What is asked for.
+#[derive(Debug)]
+pub struct Wish<'w> {
+    /// Gives the table its name.
+    pub topic: &'w str,
+    /// Names of other tables.
+    pub taken: &'w [String],
+    /// A column of this name takes the record's key, and the table has no key of its own.
+    pub ledger: Option<&'w str>,
+    /// Names the columns in snake case.
+    pub snake_case: bool,
+    /// Adds columns for the partition and the offset of each record.
+    pub offsets: bool,
+}
+
+/// A table with its section.
+#[derive(Debug)]
+pub struct Proposal {
+    /// The table's name.
+    pub table: String,
+    /// `CREATE TABLE`, with its semicolon.
+    pub sql: String,
+    /// The lines below the section's heading.
+    pub keys: String,
+    /// What the records are, in a few words.
+    pub format: &'static str,
+    /// What a person has to decide, or should know; a line each.
+    pub notes: Vec<String>,
+    /// The first column whose name is in camel case.
+    pub camel_case: Option<String>,
+    /// Whether each record adds rows, instead of changing the row of its key.
+    pub appends: bool,
+}
+
+struct Column {
+    name: String,
+    of: Type,
+    is_array: bool,
+    remark: Option<String>,
+    /// Where it is not the field of its name.
+    from: Option<String>,
+    optional: bool,
+}
+
+/// A proposal in the making.
+struct Draft<'d, 'b, T> {
+    declarer: &'d Declarer<T>,
+    sample: &'d Sample<'b>,
+    names: Names,
+    is_snake_case: bool,
+    columns: Vec<Column>,
+    primary: Vec<String>,
+    /// The column for fields that have none of their own.
+    rest: Option<String>,
+    keys: Vec<String>,
+    notes: Vec<String>,
+}
+
+pub(super) fn propose<T: Table>(
+    declarer: &Declarer<T>,
+    wish: &Wish<'_>,
+    records: &[Record<'_>],
+) -> Result<Proposal, String> {
+    let arena = Arena::default();
+    let sample = Sample::of(records, &arena)?;
+    let mut draft = Draft::new(declarer, &sample, wish.snake_case);
+    if let Some(name) = wish.ledger {
+        draft.beside(name, Type::Text, Some("key"), false);
+    }
+    let format = match (sample.is_debezium, wish.ledger) {
+        (false, _) => draft.plain(),
+        (true, Some(_)) => draft.history(),
+        (true, None) => draft.copy().unwrap_or_else(|why| {
+            draft = Draft::new(declarer, &sample, wish.snake_case);
+            draft.notes.push(format!("each change event becomes a row of its own, since {why}"));
+            draft.history()
+        }),
+    };
+    if wish.ledger.is_none() {
+        draft.beside_the_value(records);
+    }
+    if wish.offsets {
+        draft.beside("kafka_partition", Type::Int32, Some("partition"), false);
+        draft.beside("kafka_offset", Type::Integer, Some("offset"), false);
+    }
+    let stem = wish.topic.rsplit('.').next().filter(|_| sample.is_debezium).unwrap_or(wish.topic);
+    let table = names::table(stem, wish.taken);
+    let mut names = draft.columns.iter().map(|column| &column.name);
+    Ok(Proposal {
+        camel_case: names.find(|name| hints::is_camel_case(name)).cloned(),
+        appends: draft.primary.is_empty(),
+        sql: draft.sql(&table),
+        keys: draft.section(&table),
+        table,
+        format,
+        notes: draft.notes,
+    })
+}
+
+impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
+    fn new(declarer: &'d Declarer<T>, sample: &'d Sample<'b>, is_snake_case: bool) -> Self {
+        let names = Names::of_columns(declarer.target);
+        Self {
+            declarer,
+            sample,
+            names,
+            is_snake_case,
+            columns: Vec::new(),
+            primary: Vec::new(),
+            rest: None,
+            keys: Vec::new(),
+            notes: Vec::new(),
+        }
+    }
+
+    fn plain(&mut self) -> &'static str {
+        let top = fields(&self.sample.rows);
+        let flat: Vec<Field<'b>> = top.iter().cloned().flat_map(flattened).collect();
+        self.key("mode = \"insert\"", "one row per record; \"upsert\" keeps one row per key");
+        if self.sample.has_tombstones {
+            self.key("delete = \"none\"", "records without a value are skipped");
+            self.notes.push(
+                "some records are tombstones (they have no value), and are skipped. To make them delete \
+                 rows, give the table a primary key, and set mode = \"upsert\" and delete = \"tombstone\""
+                    .to_owned(),
+            );
+        }
+        self.place(if flat.len() > COLUMNS_MAX { top } else { flat });
+        if self.sample.is_registered {
+            "of a schema registry"
+        } else if self.sample.has_envelopes {
+            "JSON in Connect's envelope"
+        } else {
+            "JSON"
+        }
+    }
+
+    /// Objects stay whole in change events: an update must replace all of one.
+    fn copy(&mut self) -> Result<&'static str, &'static str> {
+        let (key, mut fields) = (self.sample.key()?, fields(&self.sample.rows));
+        let is_whole = self.sample.is_whole();
+        fields.retain(|field| is_whole || !matches!(field.path[0].as_str(), "__deleted" | "__op"));
+        for part in key {
+            let field = fields
+                .iter_mut()
+                .find(|field| field.path == part.path)
+                .ok_or("their key has a field that their rows do not")?;
+            field.values.extend(part.values);
+            self.primary.push(self.spelled(&part.path[0]));
+        }
+        self.key("format = \"debezium\"", "upserts and deletes, by the table's primary key");
+        self.place(fields);
+        let can_be_key = |name: &String| {
+            self.columns
+                .iter()
+                .any(|column| column.name == *name && column.from.is_none() && column.can_be_key())
+        };
+        if self.primary.iter().all(can_be_key) {
+            Ok("change events")
+        } else {
+            Err("their key cannot be used as a primary key")
+        }
+    }
+
+    fn history(&mut self) -> &'static str {
+        self.key("format = \"debezium\"", "reads the row from each change event");
+        self.key("mode = \"insert\"", "a history of the changes");
+        self.place(fields(&[&self.sample.rows[..], &self.sample.gone].concat()));
+        if self.sample.is_whole() {
+            self.beside("op", Type::Text, Some("value.op"), false);
+            self.beside("source", Type::JsonText, Some("value.source"), true);
+        } else if self.sample.has_tombstones {
+            self.notes.push("records without a value are skipped".to_owned());
+        }
+        "change events, as a history"
+    }
+
+    /// Gives each field its column. Those that keep their names choose first, so that no other takes one of them.
+    fn place(&mut self, mut fields: Vec<Field<'b>>) {
+        let Sample { is_debezium, has_envelopes, ref rows, .. } = *self.sample;
+        let writer = if is_debezium { Writer::Debezium(None) } else { Writer::Anybody };
+        let root = if is_debezium { "row" } else { "value" };
+        let is_flattened = is_debezium && !self.sample.is_whole();
+        let mut left = fields.len();
+        fields.truncate(COLUMNS_MAX);
+        if self.is_snake_case {
+            self.key("names = \"snake-case\"", "the field orderId goes to the column order_id");
+        }
+        let wanted: Vec<String> = fields.iter().map(|field| self.spelled(&field.path.join("_"))).collect();
+        // Fields with the same name in snake case would go to one column, so each is mapped explicitly.
+        let is_shared = |name: &String| {
+            let same =
+                fields.iter().zip(&wanted).filter(|(field, other)| field.path.len() == 1 && *other == name);
+            same.count() > 1
+        };
+        let kept: Vec<bool> = fields
+            .iter()
+            .zip(&wanted)
+            .map(|(field, name)| field.path.len() == 1 && !is_shared(name) && self.names.keep(name))
+            .collect();
+        for ((field, wanted), is_kept) in fields.iter().zip(wanted).zip(kept) {
+            let (name, from) = match names::place(root, &field.path) {
+                // `create` leaves out the metadata of a flattened event unless it is mapped.
+                from if is_kept && is_flattened && wanted.starts_with("__") => (wanted, from),
+                _ if is_kept => (wanted, None),
+                None => continue,
+                from => (self.names.like(&wanted), from),
+            };
+            let Choice { of, is_array, remark } = types::choose(self.declarer, field, writer);
+            let is_bare_number = of == Type::Integer && remark.is_none() && !is_debezium;
+            if let Some(unit) = hints::epoch_unit(field).filter(|_| is_bare_number) {
+                self.notes.push(format!(
+                    "column {} stores numbers that look like times. To store them as times, change its type \
+                     to {} and set as = \"{unit}\" for it in columns",
+                    names::toml_key(&name),
+                    Type::Instant.name(self.declarer.target)
+                ));
+            }
+            // Or `check` would take a rare place for a misspelt one.
+            let optional = from.is_some() && field.present().count() < rows.len();
+            self.columns.push(Column { name, of, is_array, remark, from, optional });
+            left -= 1;
+        }
+        if is_debezium && rows.iter().any(|row| row.schema.is_none()) {
+            self.notes.push(
+                "the events have no schema, so decimals may arrive as base64 and times as numbers, and are \
+                 stored that way. To decode them, use the source's column types with as = \
+                 \"decimal:<scale>\" and times = \"adaptive\""
+                    .to_owned(),
+            );
+        }
+        if left == 0 {
+            return self.key(
+                "unknown_fields = \"error\"",
+                "rejects records with new fields; or \"ignore\", \"column:<json column>\"",
+            );
+        }
+        let rest = self.beside("other_fields", Type::Json, None, false);
+        self.key(&format!("unknown_fields = \"column:{rest}\""), "fields without a column");
+        self.notes.push(format!(
+            "fields that exceed the column limit, or that no field path can address, are stored in the JSON \
+             column {rest}: {left} so far"
+        ));
+        self.rest = Some(rest);
+        if has_envelopes && !is_debezium {
+            self.key("rows = \"value\"", "unwraps the envelope");
+        }
+    }
+
+    /// Returns the name that the column for a field would ideally have.
+    fn spelled(&self, field: &str) -> String {
+        if self.is_snake_case { snake_case(field) } else { field.to_owned() }
+    }
+
+    fn beside_the_value(&mut self, records: &[Record<'_>]) {
+        let keys: Vec<&Record<'_>> = records.iter().filter(|record| record.key().is_some()).collect();
+        if self.primary.is_empty() && !keys.is_empty() {
+            let arena = Arena::default();
+            let mut envelopes = Envelopes::new(true, &arena);
+            let read: Option<Vec<Key<'_>>> = keys
+                .iter()
+                .map(|record| Key::of(record, &mut envelopes).ok())
+                .map(|key| key.filter(|key| !matches!(key, Key::Text(text) if text.contains('\0'))))
+                .collect();
+            let is_struct = |key: &Key<'_>| {
+                key.members().is_some() && key.at(&[]).is_some_and(|node| node.schema.is_some())
+            };
+            let type_of = |keys: Vec<Key<'_>>| {
+                let values: Vec<_> = keys.iter().filter_map(|key| key.at(&[])).collect();
+                if keys.iter().any(is_struct) {
+                    Type::JsonText
+                } else if values.iter().all(|node| node.schema.is_none()) {
+                    Type::Text
+                } else {
+                    match types::choose(self.declarer, &Field { path: Vec::new(), values }, Writer::Anybody) {
+                        Choice { of, is_array: false, .. } => of,
+                        _ => Type::JsonText,
+                    }
+                }
+            };
+            match read.map(type_of) {
+                Some(of) => drop(self.beside("kafka_key", of, Some("key"), false)),
+                None => self.notes.push(
+                    "the record keys are not text, and are not written; columns.<column> = { from = \
+                     \"key\", as = \"big-endian\" } reads a number written by Java's LongSerializer or \
+                     IntegerSerializer"
+                        .to_owned(),
+                ),
+            }
+        }
+        if records.iter().any(|record| record.headers().iter().next().is_some()) {
+            self.notes
+                .push("headers are not written; columns.<column> = \"header.<name>\" keeps one".to_owned());
+        }
+    }
+
+    /// Adds a column that is no field of the row, and gives its name.
+    fn beside(&mut self, name: &str, of: Type, from: Option<&str>, optional: bool) -> String {
+        let name = self.names.like(name);
+        self.columns.push(Column {
+            name: name.clone(),
+            of,
+            is_array: false,
+            remark: None,
+            from: from.map(ToOwned::to_owned),
+            optional,
+        });
+        name
+    }
+
+    fn key(&mut self, line: &str, comment: &str) {
+        self.keys.push(format!("{line:<27} # {comment}\n"));
+    }
+
+    fn section(&self, table: &str) -> String {
+        let columns: String = self.columns.iter().filter_map(Column::line).collect();
+        format!("table = {}\n{}{columns}", toml_string(table), self.keys.concat())
+    }
+
+    /// Returns the statement that `create` and `preview --ddl` produce for this mapping, with comments.
+    fn sql(&self, table: &str) -> String {
+        let mut columns: Vec<&Column> = self.columns.iter().collect();
+        columns.sort_by_key(|column| {
+            let in_key = self.primary.iter().position(|name| *name == column.name).unwrap_or(usize::MAX);
+            (
+                in_key,
+                self.rest.as_ref() == Some(&column.name),
+                column.from.as_ref().map(|_| column.name.clone()),
+            )
+        });
+        let new = |column: &&Column| NewColumn {
+            name: column.name.clone(),
+            of: column.of,
+            is_array: column.is_array,
+        };
+        let layout =
+            Layout { columns: columns.iter().map(new).collect(), key: self.primary.len(), is_shared: false };
+        let comments: Vec<_> = columns.iter().map(|column| column.remark.as_deref()).collect();
+        let name = TableName { schema: None, table: table.to_owned() };
+        layout.create_with_comments(&name, self.declarer.target, &comments)
+    }
+}
+
+impl Column {
+    fn can_be_key(&self) -> bool {
+        !self.is_array && !matches!(self.of, Type::Json | Type::JsonText)
+    }
+
+    /// None where its name says it all.
+    fn line(&self) -> Option<String> {
+        let more = [(self.of == Type::JsonText, "as = \"json-text\""), (self.optional, "optional = true")];
+        let more =
+            more.iter().filter(|(holds, _)| *holds).map(|(_, key)| *key).collect::<Vec<_>>().join(", ");
+        let value = match self.from.as_deref().map(toml_string) {
+            from if more.is_empty() => from?,
+            Some(from) => format!("{{ from = {from}, {more} }}"),
+            None => format!("{{ {more} }}"),
+        };
+        Some(format!("columns.{} = {value}\n", names::toml_key(&self.name)))
+    }
+}
+
+/// The fields within one that is always a small object; else itself.
+fn flattened(field: Field<'_>) -> Vec<Field<'_>> {
+    let is_struct = field.present().all(|node| {
+        node.raw.starts_with('{')
+            && node.schema.as_ref().is_none_or(|schema| matches!(schema.kind, Kind::Struct(_)))
+    });
+    if !is_struct || field.path.len() == DEPTH_MAX {
+        return vec![field];
+    }
+    let mut inner = fields(&field.values);
+    inner.iter_mut().for_each(|inner| inner.path = [&field.path[..], &inner.path].concat());
+    if !(1..=FIELDS_MAX).contains(&inner.len())
+        || inner.iter().any(|inner| names::place("value", &inner.path).is_none())
+    {
+        return vec![field];
+    }
+    inner.into_iter().flat_map(flattened).collect()
+}

@@ -1,0 +1,79 @@
+//! Names out of records and topics, on their way into SQL and TOML.
+//!
+//! Invariant: whatever a name holds, it stays a name. It ends no quote, no comment and no line, and refers to no variable or file.
+
+use std::collections::HashSet;
+
+use crate::compat::capability::Target;
+use crate::decode::json;
+use crate::inspect::make::limits::system_columns;
+use crate::plan::Path;
+
+/// Of Postgres, which has the shortest.
+const BYTES_MAX: usize = 63;
+
+/// The names that are given away. MySQL and SQLite compare them without case.
+pub(super) struct Names(HashSet<String>);
+
+impl Names {
+    /// With the columns that the database keeps for itself.
+    pub(super) fn of_columns(target: Target) -> Self {
+        // SQLite allows a column named rowid, but it would hide the row's own id.
+        Self::without(if target == Target::Sqlite { &["rowid"] } else { system_columns(target) })
+    }
+
+    fn without(taken: &[impl AsRef<str>]) -> Self {
+        Self(taken.iter().map(|name| name.as_ref().to_lowercase()).collect())
+    }
+
+    /// Takes a name as it stands, if every database can have it.
+    pub(super) fn keep(&mut self, name: &str) -> bool {
+        let is_odd = |c: char| c.is_control() || c > '\u{ffff}';
+        (1..=BYTES_MAX).contains(&name.len())
+            && name.trim() == name
+            && !name.contains(is_odd)
+            && self.0.insert(name.to_lowercase())
+    }
+
+    /// Takes a name that is like this one.
+    pub(super) fn like(&mut self, name: &str) -> String {
+        let words: Vec<&str> = name
+            .split(|c: char| !c.is_alphanumeric() || c > '\u{ffff}')
+            .filter(|word| !word.is_empty())
+            .collect();
+        let mut stem = if words.is_empty() { "field".to_owned() } else { words.join("_") };
+        stem.truncate(stem.floor_char_boundary(BYTES_MAX - "_1000".len()));
+        let stem = stem.trim_end_matches('_');
+        let numbered = (2_usize..).map(|nth| format!("{stem}_{nth}"));
+        std::iter::once(stem.to_owned()).chain(numbered).find(|name| self.keep(name)).unwrap_or_default()
+    }
+}
+
+/// A name for a table that will do for a sink too, and is none of ours or the database's.
+pub(super) fn table(topic: &str, taken: &[String]) -> String {
+    let name = topic.to_lowercase().replace(['.', '-'], "_");
+    let is_reserved =
+        ["pg_", "sqlite_", "oncesink_", "kafka_offsets"].iter().any(|prefix| name.starts_with(prefix));
+    let prefix = if is_reserved || !name.starts_with(char::is_alphabetic) { "topic_" } else { "" };
+    Names::without(taken).like(&format!("{prefix}{name}"))
+}
+
+/// A text as a string of TOML, whose escapes are those of JSON and one more.
+pub fn toml_string(text: &str) -> String {
+    json::string(text).replace('\u{7f}', "\\u007f")
+}
+
+pub(super) fn toml_key(name: &str) -> String {
+    if name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
+        name.to_owned()
+    } else {
+        toml_string(name)
+    }
+}
+
+/// A place below `value` or `row` as the file names it; none where it cannot.
+pub(super) fn place(root: &str, names: &[String]) -> Option<String> {
+    let path = Path::Value(names.to_vec());
+    let text = path.to_string();
+    (Path::parse(&text) == Ok(path)).then(|| text.replacen("value", root, 1).replace("${", "$${"))
+}

@@ -1,0 +1,200 @@
+//! Chooses the type of a column from a sample, for both `init` and `preview --ddl`.
+//!
+//! Invariant: a field gets the type that `create` gives it, unless its schemas disagree or a sampled value
+//! does not fit. Otherwise the type holds each value whole. A number becomes a float only if a schema says
+//! so, and a string never becomes a number.
+
+use super::sample::Field;
+use crate::compat::capability::Target;
+use crate::decode::document::Node;
+use crate::decode::schema::Kind;
+use crate::inspect::dry::Declarer;
+use crate::inspect::make::types::Type;
+use crate::map::cell::RowCell;
+use crate::map::convert::{Converter, Writer};
+use crate::plan::{Cell, Table};
+use crate::value::{self, Form, Unit};
+
+/// The type that is proposed for a column.
+pub(super) struct Choice {
+    pub(super) of: Type,
+    pub(super) is_array: bool,
+    /// A comment for the reader of the statement.
+    pub(super) remark: Option<String>,
+}
+
+impl<T: Table> Declarer<T> {
+    /// Chooses a type for a mapping that already exists, so it cannot rely on an `as` that it lacks.
+    pub(crate) fn type_of(&self, values: &[Node<'_>], is_debezium: bool) -> (Type, bool) {
+        let writer = if is_debezium { Writer::Debezium(None) } else { Writer::Anybody };
+        let field = Field { path: Vec::new(), values: values.to_vec() };
+        match choose(self, &field, writer) {
+            Choice { of: Type::JsonText, .. } => declared(&field, writer).unwrap_or((Type::Json, false)),
+            Choice { of, is_array, .. } => (of, is_array),
+        }
+    }
+}
+
+impl Type {
+    /// The types that are tried for such values, in their order.
+    fn wider(self, target: Target) -> &'static [Self] {
+        match self {
+            Self::Integer => &[Self::Integer, Self::Decimal, Self::WideDecimal, Self::Text],
+            Self::Decimal => &[Self::Decimal, Self::WideDecimal, Self::Text],
+            Self::WideDecimal => &[Self::WideDecimal, Self::Text],
+            // MySQL's json may change the last digit of a number.
+            Self::Json | Self::JsonText if target == Target::Mysql => &[],
+            Self::Json | Self::JsonText => &[Self::Json],
+            Self::Double => &[Self::Double, Self::Text],
+            Self::Boolean => &[Self::Boolean],
+            Self::Date => &[Self::Date, Self::Text, Self::Integer],
+            Self::Time => &[Self::Time, Self::Integer],
+            Self::Wall => &[Self::Wall, Self::Text, Self::Integer],
+            Self::Instant => &[Self::Instant, Self::Text, Self::Integer],
+            Self::Bytes => &[Self::Bytes],
+            _ => &[Self::Text],
+        }
+    }
+}
+
+/// Returns the type that `create` chooses for the field, if every value has a schema and they all agree.
+fn declared(field: &Field<'_>, writer: Writer<'_, '_>) -> Option<(Type, bool)> {
+    let schemas = field.values.iter().filter_map(|node| node.schema.as_deref());
+    let mut types = schemas.map(|schema| Type::of_column(schema, !matches!(writer, Writer::Anybody)));
+    let first = types.next()?;
+    (types.all(|other| other == first) && field.present().all(|node| node.schema.is_some())).then_some(first)
+}
+
+pub(super) fn choose<T: Table>(declarer: &Declarer<T>, field: &Field<'_>, writer: Writer<'_, '_>) -> Choice {
+    let target = declarer.target;
+    let Some((of, is_array)) = declared(field, writer) else {
+        let (of, remark) = widen(declarer, field, writer);
+        return Choice { of, is_array: false, remark };
+    };
+    let name = of.column_name(is_array, target);
+    if !takes_all(declarer, &name, field, writer) {
+        let remark = Some(format!("{name} cannot hold every sampled value"));
+        return Choice { of: widen(declarer, field, writer).0, is_array: false, remark };
+    }
+    let remark = if field.values.iter().any(counts_nanoseconds) {
+        Some("nanoseconds are truncated to microseconds".to_owned())
+    } else {
+        (of == Type::Instant && target == Target::Mysql).then(|| "UTC".to_owned())
+    };
+    Choice { of, is_array, remark }
+}
+
+fn counts_nanoseconds(node: &Node<'_>) -> bool {
+    use Unit::Nanoseconds;
+    node.schema.as_ref().is_some_and(|schema| {
+        matches!(
+            schema.kind,
+            Kind::TimeOfDay(Nanoseconds) | Kind::Wall(Nanoseconds) | Kind::Instant(Nanoseconds)
+        )
+    })
+}
+
+/// Returns a type with room to spare that holds every sampled value, and a comment on it.
+fn widen<T: Table>(
+    declarer: &Declarer<T>,
+    field: &Field<'_>,
+    writer: Writer<'_, '_>,
+) -> (Type, Option<String>) {
+    let target = declarer.target;
+    let told = field.values.iter().filter_map(|node| by_schema(node, writer));
+    let seen =
+        field.present().filter(|node| by_schema(node, writer).is_none()).map(|node| by_value(node.raw));
+    let Some(wanted) = told.chain(seen).reduce(both) else {
+        return (Type::Text, Some("null in every record that was read".to_owned()));
+    };
+    let fits = |candidate: &Type| takes_all(declarer, &candidate.name(target), field, writer);
+    let chosen = wanted.wider(target).iter().copied().find(fits).unwrap_or(Type::JsonText);
+    let remark = match chosen {
+        Type::JsonText => Some("JSON, stored unchanged".to_owned()),
+        _ if chosen != wanted => Some(format!("{} cannot hold every sampled value", wanted.name(target))),
+        Type::Instant if target == Target::Mysql => Some("UTC".to_owned()),
+        _ => None,
+    };
+    (chosen, remark)
+}
+
+/// The type for the values of two types. Text would not tell 1 from "1".
+fn both(one: Type, other: Type) -> Type {
+    use Type::{Date, Decimal, Double, Instant, Integer, Json, Text, Time, Wall};
+    match (one.min(other), one.max(other)) {
+        _ if one == other => one,
+        (Integer, Decimal) => Decimal,
+        (_, Type::WideDecimal | Double) => Type::WideDecimal,
+        (Date | Time | Wall | Instant, Time | Wall | Instant | Text) => Text,
+        _ => Json,
+    }
+}
+
+/// As `create` would, but with room to spare; none for times in strings, whose digits only the values show.
+fn by_schema(node: &Node<'_>, writer: Writer<'_, '_>) -> Option<Type> {
+    let schema = node.schema.as_ref()?;
+    Some(match (Type::of(schema, !matches!(writer, Writer::Anybody)), &schema.kind) {
+        // Columns of times end at microseconds: the count is kept.
+        (
+            _,
+            Kind::TimeOfDay(Unit::Nanoseconds)
+            | Kind::Wall(Unit::Nanoseconds)
+            | Kind::Instant(Unit::Nanoseconds)
+            | Kind::Bits(_),
+        ) => Type::Integer,
+        (Type::Int16 | Type::Int32 | Type::Integer | Type::Uint32 | Type::Year | Type::CountedSpan, _) => {
+            Type::Integer
+        }
+        (Type::Float | Type::Double, _) => Type::Double,
+        (Type::Uint64 | Type::Seconds | Type::Scaled(_, ..=9), _) => Type::Decimal,
+        (Type::Scaled(..) | Type::AnyDecimal, _) => Type::WideDecimal,
+        (Type::Boolean, _) => Type::Boolean,
+        (Type::Text, _) => Type::Text,
+        (_, Kind::Plain) => return None,
+        (of, kind) if of > Type::JsonText || matches!(kind, Kind::Unzoned) => Type::Text,
+        (of, _) => of,
+    })
+}
+
+fn by_value(raw: &str) -> Type {
+    match raw.as_bytes().first() {
+        Some(b'{' | b'[') => Type::Json,
+        Some(b't' | b'f') => Type::Boolean,
+        Some(b'"') => time(raw).unwrap_or(Type::Text),
+        _ if raw.contains(['.', 'e', 'E']) => Type::Decimal,
+        _ => Type::Integer,
+    }
+}
+
+/// The kind of time in a string, where a column would keep all its digits.
+fn time(raw: &str) -> Option<Type> {
+    let form = Form::default();
+    let digits = raw
+        .split_once(['.', ','])
+        .map_or(0, |(_, fraction)| fraction.bytes().take_while(u8::is_ascii_digit).count());
+    if digits > 6 {
+        None
+    } else if raw.len() == "\"2026-11-30\"".len() {
+        value::date(raw, &form).ok().map(|_| Type::Date)
+    } else if value::instant(raw, 6, &form).is_ok() {
+        Some(Type::Instant)
+    } else {
+        value::wall(raw, 6, &form).ok().map(|_| Type::Wall)
+    }
+}
+
+fn takes_all<T: Table>(
+    declarer: &Declarer<T>,
+    type_name: &str,
+    field: &Field<'_>,
+    writer: Writer<'_, '_>,
+) -> bool {
+    let table = declarer.of_one_column(type_name);
+    let converter = Converter::new(&table, 0, Form::default(), None);
+    field.present().all(|node| match converter.cell(node, writer) {
+        RowCell::NonFinite(value) => table.non_finite(0, value).is_some(),
+        cell => cell
+            .text(&converter.form)
+            .is_some_and(|(raw, form)| table.encode(0, Cell::Json(raw), form, &mut Vec::new()).is_ok()),
+    })
+}

@@ -1,0 +1,122 @@
+//! A section before its table is there: it tells which records it takes, and writes nothing.
+
+use std::sync::Arc;
+
+use oncesink_engine::{Reason, Record, command_hints};
+
+use crate::config::{Conversion, Place};
+use crate::decode::arena::Arena;
+use crate::inspect::dry::{Declared, Declarer};
+use crate::plan::{Mapping, Mode, Path, Section, Table, TableConfig, TableName, UnknownFields};
+use crate::route::topic::Taker;
+use crate::route::topic::{Action, Outcome, Step, Topic, Walker};
+
+impl<T: Table> Declarer<T> {
+    /// A section with its table.
+    pub(crate) fn onto(self, section: Section, table: Arc<T>) -> Result<Taker<T>, String> {
+        let mut mapping = Mapping::of(section, table)?;
+        mapping.declarer = mapping.section.manages().then_some(self);
+        Ok(Taker::Write(Box::new(mapping)))
+    }
+
+    /// A section without it. A table of no columns stands in, under the name that the real one will have.
+    pub(crate) fn before(self, section: Section, name: TableName) -> Result<Taker<T>, String> {
+        let TableConfig { delete, zone, unknown_fields, .. } = section.config.clone();
+        let unknown_fields =
+            Some(unknown_fields).filter(|word| *word == UnknownFields::Ignore).unwrap_or_default();
+        let config = TableConfig { delete, zone, unknown_fields, ..TableConfig::default() };
+        let bare = Section { config, rows: section.rows.clone(), ..Section::default() };
+        let mut mapping = Mapping::of(bare, Arc::new((self.table)(&Declared::named(&name))))?;
+        (mapping.mode, mapping.section) = (section.config.mode, section.clone());
+        mapping.reads_key = mapping.mode != Mode::Insert || mapping.replaces();
+        // What it will take is nothing that another section has to have a column for.
+        for keys in section.columns.values().map(|keys| &keys.value) {
+            for place in &keys.from {
+                match place {
+                    Place::Record(Path::Key(_)) => {
+                        mapping.reads_key |= keys.conversion != Some(Conversion::BigEndian)
+                    }
+                    Place::Record(Path::Value(path))
+                        if !path.is_empty() && mapping.in_row(place).is_none() =>
+                    {
+                        mapping.outer.ask(path)
+                    }
+                    _ => {}
+                }
+            }
+        }
+        (mapping.absent, mapping.declarer) = (Some(name), Some(self));
+        Ok(Taker::Write(Box::new(mapping)))
+    }
+}
+
+impl<T: Table> Step<'_, '_, T> {
+    /// Whether it would leave something in an empty table: a row, or the version of a soft delete.
+    pub(super) fn needs_table(&self) -> bool {
+        let section = &self.mapping.section;
+        let (Action::Delete, Some(_), Some(newer)) = (self.action, &section.soft, &section.newer) else {
+            return self.action == Action::Write;
+        };
+        let mut places = section
+            .columns
+            .iter()
+            .flat_map(|(name, keys)| keys.value.from.iter().map(move |place| (name, place)));
+        self.input.value.is_some()
+            || places.any(|(name, place)| {
+                !matches!(place, Place::Row(_) | Place::Record(Path::Value(_)))
+                    && (*name == newer.value || place.to_string() == newer.value)
+            })
+    }
+
+    /// There is nothing to delete yet. A row with a schema has its table made first, so that only the others stay bad.
+    #[cold]
+    pub(crate) fn without_table(&self) -> Outcome {
+        if !self.needs_table() {
+            return Ok(());
+        }
+        let mut message = format!("table {} does not exist yet", self.mapping.table.display());
+        if self.row.is_none_or(|row| row.schema.is_none()) {
+            message += &format!(", and create = true needs a schema, which this record lacks; {}", by_hand());
+        }
+        Err(Box::new(self.mapping.bad(self.input.record, Reason::Rejected, message, None)))
+    }
+}
+
+fn by_hand() -> String {
+    format!(
+        "{} prints a CREATE TABLE statement from a sample, for you to review and run",
+        command_hints::command("preview --ddl")
+    )
+}
+
+impl<T: Table> Topic<T> {
+    /// What to tell where records have rows for sections that need a schema, and none of them has one.
+    pub(crate) fn without_schema(&self, records: &[Record<'_>]) -> Option<String> {
+        let needs = |mapping: &Mapping<T>| mapping.absent.is_some() || mapping.section.adds_columns;
+        self.mappings().find(|mapping| needs(mapping))?;
+        let arena = Arena::default();
+        let (mut walker, mut key, mut has_schema) = (Walker::new(self, &arena), None, false);
+        for record in records {
+            let _ = walker.walk(record, &mut |step| {
+                if let Some(row) = step.row.filter(|_| needs(step.mapping)) {
+                    has_schema |= row.schema.is_some();
+                    key = Some(if step.mapping.absent.is_some() {
+                        "create = true"
+                    } else {
+                        "unknown_fields = \"add\""
+                    });
+                }
+                Ok(())
+            });
+            if has_schema {
+                return None;
+            }
+        }
+        Some(format!(
+            "{} needs a schema, and these records have none, so column types cannot be inferred safely. \
+             Remove this option; {}",
+            key?,
+            by_hand()
+        ))
+    }
+}

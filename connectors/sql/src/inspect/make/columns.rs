@@ -1,0 +1,334 @@
+//! The columns that a section asks for: one for each field of its rows, and those that the file names.
+//!
+//! Invariant: a type comes from a schema or from the file. Values are looked at only for a statement that a person reads before it runs.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+
+use oncesink_engine::names;
+
+use super::sql::{Layout, NewColumn};
+use super::types::Type;
+use crate::config::naming::Naming;
+use crate::config::{ColumnKeys, Conversion, Place, Way};
+use crate::decode::document::Node;
+use crate::decode::json;
+use crate::map::flattened::DELETED;
+use crate::map::used::Used;
+use crate::plan::{Column, Mode, Path, Section, UnknownFields};
+use crate::value::{Reading, Unit};
+
+/// No database has more in a table. A small schema whose types hold each other could be flattened into millions.
+const COLUMNS_MAX: usize = 2000;
+/// Bytes, far beyond what anybody means as a name.
+const NAME_MAX: usize = 1000;
+
+/// Chooses the type for sampled values. The flag says that they are a column's values in change events.
+pub(super) type ByValue<'s> = &'s dyn Fn(&[Node<'_>], bool) -> Typed;
+
+/// A type, and whether it is an array of that.
+type Typed = (Type, bool);
+
+/// What a section was given, by where places begin.
+pub(super) struct Given<'s> {
+    pub(super) section: &'s Section,
+    pub(super) rows: Vec<Node<'s>>,
+    pub(super) values: Vec<Node<'s>>,
+    pub(super) keys: Vec<Node<'s>>,
+    /// What of a row goes to a column of another name, or to another table.
+    pub(super) elsewhere: Used,
+    pub(super) by_value: Option<ByValue<'s>>,
+}
+
+impl<'s> Given<'s> {
+    /// All of a new table. Errors are for people.
+    pub(super) fn table(&self) -> Result<Layout, String> {
+        let mut section = self.section.clone();
+        section.rename_columns(|name| self.section.naming.column_name(name))?;
+        let config = &section.config;
+        let (key, own) = (self.key()?, self.own(&|_| false)?);
+        let by_name = own.iter().filter(|_| config.by_name != Some(false)).map(|column| &column.name);
+        let soft = section.soft.as_ref().map(|name| &name.value);
+        let rest = if let UnknownFields::Column(name) = &config.unknown_fields { Some(name) } else { None };
+        let mut layout =
+            Layout { columns: Vec::new(), key: key.len(), is_shared: section.way == Way::Replace };
+        let mut placed = HashSet::new();
+        for name in key.iter().chain(by_name).chain(section.columns.keys()).chain(soft).chain(rest) {
+            if !placed.insert(name) {
+                continue;
+            }
+            let field =
+                own.iter().find(|column| column.name == *name).map(|column| (column.of, column.is_array));
+            let field = field.or_else(|| self.by_name(name, &key));
+            let typed = match section.columns.get(name) {
+                // Debezium's transform, whose place this mapping takes, writes the mark as a string.
+                _ if soft == Some(name) && name == DELETED && section.events.writes_deletes() => {
+                    Some((Type::Text, false))
+                }
+                _ if soft == Some(name) => Some((Type::Boolean, false)),
+                _ if rest == Some(name) => Some((Type::Json, false)),
+                Some(keys) => self.named(&keys.value, field),
+                None => field,
+            };
+            let (of, is_array) = typed.ok_or_else(|| {
+                format!(
+                    "no schema gives the type of column {}; map it to a field in the schema, set \
+                     columns.<column> = \"key\" for a plain text key, or create the table yourself",
+                    names::field(name)
+                )
+            })?;
+            layout.columns.push(NewColumn { name: name.clone(), of, is_array });
+        }
+        if layout.columns.is_empty() {
+            return Err(
+                "its rows have no fields; map them to a column, such as columns.item = \"row\"".to_owned()
+            );
+        }
+        Ok(layout)
+    }
+
+    /// A column for each field of the rows that goes nowhere else, but for those that are `there`.
+    pub(super) fn own(&self, there: &dyn Fn(&str) -> bool) -> Result<Vec<NewColumn>, String> {
+        let top = self.fields(&self.rows);
+        let is_change = ["before", "after", "op"]
+            .iter()
+            .all(|wanted| top.iter().any(|(name, _)| name == wanted) && !there(wanted));
+        if is_change && !self.section.is_debezium && self.section.config.by_name != Some(false) {
+            return Err("this is a Debezium change event; set format = \"debezium\"".to_owned());
+        }
+        let mut waiting: Vec<_> = top
+            .into_iter()
+            .rev()
+            .map(|(name, nodes)| (below(Some(&self.elsewhere), &name), name, nodes))
+            .collect();
+        let mut columns = Vec::new();
+        for _ in 0..=COLUMNS_MAX {
+            let Some((used, name, nodes)) = waiting.pop() else { return Ok(columns) };
+            let is_excluded = self.section.excluded.contains(&name);
+            if !is_name(&name) || is_excluded || there(&name) || self.covers(used, &nodes) {
+                continue;
+            }
+            let (inner, naming) = (self.fields(&nodes), self.section.naming);
+            let column_name = naming.column_name(&name);
+            let is_its_column = |column: &String| naming.column_name(column) == column_name;
+            match self
+                .section
+                .flatten
+                .as_ref()
+                .filter(|_| !inner.is_empty() && !self.section.columns.keys().any(is_its_column))
+            {
+                Some(joint) => waiting.extend(
+                    inner
+                        .into_iter()
+                        .rev()
+                        .map(|(inner, nodes)| (below(used, &inner), format!("{name}{joint}{inner}"), nodes)),
+                ),
+                // Two fields of one joined name make their record bad.
+                None if columns.iter().any(|column: &NewColumn| column.name == column_name) => {}
+                None => columns.extend(self.typed(&nodes, true).map(|(of, is_array)| NewColumn {
+                    name: column_name,
+                    of,
+                    is_array,
+                })),
+            }
+        }
+        Err(format!("its rows have more than {COLUMNS_MAX} fields"))
+    }
+
+    /// Returns the columns to add to an existing table. `is_taken` returns whether another mapping uses a field.
+    pub(super) fn added(
+        &self,
+        existing: &[Column],
+        is_taken: &dyn Fn(&str) -> bool,
+    ) -> Result<Vec<NewColumn>, String> {
+        let has_column =
+            |field: &str| existing.iter().any(|column| self.section.naming.matches(field, &column.name));
+        let added = self.own(&|field| is_taken(field) || has_column(field))?;
+        for new in &added {
+            let is_similar = |column: &&Column| Naming::IgnoreCase.matches(&new.name, &column.name);
+            for Column { name, .. } in existing.iter().filter(is_similar) {
+                let is_mapped = self.section.columns.get(name).is_some_and(|keys| keys.value.has_place());
+                if !is_mapped && !self.own(is_taken)?.iter().any(|field| field.name == *name) {
+                    return Err(format!(
+                        "field {} differs only by case from column {name:?}, which no field fills; set names = \
+                         \"ignore-case\", or map the field to a column in columns",
+                        names::field(&new.name)
+                    ));
+                }
+            }
+        }
+        Ok(added)
+    }
+
+    /// Whether nothing would be left of such values.
+    fn covers(&self, used: Option<&Used>, nodes: &[Node<'s>]) -> bool {
+        let Some(Used::Below(_)) = used else { return used.is_some() };
+        let fields = self.fields(nodes);
+        !fields.is_empty() && fields.iter().all(|(name, nodes)| self.covers(below(used, name), nodes))
+    }
+
+    fn key(&self) -> Result<Vec<String>, String> {
+        let config = &self.section.config;
+        if config.mode == Mode::Insert || !config.key.is_empty() {
+            return Ok(config.key.iter().map(|name| self.section.naming.column_name(name)).collect());
+        }
+        let key: Vec<String> = self
+            .fields(&self.keys)
+            .into_iter()
+            .map(|(name, _)| name)
+            .filter(|name| is_name(name) && !self.section.ignores_key_field(name))
+            .map(|name| self.section.naming.column_name(&name))
+            .take(COLUMNS_MAX)
+            .collect();
+        if key.is_empty() {
+            return Err(
+                "the record's key has no schema with fields; list the key columns, for instance key = \
+                 [\"id\"]"
+                    .to_owned(),
+            );
+        }
+        Ok(key)
+    }
+
+    /// Of a column for which the file names no place.
+    fn by_name(&self, name: &String, key: &[String]) -> Option<Typed> {
+        let at = |roots: &[Node<'s>], is_of_source| {
+            let mut fields = self.fields(roots).into_iter().map(|(field, _)| field);
+            self.at(roots, std::slice::from_ref(name), is_of_source).or_else(|| {
+                self.at(
+                    roots,
+                    &[fields.find(|field| self.section.naming.matches(field, name))?],
+                    is_of_source,
+                )
+            })
+        };
+        let of_row = at(&self.rows, true);
+        if !key.contains(name) {
+            return of_row;
+        }
+        let bare = || self.typed(&self.keys, true).filter(|(of, _)| *of != Type::Json);
+        of_row.or_else(|| at(&self.keys, true)).or_else(|| at(&self.values, false)).or_else(bare)
+    }
+
+    /// Of a column of `columns`; `field` is that of its name.
+    fn named(&self, keys: &ColumnKeys, field: Option<Typed>) -> Option<Typed> {
+        let found = match &keys.constant {
+            Some(raw) => Some((of_constant(raw), false)),
+            None if keys.from.is_empty() => field,
+            None if keys.join.is_some() => Some((Type::Text, false)),
+            None => keys.from.iter().find_map(|place| self.of_place(place)),
+        };
+        let of = match (keys.reading, keys.conversion, found.map(|(of, _)| of)) {
+            (Some(Reading::JsonText), ..) => return Some((Type::JsonText, false)),
+            (Some(Reading::Epoch(Unit::Days)), ..) | (_, Some(Conversion::Date), _) => Type::Date,
+            (Some(Reading::Epoch(_)), _, Some(of @ (Type::Time | Type::Wall))) => of,
+            (Some(Reading::Epoch(_)), ..) | (_, Some(Conversion::Time), _) => Type::Instant,
+            (Some(Reading::Base64 | Reading::Hex | Reading::Utf8), ..) => Type::Bytes,
+            (_, Some(Conversion::BigEndian), _) => Type::Integer,
+            (_, Some(Conversion::Decimal(scale)), _) => Type::Scaled(None, scale),
+            (_, Some(Conversion::Unsigned), _) => Type::Uint64,
+            (_, Some(Conversion::Number), _) => Type::AnyDecimal,
+            // A sum outgrows its parts.
+            (.., Some(Type::Int16 | Type::Int32 | Type::Uint32)) if keys.add => Type::Integer,
+            (.., Some(Type::Scaled(_, scale))) if keys.add => Type::Scaled(None, scale),
+            (.., of) => of?,
+        };
+        Some((of, found.is_some_and(|(_, is_array)| is_array)))
+    }
+
+    fn of_place(&self, place: &Place) -> Option<Typed> {
+        let of = match place {
+            Place::Row(path) => return self.at(&self.rows, path, true),
+            Place::Record(Path::Value(path)) => {
+                let in_row = self.section.rows.as_ref().and_then(|rows| path.strip_prefix(&rows[..]));
+                let is_of_source =
+                    path.first().is_some_and(|name| name != "source" && !name.starts_with("__"));
+                return self
+                    .at(&self.values, path, is_of_source)
+                    .or_else(|| self.at(&self.rows, in_row?, true));
+            }
+            Place::Record(Path::Key(path))
+                if !path.is_empty() || self.keys.iter().any(|key| key.schema.is_some()) =>
+            {
+                return self.at(&self.keys, path, true);
+            }
+            Place::Schema | Place::Record(Path::Key(_) | Path::Header(_) | Path::Topic) => Type::Text,
+            Place::Index | Place::Record(Path::Partition) => Type::Int32,
+            Place::Record(Path::Offset) => Type::Integer,
+            Place::Record(Path::Timestamp) => Type::Instant,
+        };
+        Some((of, false))
+    }
+
+    fn at(&self, roots: &[Node<'s>], path: &[String], is_of_source: bool) -> Option<Typed> {
+        let below = |root: &Node<'s>| match &root.schema {
+            Some(top) => {
+                let schema = path.iter().try_fold(top, |schema, name| schema.kind.field(name))?;
+                let raw = self.by_value.and_then(|_| json::below(root.raw, path)).unwrap_or("null");
+                Some(Node { raw, schema: Some(Arc::clone(schema)) })
+            }
+            None => root.below(path),
+        };
+        self.typed(&roots.iter().filter_map(below).collect::<Vec<_>>(), is_of_source)
+    }
+
+    /// `is_of_source`: in a change event they are a column's, and not what the event says of itself.
+    fn typed(&self, nodes: &[Node<'s>], is_of_source: bool) -> Option<Typed> {
+        let is_debezium = self.section.is_debezium && is_of_source;
+        match self.by_value {
+            Some(by_value) => (!nodes.is_empty()).then(|| by_value(nodes, is_debezium)),
+            None => {
+                Some(Type::of_column(nodes.iter().rev().find_map(|node| node.schema.as_ref())?, is_debezium))
+            }
+        }
+    }
+
+    /// The fields of objects in the order in which they first come: all that their schemas have, whatever they carry.
+    fn fields(&self, objects: &[Node<'s>]) -> Vec<(String, Vec<Node<'s>>)> {
+        let (mut fields, mut places) = (Vec::<(String, Vec<Node<'s>>)>::new(), HashMap::new());
+        let mut add = |name: &str, raw, schema| {
+            let at = *places.entry(name.to_owned()).or_insert(fields.len());
+            if at == fields.len() {
+                fields.push((name.to_owned(), Vec::new()));
+            }
+            fields[at].1.push(Node { raw, schema });
+        };
+        for object in objects {
+            if let Some(schema) = &object.schema {
+                let members = self.by_value.and_then(|_| json::fields(object.raw).ok());
+                let members: HashMap<_, _> = members.into_iter().flatten().collect();
+                for (name, of) in schema.fields().unwrap_or_default() {
+                    add(name, members.get(name.as_str()).copied().unwrap_or("null"), Some(Arc::clone(of)));
+                }
+            } else if self.by_value.is_some() {
+                json::fields(object.raw)
+                    .unwrap_or_default()
+                    .into_iter()
+                    .for_each(|(name, raw)| add(&name, raw, None));
+            }
+        }
+        fields
+    }
+}
+
+/// Any other field stays unknown, and its record bad: no message could show the statement for it.
+fn is_name(name: &str) -> bool {
+    (1..=NAME_MAX).contains(&name.len()) && !name.contains(char::is_control)
+}
+
+fn below<'u>(used: Option<&'u Used>, field: &str) -> Option<&'u Used> {
+    match used? {
+        Used::All => used,
+        Used::Below(fields) => fields.get(field),
+    }
+}
+
+fn of_constant(raw: &str) -> Type {
+    match raw.as_bytes().first() {
+        Some(b'"') => Type::Text,
+        Some(b't' | b'f') => Type::Boolean,
+        Some(b'{' | b'[') => Type::Json,
+        _ if raw.parse::<i64>().is_ok() => Type::Integer,
+        _ => Type::AnyDecimal,
+    }
+}

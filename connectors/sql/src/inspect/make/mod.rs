@@ -1,0 +1,210 @@
+//! `create = true` and `unknown_fields = "add"`: the statements that records need before they can be rows.
+//!
+//! Invariant: records are taken in their order, so that the tables are the same however batches are cut. Must not: change or drop what is there, or touch
+//! a database.
+
+mod absent;
+mod columns;
+pub(crate) mod limits;
+mod room;
+mod sample;
+pub(crate) mod sql;
+pub(crate) mod types;
+
+use std::sync::Arc;
+
+use oncesink_engine::tables::{Alteration, Foreseen, Managed};
+use oncesink_engine::{Class, Failure, Record};
+
+use self::columns::Given;
+use self::sql::Layout;
+use super::dry::Declarer;
+use crate::decode::arena::Arena;
+use crate::decode::schema::Schema;
+use crate::map::used::Used;
+use crate::plan::{Mapping, Mappings, Table, TableName};
+use crate::route::topic::Taker;
+use crate::route::topic::{Step, Topic, Walker};
+
+/// What a section lacks for a record.
+type Need<'m, T> = (&'m Mapping<T>, Result<Layout, String>);
+
+/// A section, with the types of a row and of its key.
+type Shape = (usize, [Option<Arc<Schema>>; 2]);
+
+impl<T: Table> Mappings<T> {
+    /// The tables of a topic that may be made or extended.
+    pub(crate) fn managed(&self, topic: &str) -> Vec<Managed> {
+        let mappings = self.all_of(topic).unwrap_or_default().into_iter();
+        let managed = mappings.filter(|mapping| mapping.section.manages()).map(|mapping| Managed {
+            topic: topic.to_owned(),
+            table: mapping.table.display(),
+            creates: mapping.section.creates,
+            exists: mapping.absent.is_none(),
+        });
+        managed.collect()
+    }
+
+    /// What these records need, and the mappings afterwards. Fails only when nothing more can be done for any of them.
+    pub(crate) fn foresee(&self, records: &[Record<'_>]) -> Result<Option<Foreseen<Self>>, Failure> {
+        let (mut alterations, mut altered, mut refusal) = (Vec::new(), None::<Self>, None);
+        for mut records in records.chunk_by(|one, other| one.topic() == other.topic()) {
+            while let Some((nth, alteration, next)) =
+                altered.as_ref().unwrap_or(self).next(records, &mut refusal)
+            {
+                alterations.push(alteration);
+                (altered, records) = (Some(next), &records[nth..]);
+            }
+        }
+        match (altered, refusal) {
+            (None, Some(refusal)) => Err(refusal),
+            (altered, _) => Ok(altered.map(|sink| Foreseen { alterations, sink })),
+        }
+    }
+
+    /// The first alteration that records of one topic need and can have, with the place of its record.
+    fn next(
+        &self,
+        records: &[Record<'_>],
+        refusal: &mut Option<Failure>,
+    ) -> Option<(usize, Alteration, Self)> {
+        let topic = self.topic(records.first()?.topic()).ok()?;
+        let declarer = topic.mappings().find_map(|mapping| mapping.declarer)?;
+        let arena = Arena::default();
+        let (mut walker, mut seen) = (Walker::new(topic, &arena), Vec::new());
+        for (nth, record) in records.iter().enumerate() {
+            let mut needs = Vec::new();
+            // What is wrong with a record is told by whoever writes it.
+            let _ = walker.walk(record, &mut |step| {
+                if step.needs_table() && is_new(step, &mut seen) {
+                    needs.extend(topic.need(step));
+                }
+                Ok(())
+            });
+            // A new table may take fields for which another would get columns.
+            needs.sort_by_key(|(mapping, _)| mapping.absent.is_none());
+            match needs.into_iter().next().map(|need| self.meet(need, declarer, record)) {
+                Some(Ok((alteration, next))) => return Some((nth, alteration, next)),
+                Some(Err(failure)) => _ = refusal.get_or_insert(failure),
+                None => {}
+            }
+        }
+        None
+    }
+
+    /// No statement is given out unless the file fits its result.
+    fn meet(
+        &self,
+        (mapping, layout): Need<'_, T>,
+        declarer: Declarer<T>,
+        record: &Record<'_>,
+    ) -> Result<(Alteration, Self), Failure> {
+        let (table, quoted, target) = (mapping.table.display(), mapping.table.sql(), declarer.target);
+        let layout = layout.map_err(|why| {
+            let at = format!("{}/{}@{}", record.topic(), record.partition(), record.offset());
+            Failure::new(
+                Class::SickObject,
+                format!("table {table} cannot be created or altered for {at}: {why}"),
+            )
+        })?;
+        let (sql, result) = match &mapping.absent {
+            Some(name) => (layout.create(name, target), (declarer.table)(&layout.declared(name, target))),
+            None => {
+                let more = layout.declared(&TableName { schema: None, table: table.clone() }, target);
+                (layout.add(&quoted, target), (declarer.extended)(&mapping.table, (declarer.table)(&more)))
+            }
+        };
+        let alteration = Alteration { table, quoted, creates: mapping.absent.is_some(), sql };
+        let existing: Vec<&str> = mapping.table.columns().iter().map(|column| column.name.as_str()).collect();
+        if let Some(why) = limits::refusal(&layout, mapping.absent.as_ref(), &existing, target) {
+            return Err(alteration.refused(why));
+        }
+        let next = self.with(&Arc::new(result), declarer).map_err(|why| alteration.refused(why))?;
+        Ok((alteration, next))
+    }
+
+    /// The same with this table in the place of its namesake.
+    fn with(&self, new: &Arc<T>, declarer: Declarer<T>) -> Result<Self, String> {
+        let again = |taker: &Taker<T>| match taker {
+            Taker::Skip(when) => Ok(Taker::Skip(when.clone())),
+            Taker::Write(old) => match (old.section.clone(), &old.absent) {
+                (section, _) if !old.is_statement() && old.table.display() == new.display() => {
+                    declarer.onto(section, Arc::clone(new))
+                }
+                (section, Some(name)) => declarer.before(section, name.clone()),
+                (section, None) => declarer.onto(section, Arc::clone(&old.table)),
+            },
+        };
+        let mut mappings = Self::default();
+        for (name, topic) in &self.by_topic {
+            mappings.add_sections(name, topic.sections.iter().map(again).collect::<Result<_, _>>()?);
+        }
+        Ok(mappings)
+    }
+}
+
+/// Whether a row has a schema, and another one than those just before it.
+fn is_new<T: Table>(step: &Step<'_, '_, T>, seen: &mut Vec<Shape>) -> bool {
+    const COMPARED: usize = 64;
+    let key = step.input.key.as_ref().ok().and_then(|key| key.at(&[])?.schema);
+    let types = [step.row.and_then(|row| row.schema.clone()), key];
+    let addresses =
+        |types: &[Option<Arc<Schema>>; 2]| types.each_ref().map(|one| one.as_ref().map(Arc::as_ptr));
+    let is_same =
+        |(section, others): &Shape| *section == step.section && addresses(others) == addresses(&types);
+    // Which fields other sections take may differ from record to record.
+    let is_new =
+        types[0].is_some() && (step.input.is_shared() || !seen.iter().rev().take(COMPARED).any(is_same));
+    if is_new && !step.input.is_shared() {
+        seen.push((step.section, types));
+    }
+    is_new
+}
+
+impl<T: Table> Topic<T> {
+    fn need(&self, step: &Step<'_, '_, T>) -> Option<Need<'_, T>> {
+        let mapping = self.sections[step.section].mapping()?;
+        if step.element > Some(0) || (mapping.absent.is_none() && !mapping.section.adds_columns) {
+            return None;
+        }
+        let mut given = given(mapping);
+        self.gather(step, &mut given);
+        if mapping.absent.is_some() {
+            return Some((mapping, given.table()));
+        }
+        let columns = given.added(mapping.table.columns(), &|name| step.is_taken(name));
+        let columns = Some(columns).filter(|columns| !columns.as_ref().is_ok_and(Vec::is_empty))?;
+        Some((mapping, columns.map(|columns| Layout { columns, ..Layout::default() })))
+    }
+
+    fn gather<'s, 'b: 's>(&self, step: &Step<'_, 'b, T>, given: &mut Given<'s>) {
+        given.rows.extend(step.row.cloned());
+        given.values.extend(step.input.value.map(|value| value.node.clone()));
+        given.keys.extend(step.input.key.as_ref().ok().and_then(|key| key.at(&[])));
+        if !step.is_at_top() {
+            return;
+        }
+        let takers = self.mappings().filter(|other| step.input.is_taken_by(other));
+        for rows in takers.filter_map(|other| other.section.rows.as_ref()).filter(|rows| !rows.is_empty()) {
+            given.elsewhere.ask(rows);
+        }
+        // What a source adds when it flattens its events is no column of its table.
+        let section = given.section;
+        let members = step.input.value.filter(|_| section.is_debezium).and_then(|value| value.members().ok());
+        for (name, _) in members.into_iter().flatten().filter(|(name, _)| section.is_event_field(name)) {
+            given.elsewhere.ask(&[name.to_string()]);
+        }
+    }
+}
+
+/// Nothing yet but what the file says.
+fn given<T: Table>(mapping: &Mapping<T>) -> Given<'_> {
+    let (section, mut elsewhere) = (&mapping.section, Used::default());
+    for (name, keys) in &section.columns {
+        let paths = keys.value.from.iter().filter_map(|place| mapping.in_row(place));
+        paths
+            .filter(|path| !path.is_empty() && *path != std::slice::from_ref(name))
+            .for_each(|path| elsewhere.ask(path));
+    }
+    Given { section, rows: Vec::new(), values: Vec::new(), keys: Vec::new(), elsewhere, by_value: None }
+}

@@ -1,0 +1,85 @@
+//! The ALTER TABLE that would make room for a value that does not fit. It is only told, never run.
+//!
+//! Invariant: the type that is named is seen to take the value, and is one that the database can turn the column into.
+
+use oncesink_engine::BadRecord;
+
+use super::types::{KEY_CHARACTERS, Type};
+use crate::compat::capability::{Class, Target};
+use crate::inspect::dry::DeclaredColumn;
+use crate::map::cell::encode_cell;
+use crate::map::row::RowReader;
+use crate::plan::{Cell, Mapping, Table};
+use crate::route::topic::Step;
+
+impl<T: Table> Step<'_, '_, T> {
+    /// Ends the message of a misfit with the statement, where the sink keeps its table in shape.
+    #[cold]
+    pub(crate) fn with_room(&self, row: &RowReader<'_>, mut bad: Box<BadRecord>) -> Box<BadRecord> {
+        let index =
+            self.mapping.table.columns().iter().position(|column| Some(&column.name) == bad.column.as_ref());
+        bad.message.extend(index.and_then(|index| self.room(row, index)));
+        bad
+    }
+
+    fn room(&self, row: &RowReader<'_>, index: usize) -> Option<String> {
+        let (mapping, declarer, cell) = (self.mapping, self.mapping.declarer?, row.cells[index].as_ref()?);
+        let (column, converter, target) =
+            (&mapping.table.columns()[index], &mapping.converters[index], declarer.target);
+        encode_cell(mapping, self.input.record, index, column, cell, &mut Vec::new()).err()?;
+        let (raw, form) = cell.text(&converter.form)?;
+        let scale = DeclaredColumn::new("", &column.type_name, target).of.number(1).unwrap_or(0);
+        let key = mapping.table.primary_key();
+        let name = |of: Type| match converter.detail.element {
+            Some(_) => of.name(target) + "[]",
+            None if key.contains(&column.name) => of.name_in_key(target, KEY_CHARACTERS / key.len()),
+            None => of.name(target),
+        };
+        let takes = |name: &String| {
+            declarer.of_one_column(name).encode(0, Cell::Json(raw), form, &mut Vec::new()).is_ok()
+        };
+        let name = wider(converter.class, scale).into_iter().map(name).find(takes)?;
+        Some(statement(mapping, index, &name, target))
+    }
+}
+
+/// The wider types for a class, the nearest first.
+fn wider(class: Class, scale: i32) -> Vec<Type> {
+    match class {
+        Class::Integer | Class::Year => vec![Type::Integer, Type::AnyDecimal, Type::Text],
+        Class::Unsigned => vec![Type::Uint64, Type::AnyDecimal, Type::Text],
+        Class::Decimal => vec![Type::Scaled(None, scale), Type::AnyDecimal, Type::Text],
+        Class::Float => vec![Type::Double, Type::Text],
+        Class::Text | Class::Enum | Class::Set | Class::Uuid | Class::Boolean => vec![Type::Text],
+        Class::Bytes => vec![Type::Bytes],
+        Class::TimeOfDay => vec![Type::Time],
+        Class::Date | Class::WallTime => vec![Type::Wall],
+        Class::Instant => vec![Type::Instant],
+        _ => Vec::new(),
+    }
+}
+
+fn statement<T: Table>(mapping: &Mapping<T>, index: usize, of: &str, target: Target) -> String {
+    let column = &mapping.table.columns()[index];
+    let (alter, name) = (format!("ALTER TABLE {}", mapping.table.sql()), mapping.table.quoted(&column.name));
+    match target {
+        Target::Postgres => format!(". To widen the column: {alter} ALTER COLUMN {name} TYPE {of}"),
+        Target::Mysql => {
+            let null = if column.not_null { " NOT NULL" } else { "" };
+            format!(
+                ". To widen the column (add its default and other attributes, or they are lost): {alter} \
+                 MODIFY COLUMN {name} {of}{null}"
+            )
+        }
+        Target::Sqlite if column.not_null => {
+            format!(". SQLite cannot change a column's type; copy the table into one with {name} {of}")
+        }
+        Target::Sqlite => {
+            let (table, old) = (mapping.table.sql(), mapping.table.quoted(&format!("{}_old", column.name)));
+            format!(
+                ". To widen the column: BEGIN; {alter} RENAME COLUMN {name} TO {old}; {alter} ADD COLUMN \
+                 {name} {of}; UPDATE {table} SET {name} = {old}; {alter} DROP COLUMN {old}; COMMIT"
+            )
+        }
+    }
+}

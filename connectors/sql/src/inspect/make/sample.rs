@@ -1,0 +1,81 @@
+//! The tables that the sections of a file ask for, from some records, for a person to read and run.
+
+use oncesink_engine::Record;
+
+use super::{given, limits};
+use crate::config::Way;
+use crate::decode::arena::Arena;
+use crate::decode::document::Node;
+use crate::inspect::dry::Declarer;
+use crate::plan::{Keys, Mapping, Mappings, Table, TableKeys, TableName};
+use crate::route::topic::Taker;
+use crate::route::topic::{Action, Topic, Walker};
+
+const SAMPLED: &str =
+    "-- These records have no schema. The types fit the sampled values; other values may not fit.\n";
+
+impl<T: Table> Declarer<T> {
+    /// See [`Dry::ddl`](crate::inspect::dry::Dry::ddl).
+    pub(crate) fn sampled(
+        self,
+        keys: &Keys,
+        topic: &str,
+        records: &[Record<'_>],
+    ) -> Result<Vec<(String, String)>, String> {
+        let mut takers = Vec::new();
+        for (name, section) in keys.sections(topic) {
+            let taker = match section.way {
+                Way::Skip => Ok(Taker::Skip(section.when)),
+                _ => section.table(topic).and_then(|table| self.before(section, table)),
+            };
+            takers.push(taker.map_err(|why| format!("{name}: {why}"))?);
+        }
+        let mut mappings = Mappings::default();
+        mappings.add_sections(topic, takers);
+        let topic = mappings.topic(topic).map_err(|failure| failure.message)?;
+        let tables = topic.mappings().filter(|mapping| !mapping.is_statement()).filter_map(|mapping| {
+            let name = mapping.absent.as_ref()?;
+            let sql = self.create(topic, mapping, name, records).transpose()?;
+            Some(
+                sql.map(|sql| (name.display(), sql))
+                    .map_err(|why| format!("table {}: {why}", name.display())),
+            )
+        });
+        tables.collect()
+    }
+
+    /// None where no record has a row for it.
+    fn create(
+        self,
+        topic: &Topic<T>,
+        mapping: &Mapping<T>,
+        name: &TableName,
+        records: &[Record<'_>],
+    ) -> Result<Option<String>, String> {
+        let arena = Arena::default();
+        let by_value = |values: &[Node<'_>], is_debezium| self.type_of(values, is_debezium);
+        let (mut walker, mut given, mut bad) = (Walker::new(topic, &arena), given(mapping), None);
+        given.by_value = Some(&by_value);
+        for record in records {
+            let walked = walker.walk(record, &mut |step| {
+                if step.action == Action::Write && std::ptr::eq(step.mapping, mapping) {
+                    // Several objects in one value are found by this fault.
+                    let read = step.input.value.filter(|_| step.is_at_top()).map(|value| value.members());
+                    read.transpose().map_err(|(reason, why)| record.bad_record(reason, why))?;
+                    topic.gather(step, &mut given);
+                }
+                Ok(())
+            });
+            bad = bad.or(walked.err());
+        }
+        if given.rows.is_empty() {
+            return bad.map_or(Ok(None), |bad| Err(format!("no sampled record has a row; {bad}")));
+        }
+        let layout = given.table()?;
+        let refusal = limits::refusal(&layout, Some(name), &[], self.target);
+        let mut text: String =
+            refusal.iter().map(|why| format!("-- This statement will not work: {why}.\n")).collect();
+        text.extend(given.rows.iter().any(|row| row.schema.is_none()).then_some(SAMPLED));
+        Ok(Some(text + &layout.create(name, self.target)))
+    }
+}

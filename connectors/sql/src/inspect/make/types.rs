@@ -1,0 +1,162 @@
+//! The table of types: what a column is declared as, for a type of a schema or the values of a sample.
+
+use crate::compat::capability::Target;
+use crate::decode::schema::{self, Kind, Schema};
+use crate::value::Unit;
+
+/// Characters in one index of MySQL, which ends at 3,072 bytes.
+pub(crate) const KEY_CHARACTERS: usize = 760;
+
+/// A type, in any database. Samples go by the order of those up to `JsonText`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Type {
+    Integer,
+    /// Of a sample, whose values SQLite is seen to keep as numbers.
+    Decimal,
+    WideDecimal,
+    Double,
+    Boolean,
+    Date,
+    Time,
+    Wall,
+    Instant,
+    Bytes,
+    Text,
+    Json,
+    /// Text that holds JSON as it came: it takes every value.
+    JsonText,
+    Int16,
+    Int32,
+    Uint32,
+    Uint64,
+    Float,
+    /// Precision and scale.
+    Scaled(Option<u32>, i32),
+    AnyDecimal,
+    TimeWithOffset,
+    Year,
+    IsoSpan,
+    CountedSpan,
+    Seconds,
+    Uuid,
+    Bits(usize),
+}
+
+impl Type {
+    /// Returns the type of the column for a field with this schema, and whether it is an array of that type.
+    pub(crate) fn of_column(schema: &Schema, is_debezium: bool) -> (Self, bool) {
+        let of = Self::of(schema.element().map_or(schema, |element| &**element), is_debezium);
+        (of, schema.element().is_some() && of != Self::Json)
+    }
+
+    /// Returns the name of this type, or of the type that holds an array of it.
+    pub(crate) fn column_name(self, is_array: bool, target: Target) -> String {
+        match (is_array, target) {
+            (false, _) => self.name(target),
+            (true, Target::Postgres) => self.name(target) + "[]",
+            (true, _) => Self::Json.name(target),
+        }
+    }
+
+    /// Of a value with this schema; an array is a document here.
+    pub(crate) fn of(schema: &Schema, is_debezium: bool) -> Self {
+        use schema::Type as Of;
+        match (schema.of, &schema.kind) {
+            (Of::Int16, _) => Self::Int16,
+            (Of::Int32, _) => Self::Int32,
+            (Of::Int64, _) => Self::Integer,
+            (Of::Uint32, _) => Self::Uint32,
+            (Of::Uint64, _) => Self::Uint64,
+            (Of::Float32, _) => Self::Float,
+            (Of::Float64, _) => Self::Double,
+            (Of::Boolean, _) => Self::Boolean,
+            (Of::Text, _) => Self::Text,
+            (Of::Bytes, _) => Self::Bytes,
+            (Of::Decimal { precision, scale }, _) => Self::Scaled(precision, scale),
+            (Of::VariableDecimal, _) => Self::AnyDecimal,
+            (Of::Day, _) => Self::Date,
+            (Of::TimeOfDay, _) => Self::Time,
+            (Of::Wall, _) => Self::Wall,
+            // With time.precision.mode=connect a wall time is written as if it were UTC.
+            (Of::Instant, Kind::Instant(_)) if is_debezium => Self::Wall,
+            (Of::Instant, _) => Self::Instant,
+            (Of::TimeWithOffset, _) => Self::TimeWithOffset,
+            (Of::Year, _) => Self::Year,
+            (Of::Span, Kind::Duration(Unit::Seconds)) => Self::Seconds,
+            (Of::Span, Kind::Duration(_)) => Self::CountedSpan,
+            (Of::Span, _) => Self::IsoSpan,
+            (Of::Uuid, _) => Self::Uuid,
+            (Of::Bits(length @ 1..=4096), _) => Self::Bits(length),
+            (Of::Bits(_), _) => Self::Bytes,
+            (Of::Document | Of::Array, _) => Self::Json,
+        }
+    }
+
+    pub(crate) fn name(self, target: Target) -> String {
+        let [postgres, mysql, sqlite] = match self {
+            Self::Int16 => ["smallint", "smallint", "SMALLINT"],
+            Self::Int32 => ["integer", "int", "INTEGER"],
+            Self::Integer => ["bigint", "bigint", "BIGINT"],
+            Self::Uint32 => ["bigint", "int unsigned", "BIGINT"],
+            Self::Uint64 => ["numeric(20)", "bigint unsigned", "TEXT"],
+            Self::Scaled(precision, scale) => return scaled(precision, scale, target),
+            Self::Decimal => ["numeric", "decimal(38,9)", "NUMERIC"],
+            Self::WideDecimal => ["numeric", "decimal(65,30)", "NUMERIC"],
+            Self::AnyDecimal => ["numeric", "decimal(65,30)", "TEXT"],
+            Self::Float => ["real", "float", "REAL"],
+            Self::Double => ["double precision", "double", "DOUBLE"],
+            Self::Boolean => ["boolean", "boolean", "BOOLEAN"],
+            Self::Date => ["date", "date", "DATE"],
+            Self::Time => ["time", "time(6)", "TIME"],
+            Self::Wall => ["timestamp", "datetime(6)", "TIMESTAMP"],
+            // MySQL's timestamp ends in 2038.
+            Self::Instant => ["timestamptz", "datetime(6)", "TIMESTAMPTZ"],
+            Self::TimeWithOffset => ["timetz", "varchar(32)", "TEXT"],
+            Self::Year => ["integer", "year", "INTEGER"],
+            Self::IsoSpan => ["interval", "varchar(64)", "TEXT"],
+            Self::CountedSpan => ["interval", "bigint", "BIGINT"],
+            Self::Seconds => ["interval", "decimal(21,9)", "TEXT"],
+            Self::Uuid => ["uuid", "char(36)", "UUID"],
+            Self::Bits(length) if target == Target::Postgres || (target == Target::Mysql && length <= 64) => {
+                return format!("bit({length})");
+            }
+            Self::Bits(_) | Self::Bytes => ["bytea", "longblob", "BLOB"],
+            Self::Text | Self::JsonText => ["text", "longtext", "TEXT"],
+            Self::Json => ["jsonb", "json", "JSON"],
+        };
+        match target {
+            Target::Postgres => postgres,
+            Target::Mysql => mysql,
+            Target::Sqlite => sqlite,
+        }
+        .to_owned()
+    }
+
+    /// In a key, where MySQL wants a length. Its usual collations take `a`, `A` and `a ` for one key; the one that does not has another name on MariaDB,
+    /// and each server reads its own comment.
+    pub(crate) fn name_in_key(self, target: Target, length: usize) -> String {
+        match (self, target) {
+            (Self::Text, Target::Mysql) => format!(
+                "varchar({length}) /*!80017 COLLATE utf8mb4_0900_bin */ /*M! COLLATE utf8mb4_nopad_bin */"
+            ),
+            (Self::Bytes, Target::Mysql) => format!("varbinary({length})"),
+            _ => self.name(target),
+        }
+    }
+}
+
+/// Text where the database has no number that keeps all digits.
+fn scaled(precision: Option<u32>, scale: i32, target: Target) -> String {
+    // A scale below 0 stands for zeros in front of the point.
+    let (zeros, scale) = (scale.min(0).unsigned_abs(), scale.max(0).unsigned_abs());
+    let digits = precision.filter(|digits| *digits > 0).map(|digits| digits.saturating_add(zeros).max(scale));
+    match (target, digits) {
+        (Target::Postgres, Some(digits @ ..=1000)) => format!("numeric({digits},{scale})"),
+        (Target::Postgres, _) => "numeric".to_owned(),
+        (Target::Mysql, None | Some(..=65)) if scale <= 30 => {
+            format!("decimal({},{scale})", digits.unwrap_or(65))
+        }
+        (Target::Sqlite, Some(digits @ ..=15)) => format!("DECIMAL({digits},{scale})"),
+        _ => Type::Text.name(target),
+    }
+}

@@ -1,0 +1,66 @@
+//! Finds the rows of a range of records, by the columns that store their partition and offset.
+
+use oncesink_engine::Origin;
+
+use crate::batch::encode::Mappings;
+use crate::compat::column::{Table, Takes};
+use crate::map::source::Source;
+use crate::offsets::undo::TracedTable;
+use crate::plan::{Mapping, Mode};
+
+impl<T: Table> Mappings<T> {
+    /// Returns the columns that name the record of each row. Returns `None` unless both the partition and the
+    /// offset are stored as numbers.
+    pub fn origin(&self, topic: &str) -> Option<Origin> {
+        self.of(topic)?.origin()
+    }
+
+    /// See [`TracesRows::traced_tables`](crate::offsets::undo::TracesRows::traced_tables).
+    pub(crate) fn traced_tables(&self, topic: &str) -> Result<Vec<TracedTable>, String> {
+        let mut tables = Vec::new();
+        for mapping in self.all_of(topic).unwrap_or_default() {
+            let name = mapping.table.display();
+            if mapping.is_statement() {
+                return Err("it is written with the option sql, whose effects are unknown".to_owned());
+            }
+            if mapping.absent.is_some() {
+                return Err(format!("{name} does not exist yet"));
+            }
+            if mapping.mode != Mode::Insert || mapping.replaces() {
+                return Err(format!(
+                    "{name} is not written in insert mode, so a row can be the result of several records"
+                ));
+            }
+            let origin = mapping.origin().ok_or_else(|| {
+                format!(
+                    "{name} does not store the partition and the offset of each record. To store them from \
+                     now on, add two integer columns and map them, as in columns.kafka_partition = \
+                     \"partition\" and columns.kafka_offset = \"offset\""
+                )
+            })?;
+            let table = TracedTable { name, origin };
+            if !tables.contains(&table) {
+                tables.push(table);
+            }
+        }
+        Ok(tables)
+    }
+}
+
+impl<T: Table> Mapping<T> {
+    fn origin(&self) -> Option<Origin> {
+        let column = |wanted: Source, number: bool| {
+            let sources = self.sources.iter().zip(self.table.columns());
+            let found =
+                sources.filter(|(source, _)| source.as_ref() == Some(&wanted)).map(|(_, column)| column);
+            let mut found = found.filter(|column| !number || column.takes == Takes::Plain);
+            found.next().map(|column| self.table.quoted(&column.name))
+        };
+        Some(Origin {
+            table: self.table.sql(),
+            topic: column(Source::Topic, false),
+            partition: column(Source::Partition, true)?,
+            offset: column(Source::Offset, true)?,
+        })
+    }
+}

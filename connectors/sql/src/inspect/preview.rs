@@ -1,0 +1,127 @@
+//! What a record would do, without doing it: for people who look before they run, and for a replay.
+
+use oncesink_engine::{Preview, Record, SinkError, Touches};
+
+use crate::batch::encode::Mappings;
+use crate::compat::capability::Class;
+use crate::compat::column::Table;
+use crate::decode::arena::Arena;
+use crate::map::cell::RowCell;
+use crate::map::convert::Converter;
+use crate::map::mapping::Tombstones;
+use crate::route::records::Records;
+use crate::route::topic::Action;
+use crate::value::{self, iso};
+
+impl<T: Table> Mappings<T> {
+    /// What a record would become: each column that it carries, with the value as JSON; none for a record that is skipped, the first of several rows.
+    ///
+    /// # Errors
+    /// Why it is bad.
+    pub fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError> {
+        Ok(self.previews(record)?.into_iter().next().map(|(_, preview)| preview))
+    }
+
+    /// All that a record would become, each with its table.
+    ///
+    /// # Errors
+    /// Why it is bad.
+    pub fn previews(&self, record: &Record<'_>) -> Result<Vec<(String, Preview)>, SinkError> {
+        let mut previews = Vec::new();
+        let arena = Arena::default();
+        let outcome = Records::new(self.topic(record.topic())?, &arena).read(record, |step, row| {
+            let mut cells = Vec::new();
+            for (index, column) in step.mapping.table.columns().iter().enumerate() {
+                row.encoded(step, index)?;
+                cells.extend(
+                    row.cells[index]
+                        .as_ref()
+                        .map(|cell| (column.name.clone(), shown(cell, &step.mapping.converters[index]))),
+                );
+            }
+            let stays = step.action == Action::Write || step.mapping.section.soft.is_some();
+            previews.push((
+                step.mapping.table.display(),
+                if stays { Preview::Row(cells) } else { Preview::Delete(cells) },
+            ));
+            Ok(())
+        });
+        outcome.map(|()| previews).map_err(|bad| (*bad).into())
+    }
+
+    /// For each of a record's previews the columns that are added to.
+    pub(crate) fn sums(&self, record: &Record<'_>) -> Vec<Vec<String>> {
+        let Ok(topic) = self.topic(record.topic()) else { return Vec::new() };
+        let mut sums = Vec::new();
+        let arena = Arena::default();
+        let outcome = Records::new(topic, &arena).read(record, |step, row| {
+            let added = step.mapping.merge.sums.iter().filter(|index| row.carries(**index));
+            sums.push(added.map(|index| step.mapping.table.columns()[*index].name.clone()).collect());
+            Ok(())
+        });
+        outcome.map(|()| sums).unwrap_or_default()
+    }
+
+    /// The rows for which it matters when a record is written.
+    pub fn touches(&self, record: &Record<'_>) -> Touches {
+        let Ok(topic) = self.topic(record.topic()) else { return Touches::Unknown };
+        let (mut keys, mut only_adds, mut whole) = (Vec::new(), true, None);
+        let arena = Arena::default();
+        let outcome = Records::new(topic, &arena).read(record, |step, row| {
+            let mapping = step.mapping;
+            if step.action == Action::Truncate {
+                whole = Some(Touches::Everything);
+            } else if mapping.is_statement() {
+                whole.get_or_insert(Touches::Unknown);
+            } else if row.version.is_some()
+                && mapping.tombstones != Tombstones::Delete
+                && topic.sections.len() == 1
+            {
+                // The table knows which is newer, and no delete makes it forget.
+            } else if !mapping.key.is_empty() {
+                keys.push([mapping.table.sql().into_bytes(), row.key(step)?].concat());
+                let sets = |column: usize| {
+                    row.carries(column)
+                        && !mapping.key.contains(&column)
+                        && !mapping.merge.sums.contains(&column)
+                };
+                only_adds &= step.action == Action::Write
+                    && !mapping.merge.sums.is_empty()
+                    && !(0..row.cells.len()).any(sets);
+            }
+            Ok(())
+        });
+        keys.dedup();
+        match (outcome, whole) {
+            (Err(_), _) => Touches::Unknown,
+            (_, Some(whole)) => whole,
+            _ if only_adds && !keys.is_empty() => Touches::Sums(keys),
+            _ => Touches::Keys(keys),
+        }
+    }
+}
+
+/// A cell as JSON; a time that a schema or `times` explains as the time that it is taken for.
+fn shown(cell: &RowCell<'_>, converter: &Converter) -> String {
+    match cell {
+        RowCell::Null | RowCell::Unfit(_) => "null".to_owned(),
+        RowCell::Json(raw) => raw.to_string(),
+        RowCell::Bytes(bytes) => format!("\\x{}", hex::encode(bytes)),
+        RowCell::NonFinite(value) => format!("\"{value:?}\""),
+        RowCell::Read(read) => {
+            let (raw, form) = &**read;
+            let time = match converter.class {
+                Class::Instant => {
+                    value::instant(raw, 6, form).ok().map(|micros| iso::timestamp(micros) + "Z")
+                }
+                Class::WallTime => value::wall(raw, 6, form).ok().map(iso::timestamp),
+                Class::Date => {
+                    value::date(raw, form).ok().and_then(|days| days.try_into().ok()).map(iso::date)
+                }
+                Class::TimeOfDay => value::time_of_day(raw, 6, form).ok().map(iso::time),
+                _ => None,
+            };
+            time.map_or_else(|| raw.to_string(), |time| format!("\"{time}\""))
+        }
+    }
+}

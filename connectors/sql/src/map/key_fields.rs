@@ -1,0 +1,156 @@
+//! Decides which fields of the record key may go without a column.
+//!
+//! Invariant: if the record key identifies the row, none of its fields is dropped unless the configuration
+//! names it. Otherwise, records with different keys would overwrite and delete each other's rows.
+
+use oncesink_engine::names;
+
+use super::mapping::{Mapping, Unknown};
+use super::source::Source;
+use super::used::{LeftFields, Used, places};
+use crate::compat::column::{Table, Takes};
+use crate::config::{Place, Section};
+use crate::decode::json::{Members, Refusal};
+use crate::route::topic::{Outcome, Step};
+use oncesink_engine::path::Path;
+
+/// The field that Debezium's router adds to the key when it sends several source tables to one topic.
+const SOURCE_TABLE: &str = "__dbz__physicalTableIdentifier";
+
+impl Section {
+    /// Returns whether a top-level field of the record key is known not to distinguish rows.
+    pub(crate) fn ignores_key_field(&self, field: &str) -> bool {
+        self.ignored_key_fields.iter().any(|path| *path == [field])
+            || (field == SOURCE_TABLE && self.takes_one_source_table())
+    }
+
+    fn takes_one_source_table(&self) -> bool {
+        self.when.fixed_places().any(|place| match place {
+            Place::Record(Path::Value(path)) => {
+                let is_table = |name: &str| matches!(name, "table" | "collection");
+                match path.as_slice() {
+                    [source, name] => source == "source" && is_table(name),
+                    [name] => {
+                        name.strip_prefix("__source_").or(name.strip_prefix("__")).is_some_and(is_table)
+                    }
+                    _ => false,
+                }
+            }
+            Place::Record(Path::Key(path)) => *path == [SOURCE_TABLE],
+            Place::Record(Path::Header(name)) => name == "__table",
+            _ => false,
+        })
+    }
+}
+
+impl<T: Table> Mapping<T> {
+    /// Returns the parts of the record key that fill key columns, or `None` if that key does not identify the
+    /// row. A mapping with sums combines the records of different keys on purpose.
+    pub(crate) fn find_identity(&self) -> Option<Used> {
+        let mut used = Used::default();
+        for column in &self.key {
+            for source in self.sources[*column].iter().flat_map(Source::each) {
+                match source {
+                    Source::Key(path) => used.ask(path),
+                    Source::KeyColumn { .. } => {
+                        used.ask(std::slice::from_ref(&self.table.columns()[*column].name));
+                    }
+                    _ => {}
+                }
+            }
+        }
+        (used != Used::default() && self.merge.sums.is_empty()).then_some(used)
+    }
+
+    /// Returns the fields of a record key that no column takes.
+    fn left_of_key<'b>(&self, fields: &Members<'b>) -> Result<LeftFields<'b>, Refusal> {
+        let mut rest = fields.clone();
+        for column in &self.key {
+            if matches!(self.sources[*column], Some(Source::KeyColumn { .. }))
+                && let Some(taken) = self.member_for_key(*column, fields)?
+            {
+                rest.retain(|(name, _)| name != taken);
+            }
+        }
+        rest.retain(|(name, _)| !self.section.ignores_key_field(name));
+        self.key_used.left_of(rest)
+    }
+
+    /// Returns whether different keys could become one row if what is left of this field were dropped.
+    fn distinguishes_rows(&self, field: &str) -> bool {
+        // The mapping reads into a Kafka Connect envelope, whose schema is not a part of the key.
+        let is_envelope = field == "schema" && self.key_used.asks("payload");
+        self.identity.as_ref().is_some_and(|used| used.asks(field) || !self.key_used.asks(field))
+            && !is_envelope
+    }
+
+    /// Returns whether `unknown_fields` rejects what is left of this field.
+    fn rejects_key_field(&self, field: &str) -> bool {
+        self.unknown != Unknown::Ignore
+            && (self.deep || !self.key_used.asks(field))
+            && !(self.section.is_debezium && field == SOURCE_TABLE)
+    }
+}
+
+impl<T: Table> Step<'_, '_, T> {
+    /// Returns why the record key cannot be read, if the mapping needs to read it.
+    pub(crate) fn key_refusal(&self) -> Option<Refusal> {
+        let (mapping, record) = (self.mapping, self.input.record);
+        let (reason, mut message) = self.input.key.as_ref().err().filter(|_| mapping.reads_key)?.clone();
+        if record.key().is_some_and(|key| key.trim_ascii_start().starts_with(b"{"))
+            && mapping.stores_key_as_text()
+        {
+            return None;
+        }
+        if let [key] = mapping.key[..]
+            && let column = &mapping.table.columns()[key]
+            && column.takes == Takes::Bytes
+        {
+            message += &format!(" (set columns.{} = \"key\" to store its bytes as they are)", column.name);
+        }
+        Some((reason, message))
+    }
+
+    /// Rejects a record whose key has a field that must not be dropped and has no column.
+    pub(crate) fn check_key_fields(&self) -> Outcome {
+        let (mapping, record) = (self.mapping, self.input.record);
+        let Some(fields) = self.input.key.as_ref().ok().and_then(|key| key.members()) else { return Ok(()) };
+        if (mapping.unknown == Unknown::Ignore && mapping.identity.is_none())
+            || fields.iter().all(|(name, _)| mapping.key_used.takes(name))
+        {
+            return Ok(());
+        }
+        let mut left = mapping.left_of_key(fields).map_err(|(reason, message)| {
+            Box::new(mapping.bad(record, reason, format!("the key: {message}"), None))
+        })?;
+        left.retain(|(name, _)| mapping.distinguishes_rows(name) || mapping.rejects_key_field(name));
+        if left.is_empty() {
+            return Ok(());
+        }
+        Err(Box::new(mapping.unknown_field(record, &left, message(mapping, &left))))
+    }
+}
+
+fn message<T: Table>(mapping: &Mapping<T>, left: &LeftFields<'_>) -> String {
+    let places = places(left);
+    let shown: Vec<String> = places.iter().map(|place| names::field(place)).collect();
+    let list = names::list(shown.iter().map(String::as_str));
+    let (what, them) = match places.len() {
+        1 => (format!("the key's field {list} is not mapped to any column"), "it"),
+        _ => (format!("the key's fields {list} are not mapped to any column"), "them"),
+    };
+    let key_columns = || mapping.key.iter().map(|column| mapping.table.columns()[*column].name.as_str());
+    let option =
+        places.iter().find_map(|place| key_columns().find_map(|name| super::words::option(place, name)));
+    match option {
+        Some(option) if mapping.matcher.is_exact() => {
+            format!("{what} (names are compared exactly: set names = {option:?})")
+        }
+        _ if left.iter().any(|(name, _)| mapping.distinguishes_rows(name)) => format!(
+            "{what}, so records with different keys would change the same row; add {them} to the key columns of \
+             {}, or set ignore_key_fields = [{list}] if the other fields identify a row",
+            mapping.table.display()
+        ),
+        _ => format!("{what} (set ignore_key_fields = [{list}] to drop {them})"),
+    }
+}

@@ -1,0 +1,76 @@
+//! Change events whose key columns come from the row, as for a source table without a primary key.
+//!
+//! The field `before` identifies the row to delete. An update that changes a key column also deletes that row.
+
+use super::mapping::Mapping;
+use super::source::Source;
+use crate::compat::column::Table;
+use crate::decode::document::{Document, Node};
+use crate::decode::json;
+use crate::route::topic::Step;
+
+/// What Debezium puts into `before` for a NOT NULL column whose old value is not in the source's log.
+const FILLERS: [&str; 8] = [
+    "0",
+    "0.0",
+    "false",
+    "\"\"",
+    "\"0\"",
+    "\"AA==\"",
+    "\"1970-01-01T00:00:00.000000Z\"",
+    "\"00000000-0000-0000-0000-000000000000\"",
+];
+
+impl<T: Table> Mapping<T> {
+    /// Returns whether a delete event has the value for this source in its field `before`.
+    pub(crate) fn is_in_before(&self, source: &Source) -> bool {
+        self.section.is_debezium && matches!(source, Source::Field(_) | Source::Below(..))
+    }
+
+    /// Returns the name of the field and the value, for each key column that comes from the row.
+    fn key_values<'r>(&self, row: &'r str) -> Vec<(String, Option<&'r str>)> {
+        let fields = json::fields(row).unwrap_or_default();
+        let value = |column: &usize| {
+            let (slot, path) = match self.sources[*column].as_ref()? {
+                Source::Field(slot) => (*slot, &[][..]),
+                Source::Below(slot, path) => (*slot, &path[..]),
+                _ => return None,
+            };
+            let exact = fields.iter().find(|(name, _)| *name == self.slots[slot]);
+            let field =
+                exact.or_else(|| fields.iter().find(|(name, _)| self.matcher.matches(name) == [slot]));
+            Some(
+                field.map_or((String::new(), None), |(name, raw)| (name.to_string(), json::below(raw, path))),
+            )
+        };
+        self.key.iter().filter_map(value).collect()
+    }
+
+    /// Returns the field `before` of an update that changes a key column.
+    pub(crate) fn row_with_old_key<'b>(&self, event: &Document<'b>, after: &Node<'b>) -> Option<Node<'b>> {
+        if !self.deletes_by_before || std::ptr::eq(after.raw, event.node.raw) {
+            return None;
+        }
+        let before = event.field("before").ok()??;
+        let (old, new) = (self.key_values(before.raw), self.key_values(after.raw));
+        let is_known = old.iter().all(|(_, raw)| raw.is_some_and(|raw| raw != "null"));
+        (is_known && old != new).then_some(before)
+    }
+}
+
+impl<T: Table> Step<'_, '_, T> {
+    /// Returns whether a key column in `before` may hold a filler instead of the old value.
+    ///
+    /// The log of a table without a primary key has whole rows, and its records have no key. For any other table,
+    /// only the fields of the record key are certain to be real.
+    pub(crate) fn may_delete_by_filler(&self) -> bool {
+        let key = self.input.key.as_ref().ok().and_then(|key| key.members());
+        let Some((row, key)) = self.row.filter(|_| self.mapping.deletes_by_before).zip(key) else {
+            return false;
+        };
+        let is_doubtful = |(name, raw): &(String, Option<&str>)| {
+            raw.is_some_and(|raw| FILLERS.contains(&raw)) && json::member(key, name).is_none()
+        };
+        self.mapping.key_values(row.raw).iter().any(is_doubtful)
+    }
+}
