@@ -421,7 +421,7 @@ pub(crate) struct Migrate {
     pub(crate) group: Option<String>,
 }
 
-/// What an offset of the old recipe means.
+/// The meaning of the offsets in an existing table that `migrate --adopt` converts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Adopt {
     /// The next offset to read
@@ -512,10 +512,10 @@ pub(crate) struct Reset {
     pub(crate) reason: Option<String>,
 }
 
-/// Where a reset goes.
+/// The position to which `reset --to` moves the offsets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Target {
-    /// Where each partition stands.
+    /// Each partition keeps its stored offset.
     Stored,
     Offset(i64),
     Policy(oncesink::position::StartPolicy),

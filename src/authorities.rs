@@ -1,7 +1,8 @@
-//! The system's list of certificate authorities, which the database driver has OpenSSL parse twice for every connection with TLS.
+//! Decides whether OpenSSL can skip the system's CA bundle. The database driver makes OpenSSL parse this file
+//! twice for every TLS connection.
 //!
-//! Most systems keep the same authorities in a folder too, where OpenSSL looks for the one that it needs. Invariant: the list is left out only if that
-//! changes nothing of whom we trust.
+//! Most systems also keep the same certificates in a directory, from which OpenSSL loads only the one that it
+//! needs. Invariant: the bundle is skipped only if the set of trusted authorities stays the same.
 
 use std::collections::HashSet;
 use std::fs;
@@ -9,33 +10,35 @@ use std::path::{Path, PathBuf};
 
 use openssl_probe::{ENV_CERT_DIR, ENV_CERT_FILE};
 
-/// Whether all lists that would be read say nothing that OpenSSL's folder does not.
+/// Returns whether OpenSSL's certificate directory has every certificate of the CA bundles that would be
+/// read.
 pub(crate) fn list_is_needless() -> bool {
     let Some(home) = openssl::version::dir().split('"').nth(1).map(Path::new) else { return false };
     let named = |name| std::env::var_os(name).map(PathBuf::from);
     let folder = named(ENV_CERT_DIR).unwrap_or_else(|| home.join("certs"));
     let own = named(ENV_CERT_FILE).unwrap_or_else(|| home.join("cert.pem"));
     let mut lists = [own].into_iter().chain(openssl_probe::probe().cert_file);
-    // One that was named and is missing may still come.
+    // A bundle that the environment names may be created later, so it must not be ignored while it is
+    // missing.
     lists.all(|list| {
         is_covered(&list, &folder) == Some(true) || (named(ENV_CERT_FILE).is_none() && !list.exists())
     })
 }
 
 fn is_covered(list: &Path, folder: &Path) -> Option<bool> {
-    // A list from elsewhere is not kept in step with the folder.
+    // A bundle outside the certificate directory is not updated together with that directory.
     if list.canonicalize().ok()?.parent()? != folder.canonicalize().ok()? {
         return Some(false);
     }
     let files =
         fs::read_dir(folder).ok()?.flatten().filter(|file| file.file_name().to_str().is_some_and(is_hash));
     let texts: Vec<String> = files.filter_map(|file| fs::read_to_string(file.path()).ok()).collect();
-    // A file is found by the name of its first one.
+    // OpenSSL finds a file by the hash of its first certificate, so only that certificate counts.
     let known: HashSet<&str> = texts.iter().filter_map(|text| certificates(text).next()).collect();
     Some(certificates(&fs::read_to_string(list).ok()?).all(|certificate| known.contains(certificate)))
 }
 
-/// As `openssl rehash` names them: `5ad8a5d6.0`.
+/// Returns whether a file name has the form that `openssl rehash` creates, such as `5ad8a5d6.0`.
 fn is_hash(name: &str) -> bool {
     name.split_once('.').is_some_and(|(hash, nth)| {
         hash.len() == 8 && u32::from_str_radix(hash, 16).is_ok() && nth.parse::<u8>().is_ok()

@@ -1,4 +1,4 @@
-//! The commands that the documents show are commands of this program.
+//! Tests that every `oncesink` command in the documentation parses.
 
 mod reference;
 

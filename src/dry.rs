@@ -1,4 +1,4 @@
-//! The bundled connectors without their databases.
+//! Gives access to the mapping logic of the bundled connectors without a database connection.
 
 use oncesink::Record;
 use oncesink::config::SinkSection;
@@ -7,7 +7,7 @@ use oncesink::plan::dry::{Declared, Dry, Trial};
 
 use crate::exit::Failed;
 
-/// The connector of a sink.
+/// Returns the offline part of the bundled connector that a sink uses.
 pub(crate) fn of(sink: &SinkSection) -> Result<&'static dyn Dry, Failed> {
     let all = [oncesink_postgres::DRY, oncesink_mysql::DRY, oncesink_sqlite::DRY];
     let found = all.into_iter().find(|dry| sink.relay().is_none() && dry.target().kind() == sink.target.kind);
@@ -19,7 +19,7 @@ pub(crate) fn of(sink: &SinkSection) -> Result<&'static dyn Dry, Failed> {
     })
 }
 
-/// What records of one topic would do to these tables.
+/// Computes what records of one topic would do to the declared tables.
 pub(crate) fn trial(
     sink: &SinkSection,
     tables: &[Declared],

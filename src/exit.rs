@@ -1,24 +1,28 @@
-//! How the process ends, for whoever started it.
+//! The exit codes of the process, and the error type that carries one.
 
 use std::fmt;
 use std::process::ExitCode;
 
-/// Exit codes. A person or a supervisor acts differently on each.
+/// The exit code of the process. Each code calls for a different reaction from an operator or a process
+/// supervisor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
-    /// Stopped when asked to, the end reached with `--until-end`, or the verb done.
+    /// The command succeeded. For `run`, the process stopped on request, or reached the end with
+    /// `--until-end`.
     Done = 0,
-    /// A refused verb: a wrong `--expect`, an unknown place, nothing stopped there. Nothing was changed.
-    /// Also a difference that `test` or `verify` found.
+    /// The command was refused and nothing was changed, for example because `--expect` did not match, or the
+    /// partition is unknown or not stopped. `test` and `verify` also use this code when they find a
+    /// difference.
     Refused = 1,
-    /// The configuration or the command line.
+    /// The configuration or the command line is invalid.
     Configuration = 2,
-    /// What was found before anything was consumed: a wrong password, a missing table, a taken port.
+    /// A problem was found before any record was consumed, such as a wrong password, a missing table or a
+    /// port that is in use.
     Preflight = 3,
-    /// Every sink ended by a fatal error, or `--until-end` stopped short at partitions that stopped, or a replay of dead letters did only a part.
-    /// Also a `verify` that could not compare everything.
+    /// A sink ended with a fatal error, `--until-end` could not finish because of stopped partitions, or only
+    /// some dead letters were replayed. `verify` also uses this code if it could not compare everything.
     Fatal = 4,
-    /// The drain deadline passed with a COMMIT unanswered.
+    /// The drain timeout expired while a COMMIT was still unanswered.
     DrainPassed = 5,
 }
 
@@ -28,7 +32,7 @@ impl From<Exit> for ExitCode {
     }
 }
 
-/// A verb that did not do what was asked.
+/// The error with which a command ends: a message for the user and an exit code.
 #[derive(Debug)]
 pub(crate) struct Failed {
     pub(crate) exit: Exit,
@@ -40,7 +44,7 @@ impl Failed {
         Self { exit, message: message.into() }
     }
 
-    /// Returns the object that stands for the failure in JSON output.
+    /// Returns the object that represents the error in JSON output.
     pub(crate) fn to_json(&self) -> serde_json::Value {
         serde_json::json!({ "error": self.message, "exit": self.exit as u8 })
     }
@@ -70,7 +74,7 @@ impl From<oncesink::config::ConfigError> for Failed {
     }
 }
 
-/// What a database says to a verb: an answer that refuses, or none.
+/// A database error, whether a refusal or a lost connection, ends a command with [`Exit::Preflight`].
 impl From<oncesink::Failure> for Failed {
     fn from(failure: oncesink::Failure) -> Self {
         Self::preflight(failure.to_string())

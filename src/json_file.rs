@@ -1,6 +1,6 @@
-//! A file of JSON values, one behind the other: as a rule a line each.
+//! Reads a file that contains a sequence of JSON values, usually one per line.
 //!
-//! Invariant: a value stays as it is written. Must not: quote one in a message.
+//! Invariant: each value keeps its original text. An error message must never quote a value.
 
 use std::path::Path;
 
@@ -9,13 +9,13 @@ use serde_json::value::RawValue;
 
 use crate::exit::Failed;
 
-/// A value, and where it begins: `file:line`.
+/// A JSON value from a file, and the location at which it begins, as `file:line`.
 pub(crate) struct Entry {
     pub(crate) place: String,
     pub(crate) json: Box<RawValue>,
 }
 
-/// The text of the file that a flag names.
+/// Reads the text of a file. `flag` is the command-line flag that named the file, for error messages.
 pub(crate) fn text(path: &Path, flag: &str) -> Result<String, Failed> {
     let name = path.display().to_string();
     let bytes = std::fs::read(path).map_err(|error| {
@@ -24,12 +24,12 @@ pub(crate) fn text(path: &Path, flag: &str) -> Result<String, Failed> {
     Ok(Config::decoded(bytes, &name)?.trim_start_matches('\u{feff}').to_owned())
 }
 
-/// Its values; at least one.
+/// Reads all JSON values of a file. Fails if there are none.
 pub(crate) fn read(path: &Path, flag: &str) -> Result<Vec<Entry>, Failed> {
     let (text, name) = (text(path, flag)?, path.display());
     let (mut entries, mut line, mut rest) = (Vec::new(), 1, text.as_str());
     loop {
-        // Files that were joined have a mark in front of each.
+        // Concatenated files can have a byte order mark at the start of each part.
         let start = rest.trim_start_matches([' ', '\t', '\r', '\n', '\u{feff}']);
         line += rest[..rest.len() - start.len()].matches('\n').count();
         let Some(value) = serde_json::Deserializer::from_str(start).into_iter::<&RawValue>().next() else {

@@ -1,4 +1,5 @@
-//! The `oncesink` command as a library: the verbs, the log, the listener, and a registry of sink kinds that a third party extends by one line.
+//! The `oncesink` command as a library. It contains the subcommands, logging, the HTTP server, and a registry
+//! of connectors to which a program can add its own.
 //!
 //! ```no_run
 //! # fn main() -> std::process::ExitCode {
@@ -6,9 +7,9 @@
 //! # }
 //! ```
 //!
-//! With a sink of one's own: `Command::bundled().with::<_, Ledger>().main()`.
+//! To add your own sink, call `Command::bundled().with::<_, Ledger>().main()`.
 //!
-//! Must not: hold anything that an embedding program needs; that is in `oncesink`.
+//! A program that only embeds sinks does not need this crate. Everything that it needs is in `oncesink`.
 
 mod exit;
 pub use exit::Exit;
@@ -49,7 +50,7 @@ use crate::output::Output;
 use crate::registry::Registry;
 use crate::verbs::Context;
 
-/// The command with the sink kinds that it knows.
+/// The `oncesink` command-line program, together with the connectors that it supports.
 #[derive(Default)]
 pub struct Command {
     registry: Registry,
@@ -57,7 +58,7 @@ pub struct Command {
 }
 
 impl Command {
-    /// With the connectors that come with oncesink.
+    /// Returns the program with the connectors that come with oncesink.
     pub fn bundled() -> Self {
         let mut registry = Registry::default();
         registry.add_relay::<oncesink::postgres::Postgres>();
@@ -74,7 +75,8 @@ impl Command {
         command
     }
 
-    /// Adds a sink kind; one of the same name takes the place of an earlier one.
+    /// Adds the sink `K`, which writes to the store `S`. It replaces an earlier sink with the same
+    /// [`Sink::KIND`].
     #[must_use]
     pub fn with<S, K>(mut self) -> Self
     where
@@ -85,16 +87,16 @@ impl Command {
         self
     }
 
-    /// Has the configuration read these variables, whatever becomes of those of the process.
+    /// Makes the configuration use these environment variables instead of the current ones of the process.
     #[must_use]
     pub fn with_environment(self, environment: Environment) -> Self {
         Self { environment: Some(environment), ..self }
     }
 
-    /// Reads the command line, does what it says, and ends with the exit code that [`Exit`] lists.
+    /// Parses the command line, runs the subcommand, and returns one of the exit codes in [`Exit`].
     pub fn main(self) -> ExitCode {
         let _last = logging::LastLines;
-        // A wrong command line, help and version end here, with 2 and 0.
+        // clap exits here with code 2 for an invalid command line, and with code 0 for --help and --version.
         let arguments = Arguments::parse();
         let output = Output { json: arguments.json };
         match self.execute(arguments) {
@@ -115,7 +117,8 @@ impl Command {
         if let Verb::Demo(demo) = &verb {
             return demo::run(demo, Output { json });
         }
-        // Of the other verbs it is the result that is JSON; a sink that runs has no other output than its log.
+        // `run` and `monitor` have no output but their log, so --json applies to the log. For the other
+        // commands, it applies only to the result.
         logging::start(json && matches!(verb, Verb::Run { .. } | Verb::Monitor(_)))?;
         let kinds = self.registry.kinds();
         let known = Known { kafka: &Librdkafka, kinds: &kinds };
@@ -136,7 +139,7 @@ impl Command {
             Verb::Test(test) => return verbs::test::run(test, &path, &environment, &known, Output { json }),
             _ => {}
         }
-        // Read once: it may be a pipe.
+        // The configuration file is read only once, because it may be a pipe.
         let (text, name) = (Config::text(&path)?, path.display().to_string());
         let config = Config::parse(&text, &name, &environment, &known)?;
         self.registry.check(&config)?;
@@ -151,7 +154,7 @@ impl Command {
             }
             return verbs::config::run(&resolved, Output { json });
         }
-        // A run to the end beside a sink that runs.
+        // `run --until-end` may run next to a regular sink that already listens on the default port.
         let any_port = matches!(verb, Verb::Run { until_end: true })
             && Resolved::parse(&text, &name, &environment, &known)?.is_default(&["http", "listen"]);
         let context = Context { config, registry: self.registry, output: Output { json } };
@@ -165,16 +168,16 @@ impl Command {
 
 async fn verb_of(context: Context, verb: Verb, any_port: bool) -> Result<Exit, Failed> {
     match verb {
-        // Answered before a configuration was looked for.
+        // `execute` handles these two commands before it reads the configuration.
         Verb::Completions { shell } => verbs::completions::run(shell, context.output),
         Verb::Demo(demo) => demo::run(&demo, context.output),
         Verb::Run { until_end } => verbs::run::run(context, until_end, any_port).await,
         Verb::Check => verbs::check::run(&context).await,
-        // Shown before anything is made that could contact somebody.
+        // `execute` prints the configuration before it creates any client.
         Verb::Config { .. } => Ok(Exit::Done),
         Verb::Migrate(migrate) => verbs::migrate::run(&context, &migrate).await,
         Verb::Preview(preview) => verbs::preview::run(&context, &preview).await,
-        // These read the configuration in their own ways.
+        // `execute` handles these commands, because each reads the configuration in its own way.
         Verb::Import(_) | Verb::Init(_) | Verb::Monitor(_) | Verb::Test(_) => Ok(Exit::Done),
         Verb::Status(status) => verbs::status::run(&context, &status).await,
         Verb::Events(events) => verbs::events::run(&context, &events).await,

@@ -1,7 +1,8 @@
-//! Logs on standard error: for people on a terminal, one JSON object a line otherwise, and under `run --json`.
+//! Logging to standard error. The log is text on a terminal. Elsewhere, and with `run --json`, it has one
+//! JSON object per line.
 //!
-//! Invariant: a log that cannot be written, or that nobody reads, ends nothing and stops nothing. Must not: let another crate's debug lines in, which may hold
-//! parameters of statements.
+//! Invariant: a log that cannot be written or is not being read never stops or blocks the process. The debug
+//! messages of other crates must stay out of the log, because they can contain statement parameters.
 
 mod outlet;
 
@@ -25,17 +26,18 @@ use crate::exit::Failed;
 use crate::output::timestamp;
 use crate::terminal::{Colour, Terminal, escaped};
 
-/// Set first; without it the custom of other Rust programs.
+/// The environment variables that set the log filter, in order of precedence.
 const VARIABLES: [&str; 2] = ["ONCESINK_LOG", "RUST_LOG"];
 
-/// What others say only when something is wrong; a directive for the same target that comes later wins. What a procedure or a trigger raises
-/// may quote a record, and is in the server's log.
+/// Filter directives that limit other crates to warnings. A later directive for the same target overrides
+/// them. Postgres notices are turned off, because a procedure or a trigger can quote a record in one. They
+/// remain available in the server's log.
 const OTHERS: &str = "librdkafka=warn,rdkafka=warn,sqlx=warn,sqlx::postgres::notice=off,hyper=warn,hyper_util=warn,axum=warn,ureq=warn,ureq_proto=warn";
 
 /// Fields that repeat a part of the message, so that programs need not parse it. The text log omits them.
 const JSON_ONLY_FIELDS: [&str; 3] = ["topic", "partition", "offset"];
 
-/// What this process says on standard error.
+/// The queue for everything that this process writes to standard error.
 static OUTLET: Outlet = Outlet::new();
 
 /// Whether the log is written as text rather than as JSON.
@@ -44,10 +46,11 @@ static IS_TEXT: AtomicBool = AtomicBool::new(false);
 /// The progress bar that is redrawn below each new line.
 static BAR: Mutex<Option<WeakProgressBar>> = Mutex::new(None);
 
-/// How long the end of the process waits for its last lines to be read.
+/// How long the process waits at exit for its last log lines to be written.
 const LAST: Duration = Duration::from_secs(1);
 
-/// Begins to log, in JSON whoever looks on when `json` is set. A second call, in one process, changes nothing.
+/// Starts logging. If `json` is set, the log is JSON even on a terminal. A second call in the same process
+/// has no effect.
 pub(crate) fn start(json: bool) -> Result<(), Failed> {
     let (name, directives) = VARIABLES
         .into_iter()
@@ -62,19 +65,19 @@ pub(crate) fn start(json: bool) -> Result<(), Failed> {
     let builder = tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_writer(|| Pen)
-        // It would be told on standard error, by a macro that panics where this fails.
+        // tracing-subscriber would report its own errors with `eprintln!`, which panics if the write fails.
         .log_internal_errors(false);
     let started = if for_people {
         builder.event_format(TextFormat(Terminal::stderr())).try_init()
     } else {
         builder.json().flatten_event(true).with_current_span(false).with_span_list(false).try_init()
     };
-    // Whoever embeds the command may log already; theirs stays.
+    // A program that embeds the command may have installed its own subscriber, which then stays in place.
     drop(started);
     Ok(())
 }
 
-/// A line for people beside the log, whether that was started or not.
+/// Writes a plain line to standard error, in order with the log. This works even if logging was not started.
 pub(crate) fn say(line: &str) {
     push_line(format!("{line}\n").as_bytes());
 }
@@ -102,7 +105,7 @@ fn push_line(line: &[u8]) {
     }
 }
 
-/// Writes the last lines when it is dropped, if somebody reads them.
+/// A guard that flushes the log when it is dropped.
 pub(crate) struct LastLines;
 
 impl Drop for LastLines {
@@ -111,12 +114,12 @@ impl Drop for LastLines {
     }
 }
 
-/// Waits for the last lines to be written, but not for long.
+/// Waits up to one second for the queued lines to be written.
 pub(crate) fn finish() {
     OUTLET.finish(LAST);
 }
 
-/// Hands lines to the outlet.
+/// The writer for tracing-subscriber. It puts each log line into the queue.
 struct Pen;
 
 impl Write for Pen {
@@ -134,10 +137,10 @@ fn missing_for_people(lines: u64) -> Vec<u8> {
     format!("{} WARN {}\n", now(), missing_words(lines)).into_bytes()
 }
 
-/// As the other lines of a log for machines.
+/// Formats the warning about missing log lines as a line of the JSON log.
 fn missing(lines: u64) -> Vec<u8> {
     let mut timestamp = String::new();
-    // Writing into a string does not fail.
+    // Writing to a string cannot fail.
     let _ = SystemTime.format_time(&mut Writer::new(&mut timestamp));
     let line = serde_json::json!({
         "timestamp": timestamp,

@@ -1,4 +1,4 @@
-//! The `oncesink` binary: the bundled connectors, nothing more.
+//! The `oncesink` binary, which runs the command with the bundled connectors.
 
 mod authorities;
 

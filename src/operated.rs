@@ -1,6 +1,8 @@
-//! What the command asks of a store beside what the runtime asks: tables made, looked at, and moved by a person's word.
+//! The operations that the command line needs from a store, in addition to those that a running sink needs:
+//! migrations, checks, status and manual changes of offsets.
 //!
-//! Invariant: a verb that a store does not have is refused by name and changes nothing; none is passed over in silence.
+//! Invariant: a command that a store does not support fails with an error that names the command, and changes
+//! nothing. It is never silently ignored.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -22,54 +24,65 @@ use oncesink::{Class, Failure, TopicPartition};
 
 use crate::overview::observer::Observer;
 
-/// A store that people operate from the command line. A third party's own needs a scheme, an example of a URL and [`Operated::of`]; `run`, `check`, `preview` and
-/// metrics then work. The other verbs are refused, by name, until they are written: what each has to decide is in [`oncesink::store::operate`].
+/// A store that can be operated from the command line.
+///
+/// A custom store needs only its URL schemes, an example URL and [`Operated::of`]. With these, `run`,
+/// `check`, `preview` and the metrics work. The other commands are refused until the store implements their
+/// methods. [`oncesink::store::operator_rules`] has the rules that these methods must apply.
 ///
 /// # Errors
-/// A [`Failure`] when the database fails or refuses; [`VerbError::Refused`] when things are not as the person expects, then nothing was changed;
-/// [`VerbError::Unsupported`] when this store has no such verb.
+/// The methods return a [`Failure`] if the database fails or rejects a request. They return
+/// [`VerbError::Refused`], and change nothing, if the stored state is not what the operator expects. They
+/// return [`VerbError::Unsupported`] if the store does not implement the command.
 #[async_trait]
 pub trait Operated: Store + Sized {
-    /// Schemes of its URLs, the usual one first.
+    /// The URL schemes that the store accepts, with the most common one first.
     const SCHEMES: &'static [&'static str];
 
-    /// A URL as people write it.
+    /// An example of a valid URL, which error messages show.
     const EXAMPLE: &'static str;
 
-    /// Whether one connection writes at a time, so that more writers would only wait for each other.
+    /// Whether the database lets only one connection write at a time, so that additional writers would only
+    /// wait.
     const ONE_WRITER: bool = false;
 
     /// Turns the store into a read-only view of its whole offsets table, if it has one.
     #[doc(hidden)]
     const OBSERVER: Option<fn(Self) -> Box<dyn Observer>> = None;
 
-    /// Looks at a URL as the driver would, before anything is contacted. The default takes any.
+    /// Validates a URL as the driver would, without connecting. The default implementation accepts every URL.
     ///
     /// # Errors
-    /// What is wrong with it, without quoting it.
+    /// Returns a message that explains what is wrong. The message must not quote the URL.
     fn check_url(url: &str) -> Result<(), String> {
         let _ = url;
         Ok(())
     }
 
-    /// What decides of this URL besides the file, such as variables that the driver reads, for people; none where the URL says everything.
+    /// Describes what affects the connection besides the configuration file, such as environment variables
+    /// that the driver reads. `oncesink config` prints the text. Returns `None` if the URL determines
+    /// everything.
     fn left_open(url: &str, environment: &Environment) -> Option<String> {
         let _ = (url, environment);
         None
     }
 
-    /// Why this store does not do what a key of the connection asks for (`durability`, `pooler`); none where it does, and then [`Operated::of`] heeds the key. The default
-    /// refuses them all.
+    /// Returns why this store does not support a connection option, such as `durability` or `pooler`. If it
+    /// returns `None`, [`Operated::of`] must apply the option. The default implementation refuses every
+    /// option.
     fn refuses(choice: Choice) -> Option<&'static str> {
         let _ = choice;
         Some("its store does not support this option; remove it")
     }
 
-    /// The store of a sink's group; nothing is contacted yet. `group` stands in for the sink's own when a table is adopted, `who` acts. A store with keys of its
-    /// own in `[sinks.<name>.target]` reads them with [`SinkSection::sink_config`], and its sinks' `Config` must know them too.
+    /// Creates the store for a sink, without connecting to it.
+    ///
+    /// `group` is the consumer group to use, which can differ from the sink's when an offsets table is
+    /// adopted. `who` names the operator. A store that has its own options in `[sinks.<name>.target]` reads
+    /// them with [`SinkSection::sink_config`]. The `Config` of its sinks must then accept these options too.
     fn of(sink: &SinkSection, group: &str, who: &str) -> Result<Self, Failure>;
 
-    /// Looks at our tables. The default asks [`Store::verify`].
+    /// Checks oncesink's internal tables. The default implementation calls [`Store::verify`].
     async fn preflight(&self) -> Result<Preflight, Failure> {
         let mut found = Preflight {
             server_version: format!("a store of {} URLs", scheme::<Self>()),
@@ -86,24 +99,24 @@ pub trait Operated: Store + Sized {
         Ok(found)
     }
 
-    /// Creates or upgrades our tables; a line for each thing done.
+    /// Creates or upgrades oncesink's internal tables. Returns one line of text for each change.
     async fn migrate(&self, adopt: Option<Meaning>) -> Result<Vec<String>, VerbError> {
         let _ = adopt;
         Err(unsupported::<Self>("migrate"))
     }
 
-    /// The same as text, for whoever may apply it.
+    /// Returns the statements that [`Operated::migrate`] would run, so that an administrator can apply them.
     async fn migration_text(&self) -> Result<String, VerbError> {
         Err(unsupported::<Self>("migrate --print"))
     }
 
-    /// The rows of a group.
+    /// Returns the stored offset and state of each partition of a consumer group.
     async fn status(&self, group: &str) -> Result<Vec<StatusRow>, VerbError> {
         let _ = group;
         Err(unsupported::<Self>("status"))
     }
 
-    /// Its dead letters, for the verbs of `dead-letters`.
+    /// Returns access to the stored dead letters, for the `dead-letters` commands.
     fn letters(&self) -> Result<Box<dyn Replayable<Self::Tx> + '_>, VerbError> {
         Err(unsupported::<Self>("dead-letters"))
     }
@@ -115,26 +128,27 @@ pub trait Operated: Store + Sized {
         None
     }
 
-    /// Leaves out one record.
+    /// Skips the record at offset `expect`, at which the partition is stopped.
     async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError> {
         let _ = (place, expect, reason);
         Err(unsupported::<Self>("skip"))
     }
 
-    /// Ends a stop or a pause.
+    /// Resumes a stopped or paused partition at its stored offset.
     async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, VerbError> {
         let _ = (place, reason);
         Err(unsupported::<Self>("resume"))
     }
 
-    /// Moves stored offsets and takes over the identity.
+    /// Changes stored offsets, and assigns them to the current cluster, topic id and sink.
     async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, VerbError> {
         let _ = reset;
         Err(unsupported::<Self>("reset"))
     }
 
-    /// Takes over the identity where the offsets of a topic stand, as after the sink or its table was renamed. The default does it partition by partition, with what
-    /// the store has for `status` and `reset`.
+    /// Assigns the stored offsets of a topic to the current cluster and sink without changing them, as is
+    /// needed after a sink or its table was renamed. The default implementation calls [`Operated::status`],
+    /// and then [`Operated::reset`] for each partition.
     async fn take_over(
         &self,
         group: &str,
@@ -177,7 +191,7 @@ impl<S: Operated> DeadLetterRanges for RangesOf<S> {
     }
 }
 
-/// The usual scheme of a store, for people.
+/// Returns the most common URL scheme of a store, for use in messages.
 fn scheme<S: Operated>() -> &'static str {
     S::SCHEMES.first().copied().unwrap_or("unknown")
 }
@@ -189,13 +203,14 @@ fn unsupported<S: Operated>(verb: &str) -> VerbError {
     ))
 }
 
-/// What the stores that come with this command differ in; the rest is the same for all whose offsets stand in SQL tables.
+/// The parts of [`Operated`] in which the bundled SQL stores differ. The rest is implemented once for all
+/// stores that keep their offsets in SQL tables.
 #[doc(hidden)]
 #[async_trait]
 pub trait Bundled: BesideRows + Sized {
     const URLS: Urls;
 
-    /// Its place among the capabilities.
+    /// The database's column in the table of capabilities.
     const TARGET: Target;
 
     fn left_open(url: &str, environment: &Environment) -> Option<String> {
@@ -214,7 +229,7 @@ pub trait Bundled: BesideRows + Sized {
     async fn print(&self) -> Result<String, Failure>;
 }
 
-/// See [`Operated`].
+/// The URL schemes, example URL and URL validator of a bundled store. See [`Operated`] for their meanings.
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct Urls {

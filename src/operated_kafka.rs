@@ -1,4 +1,4 @@
-//! The verbs on a sink that writes to Kafka.
+//! Implements the operator commands for sinks that write to Kafka.
 
 use async_trait::async_trait;
 use oncesink::config::SinkSection;
@@ -32,7 +32,7 @@ impl Operated for Kafka {
         Ok(Self::migrate(self).await?)
     }
 
-    /// As a comment, since it is printed among the SQL of other sinks.
+    /// Returns the Kafka command as a SQL comment, because it is printed among the SQL of other sinks.
     async fn migration_text(&self) -> Result<String, VerbError> {
         let command = Self::migration_text(self);
         Ok(format!("-- {}", if command.is_empty() { "nothing to do" } else { &command }))

@@ -1,4 +1,5 @@
-//! What a verb prints: lines for people, or one JSON object for machines. Logs go to the other stream.
+//! Prints the result of a command to standard output, as text or as one JSON object. The log goes to standard
+//! error.
 
 use std::fmt::Display;
 use std::io::{ErrorKind, Write};
@@ -10,17 +11,18 @@ use crate::exit::{Exit, Failed};
 use crate::logging;
 use crate::terminal::{Colour, Terminal};
 
-/// How to print.
+/// Prints the result of a command as text or as JSON.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Output {
     pub(crate) json: bool,
 }
 
 impl Output {
-    /// A result: `value` for machines, `lines` for people. Whoever closed the pipe has read enough.
+    /// Prints `value` in JSON mode, and `lines` otherwise. A closed pipe is not an error, because its reader
+    /// wants no more output.
     ///
     /// # Errors
-    /// It could not be written; what the verb was to do is done.
+    /// Fails if the result cannot be written. The command itself has then already been carried out.
     pub(crate) fn print(self, value: &impl Serialize, lines: &str) -> Result<(), Failed> {
         let text = if self.json {
             serde_json::to_string(value)
@@ -31,7 +33,8 @@ impl Output {
         write(&mut std::io::stdout().lock(), &text)
     }
 
-    /// A failure: for machines on standard output too, so that there is always one object to read, unless nothing can be written there.
+    /// Prints an error and returns its exit code. In JSON mode the error goes to standard output, so that a
+    /// script always gets one object. If that write fails, the error goes to standard error.
     pub(crate) fn fail(self, failed: &Failed) -> Exit {
         let object = failed.to_json();
         if !self.json || write(&mut std::io::stdout().lock(), &object.to_string()).is_err() {

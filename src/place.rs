@@ -1,4 +1,4 @@
-//! `[SINK] TOPIC/PARTITION` as it stands on the command line and in log lines.
+//! Parses the `[SINK] TOPIC/PARTITION` arguments of the command line, and finds the sink that they refer to.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use oncesink::config::{Config, SinkSection};
 
 use crate::exit::Failed;
 
-/// A partition of a sink, or a topic with all its partitions.
+/// A command-line argument that selects one partition, or all partitions of a topic, with an optional sink.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Place {
     pub(crate) sink: Option<String>,
@@ -16,7 +16,7 @@ pub(crate) struct Place {
 }
 
 impl Place {
-    /// One or two words.
+    /// Parses `[SINK] TOPIC/PARTITION` or `[SINK] TOPIC` from one or two arguments.
     pub(crate) fn parse(words: &[String]) -> Result<Self, String> {
         let (sink, place) = match words {
             [place] => (None, place),
@@ -44,7 +44,7 @@ impl Place {
         Ok(Self { sink, topic: topic.to_owned(), partition })
     }
 
-    /// The sink that is meant: the named one, or the only one.
+    /// Returns the sink that the argument names or that its topic implies, or else the only configured sink.
     pub(crate) fn sink<'c>(&self, config: &'c Config) -> Result<&'c SinkSection, Failed> {
         sink(self.sink.as_deref().or_else(|| implied_sink(&self.topic, config)), config)
     }
@@ -64,7 +64,7 @@ pub(crate) fn implied_sinks(config: &Config) -> Vec<String> {
     config.sinks.iter().filter_map(|sink| implied_sink(&sink.name, config)).map(str::to_owned).collect()
 }
 
-/// The sink of this name, or the only one.
+/// Returns the sink with this name. Without a name, returns the only configured sink.
 pub(crate) fn sink<'c>(name: Option<&str>, config: &'c Config) -> Result<&'c SinkSection, Failed> {
     match (name, config.sinks.as_slice()) {
         (None, [only]) => Ok(only),
@@ -86,14 +86,15 @@ fn names(config: &Config) -> String {
     config.sinks.iter().map(|sink| sink.name.as_str()).collect::<Vec<_>>().join(", ")
 }
 
-/// `[SINK] PLACE...`: the sink, and the places in it; none where it is meant as a whole.
+/// Parses `[SINK] PLACE...` into a sink and a list of its topics or partitions. An empty list selects the
+/// whole sink.
 pub(crate) fn several<'c>(
     words: &[String],
     config: &'c Config,
 ) -> Result<(&'c SinkSection, Vec<Place>), Failed> {
     let named = words.first().and_then(|first| config.sinks.iter().find(|sink| sink.name == *first));
     let (sink, words) = match (named, words) {
-        // The topic, where the only sink bears the name of one that it reads.
+        // If the only sink has the name of a topic that it reads, a single argument means that topic.
         (Some(only), [topic]) if config.sinks.len() == 1 && reads(only, topic) => (only, words),
         (Some(sink), [_, places @ ..]) => (sink, places),
         (None, [first, _, ..])
@@ -111,7 +112,7 @@ pub(crate) fn several<'c>(
     Ok((sink, places.collect::<Result<_, _>>().map_err(Failed::configuration)?))
 }
 
-/// Whether a sink reads a topic.
+/// Returns whether a sink reads a topic.
 pub(crate) fn reads(sink: &SinkSection, topic: &str) -> bool {
     Topics::parse(&sink.topics).is_ok_and(|topics| topics.select(topic))
 }

@@ -1,4 +1,5 @@
-//! Sink kinds by name: typed where an author adds one, erased where a verb uses one.
+//! The registry of connectors. An author adds a connector with its concrete types, and the commands look it
+//! up by name and use it as a trait object.
 
 use std::marker::PhantomData;
 use std::sync::Arc;
@@ -29,13 +30,14 @@ use crate::overview::observer::{Observer, OwnGroup};
 use crate::relays::{self, MakeRelay};
 use crate::verbs::reset_rows::{DeletesRows, TableRows};
 
-/// The kinds in the order in which they were added.
+/// The available connectors, in the order in which they were added.
 #[derive(Default)]
 pub(crate) struct Registry {
     sinks: Vec<Box<dyn AnyKind>>,
-    /// Each with the sink of its ledger.
+    /// The databases that a relay can read. Each has the connector of the sink that consumes the relay's
+    /// ledger topic, and the function that creates the relay.
     relays: Vec<(Box<dyn AnyKind>, MakeRelay)>,
-    /// The kinds that support `reset --delete-rows`.
+    /// The connectors that support `reset --delete-rows`, by name.
     row_deleters: Vec<(&'static str, Box<dyn DeletesRows>)>,
 }
 
@@ -46,7 +48,7 @@ impl Registry {
         self.row_deleters.retain(|(kind, _)| *kind != K::KIND);
     }
 
-    /// Enables `reset --delete-rows` for a kind that has been added.
+    /// Enables `reset --delete-rows` for a connector that has been added.
     pub(crate) fn add_row_deleter<S, K>(&mut self)
     where
         S: Operated + SqlStore<Transaction: Alters>,
@@ -64,7 +66,7 @@ impl Registry {
         self.relays.push((Box::new(Typed::<S, Published<S>>(PhantomData)), relays::make::<S>));
     }
 
-    /// The kind of a relay.
+    /// Returns the connector and the factory for a relay's `source.kind`.
     pub(crate) fn relay(&self, relay: &SinkSection) -> Result<&(Box<dyn AnyKind>, MakeRelay), Failed> {
         self.relays.iter().find(|(kind, _)| kind.kind().name == relay.target.kind).ok_or_else(|| {
             let known: Vec<&str> = self.relays.iter().map(|(kind, _)| kind.kind().name).collect();
@@ -76,12 +78,13 @@ impl Registry {
         })
     }
 
-    /// For the reading of the file.
+    /// Returns the descriptions of all connectors, which the configuration parser needs.
     pub(crate) fn kinds(&self) -> Vec<Kind> {
         self.sinks.iter().map(|kind| kind.kind()).collect()
     }
 
-    /// Reads each sink's own keys, so that their mistakes are found before anything is contacted.
+    /// Parses the connector-specific options of each sink, so that errors are found before any connection is
+    /// made.
     pub(crate) fn check(&self, config: &Config) -> Result<(), Failed> {
         let mut lines = Vec::new();
         for sink in &config.sinks {
@@ -92,7 +95,7 @@ impl Registry {
         if lines.is_empty() { Ok(()) } else { Err(Failed::configuration(lines.join("\n"))) }
     }
 
-    /// The kind of a sink.
+    /// Returns the connector that a sink or a relay uses.
     pub(crate) fn of(&self, sink: &SinkSection) -> Result<&dyn AnyKind, Failed> {
         if sink.relay().is_some() {
             return Ok(&*self.relay(sink)?.0);
@@ -111,7 +114,7 @@ impl Registry {
     }
 }
 
-/// A kind without its types.
+/// A connector, which is a sink type together with its store type, as a trait object.
 #[async_trait]
 pub(crate) trait AnyKind: Send + Sync {
     fn kind(&self) -> Kind;
@@ -121,19 +124,20 @@ pub(crate) trait AnyKind: Send + Sync {
 
     fn check_keys(&self, sink: &SinkSection) -> Result<(), ConfigError>;
 
-    /// What decides where its rows go besides the file.
+    /// Describes what affects the sink's connection besides the configuration file. See
+    /// [`Operated::left_open`].
     fn left_open(&self, sink: &SinkSection, environment: &Environment) -> Option<String>;
 
-    /// The store of this sink, or of another group in the same database.
+    /// Creates the store for a consumer group in the sink's database. The group need not be the sink's own.
     fn store(&self, sink: &SinkSection, group: &str, who: &str) -> Result<Box<dyn AnyStore>, Failure>;
 
-    /// Whether its offsets are in a table that other consumer groups may share.
+    /// Returns whether the connector keeps its offsets in a table that other consumer groups may share.
     fn has_offsets_table(&self) -> bool;
 
-    /// Read-only access to the offsets of this sink, and to all others in the same table.
+    /// Returns read-only access to the offsets of this sink, and to all others in the same table.
     fn observer(&self, sink: &SinkSection) -> Result<Box<dyn Observer>, Failure>;
 
-    /// The sink, ready to run.
+    /// Creates the task that runs the sink.
     fn task(
         &self,
         kafka: &KafkaSection,
@@ -153,11 +157,11 @@ pub(crate) trait AnyKind: Send + Sync {
         handled: Arc<AtomicU64>,
     ) -> Result<Report, VerbError>;
 
-    /// What `run` does before it consumes anything, without waiting for what does not answer.
+    /// Performs the startup checks of `run` once, without waiting for a server that is unavailable.
     async fn rehearse(&self, kafka: &KafkaSection, sink: &SinkSection, who: &str)
     -> Result<Checked, Failure>;
 
-    /// Opens the sink in a transaction that is rolled back, and says where each of these topics' rows would go.
+    /// Opens the sink in a transaction that is rolled back, and returns the target of each topic.
     async fn targets(
         &self,
         sink: &SinkSection,
@@ -165,10 +169,11 @@ pub(crate) trait AnyKind: Send + Sync {
         who: &str,
     ) -> Result<Vec<(Arc<str>, String)>, SinkError>;
 
-    /// Opens the sink for one topic in the same way, and asks whether its target holds rows that a second writing would double.
+    /// Returns whether the target of a topic has rows that would be duplicated if the topic were read again.
+    /// The check runs in a transaction that is rolled back.
     async fn holds_rows(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<bool, SinkError>;
 
-    /// Opens the sink for one topic in the same way, and says what records of it would become.
+    /// Returns what the sink would write for sample records of a topic, without writing anything.
     async fn preview(
         &self,
         sink: &SinkSection,
@@ -178,29 +183,31 @@ pub(crate) trait AnyKind: Send + Sync {
     ) -> Result<Previewed, SinkError>;
 }
 
-/// Some records of a topic, and the top-level fields that their values have.
+/// Sample records of a topic, and the names of the top-level fields in their values.
 pub(crate) struct Sampled<'r> {
     pub(crate) records: Vec<Record<'r>>,
     pub(crate) fields: Vec<String>,
 }
 
-/// What records of a topic become.
+/// What a sink would do with the sample records of one topic.
 pub(crate) struct Previewed {
     pub(crate) target: String,
-    /// None from a sink that cannot say.
+    /// A summary of how the fields map to columns, or `None` if the connector cannot provide one.
     pub(crate) outlook: Option<Outlook>,
-    /// What the records have of the places that the file names.
+    /// Which of the field paths in the configuration were found in the records.
     pub(crate) account: Account,
-    /// In the order of the records: a row, a delete, nothing, or why it is bad.
+    /// For each record, the rows that it writes or deletes, or the reason why it is bad.
     pub(crate) becomes: Vec<Result<Vec<(String, Preview)>, BadRecord>>,
-    /// In the same order: of each row the columns that are added to.
+    /// For each record and each of its rows, the columns whose values are added to the stored values.
     pub(crate) sums: Vec<Vec<Vec<String>>>,
-    /// The tables that the sink makes or extends, as they are now.
+    /// The current state of the tables that the sink creates or extends automatically.
     pub(crate) managed: Vec<Managed>,
-    /// What it would do to them first; all of the above takes that as done.
+    /// The statements that the sink would run on its tables first. The other fields assume that they have
+    /// run.
     pub(crate) alterations: Vec<Alteration>,
 }
 
+/// Implements [`AnyKind`] for the sink type `K` and the store type `S`.
 struct Typed<S, K>(PhantomData<fn() -> (S, K)>);
 
 #[async_trait]
@@ -237,7 +244,7 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
     }
 
     fn observer(&self, sink: &SinkSection) -> Result<Box<dyn Observer>, Failure> {
-        // Sessions are named after their group, and these must not be taken for those of a sink.
+        // Database sessions are named after their group, and the monitor's must not be mistaken for a sink's.
         const NAME: &str = "monitor";
         Ok(match S::OBSERVER {
             Some(observer) => observer(S::of(sink, NAME, NAME)?),
@@ -376,13 +383,14 @@ impl<S: Operated, K: Sink<S>> Typed<S, K> {
     }
 }
 
-/// The sink's own keys, read anew for each connection.
+/// Returns a function that parses the connector-specific options of a sink. It is called for each new
+/// connection.
 fn config_of<S: Operated, K: Sink<S>>(sink: &SinkSection) -> ConfigSource<K::Config> {
     let section = sink.clone();
     Arc::new(move || section.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string())))
 }
 
-/// A store without its types; the methods are those of [`Operated`].
+/// A store as a trait object. Most methods forward to [`Operated`].
 #[async_trait]
 pub(crate) trait AnyStore: Send + Sync {
     async fn preflight(&self) -> Result<Preflight, Failure>;
@@ -413,7 +421,7 @@ pub(crate) trait AnyStore: Send + Sync {
     ) -> Result<Vec<Moved>, VerbError>;
 }
 
-/// A store, and whether its sink has `dedupe`.
+/// Implements [`AnyStore`] for a store. The flag says whether the store's sink has the `dedupe` option.
 struct Erased<S>(S, bool);
 
 impl<S: Operated> Erased<S> {

@@ -1,4 +1,4 @@
-//! Relays without their types, as [`crate::registry`] has sinks.
+//! Relays as trait objects, so that the commands can use them without knowing the database type.
 
 use async_trait::async_trait;
 use oncesink::config::{KafkaSection, SinkSection};
@@ -9,7 +9,7 @@ use oncesink::{Failure, Part, SinkTask};
 
 use crate::operated::Operated;
 
-/// Makes the relay of a section for who acts.
+/// A function that creates the relay for a configuration section. The last argument names the operator.
 pub(crate) type MakeRelay = fn(&KafkaSection, &SinkSection, &str) -> Result<Box<dyn AnyRelay>, Failure>;
 
 pub(crate) fn make<S: Operated + OutboxStore>(
@@ -20,7 +20,7 @@ pub(crate) fn make<S: Operated + OutboxStore>(
     Ok(Box::new(Relay::<S, Published<S>>::new(kafka, sink, S::of(sink, &sink.group, who)?)?))
 }
 
-/// The methods are those of [`Relay`] and of its module.
+/// A relay as a trait object. The methods forward to [`Relay`] and to the functions of its module.
 #[async_trait]
 pub(crate) trait AnyRelay: Send + Sync {
     fn task(self: Box<Self>, until_end: bool) -> SinkTask;

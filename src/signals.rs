@@ -1,6 +1,8 @@
-//! SIGTERM and SIGINT: the first asks for a graceful stop, the second ends the process at once. SIGHUP has secrets read again, and ends nothing.
+//! Handles signals. The first SIGTERM or SIGINT requests a graceful stop, and the second ends the process
+//! immediately. SIGHUP only reloads the secrets.
 //!
-//! Ending at once is safe for the rows: what was not answered is settled by the next claim.
+//! Ending immediately cannot lose or duplicate rows, because the next claim of a partition resolves an
+//! unanswered COMMIT.
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
@@ -8,7 +10,7 @@ use tokio::sync::watch;
 use crate::exit::{Exit, Failed};
 use crate::logging;
 
-/// Listens from now on. The receiver turns true at the first signal.
+/// Installs the signal handlers. The returned receiver changes to true at the first SIGTERM or SIGINT.
 pub(crate) fn listen() -> Result<watch::Receiver<bool>, Failed> {
     let open = |kind| {
         signal(kind)
@@ -25,7 +27,8 @@ pub(crate) fn listen() -> Result<watch::Receiver<bool>, Failed> {
         let name = signals.next().await;
         tracing::warn!("{name} again: exiting immediately");
         logging::finish();
-        // No destructors, no exit handlers: they could wait for the very thing that hangs.
+        // Abort without running destructors or exit handlers, because they could wait for whatever is
+        // hanging.
         std::process::abort();
     });
     Ok(stopped)
@@ -54,8 +57,8 @@ async fn reload(mut hangup: Signal) {
     }
 }
 
-/// Waits for the first signal.
+/// Waits for the first SIGTERM or SIGINT.
 pub(crate) async fn stopped(mut stopped: watch::Receiver<bool>) {
-    // A dropped sender means that the listener ended with its runtime; then there is nothing to wait for.
+    // The sender is dropped only when the runtime shuts down, and then there is nothing to wait for.
     let _ = stopped.wait_for(|stop| *stop).await;
 }

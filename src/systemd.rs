@@ -1,6 +1,8 @@
-//! What systemd is told under `Type=notify`: that we have started, what `/readyz` says, that nothing hangs, and that we stop.
+//! Notifications for a systemd service with `Type=notify`: start-up, the status that `/readyz` reports, the
+//! watchdog, and shutdown.
 //!
-//! Must not: make the start depend on Kafka or the database. They are waited for without end, and systemd would kill who waits.
+//! The start-up notification must not depend on Kafka or the database. oncesink waits for them indefinitely,
+//! and systemd would kill a service that is slow to start.
 
 use std::io;
 use std::os::linux::net::SocketAddrExt;
@@ -12,15 +14,16 @@ use oncesink::metrics::Live;
 use tokio::sync::watch;
 
 const EVERY: Duration = Duration::from_millis(500);
-/// In characters; systemd drops a message of more than 4096 bytes, and the watchdog's word with it.
+/// The maximum length of the status text in characters. systemd drops a message of more than 4096 bytes,
+/// including the watchdog notification in it.
 const STATUS_MAX: usize = 500;
 
-/// Until the process ends; does nothing where nobody listens.
+/// Notifies systemd periodically until the process ends. Does nothing if `NOTIFY_SOCKET` is not set.
 pub(crate) async fn notify(live: Arc<dyn Live>, mut stopped: watch::Receiver<bool>) {
     let Some(socket) = std::env::var("NOTIFY_SOCKET").ok().filter(|name| !name.is_empty()) else { return };
     let mut warned = false;
     loop {
-        // Each message says everything, so that one may be lost.
+        // Each message carries the complete state, so a lost message does no harm.
         let sent = send(&socket, &message(&*live, *stopped.borrow()));
         if let Err(error) = sent
             && !std::mem::replace(&mut warned, true)

@@ -1,7 +1,8 @@
-//! A child that never outlives the demo, and is only ever ended by its own pid.
+//! Child processes that never outlive the demo. Signals are sent only to a child's own process id.
 //!
-//! How: the demo starts itself as `demo child`, which asks the kernel for SIGKILL at its parent's death and then becomes the command that it was given; the request
-//! outlasts that. The kernel counts the *thread* that forked as the parent, so a child is started by the thread that waits for its end.
+//! The demo starts its own executable as `demo child`. That process asks the kernel for SIGKILL when its
+//! parent dies, and then executes the given command. The request survives `exec`. The kernel treats the
+//! *thread* that forked as the parent, so the thread that starts a child must also wait for it.
 
 use std::convert::Infallible;
 use std::fs::File;
@@ -29,13 +30,14 @@ pub(super) fn command() -> Result<Command, Failed> {
     Ok(command)
 }
 
-/// The program that runs.
+/// Returns the path of the running executable.
 fn myself() -> Result<PathBuf, Failed> {
     std::env::current_exe()
         .map_err(|error| Failed::preflight(format!("cannot find the oncesink executable: {error}")))
 }
 
-/// Binds this process to its parent, then becomes `oncesink` with the arguments.
+/// Arranges for this process to be killed when its parent dies, and then executes `oncesink` with the given
+/// arguments.
 pub(super) fn become_command(bound: &Bound) -> Result<Exit, Failed> {
     bind(bound.parent)?;
     let error: Result<Infallible, _> = Err(Command::new(myself()?).args(&bound.command).exec());
@@ -49,7 +51,7 @@ pub(super) fn become_command(bound: &Bound) -> Result<Exit, Failed> {
 fn bind(parent: i32) -> Result<(), Failed> {
     nix::sys::prctl::set_pdeathsig(Signal::SIGKILL)
         .map_err(|error| Failed::preflight(format!("cannot set the parent-death signal: {error}")))?;
-    // It may have died before it was asked about.
+    // The parent may have died before the parent-death signal was set.
     if nix::unistd::getppid() == Pid::from_raw(parent) {
         return Ok(());
     }
@@ -61,23 +63,24 @@ fn bind(_parent: i32) -> Result<(), Failed> {
     Ok(())
 }
 
-/// How a child ended.
+/// The way in which a child process ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Ended {
-    /// With this exit code.
+    /// The process exited with this code.
     Code(i32),
-    /// By a signal.
+    /// The process was terminated by this signal.
     Signal(Signal),
 }
 
-/// A child of this thread. Dropping it kills it.
+/// A child process of the current thread. Dropping this value kills the process.
 pub(super) struct Child {
     pid: Pid,
     ended: Option<Ended>,
 }
 
 impl Child {
-    /// Starts `oncesink` with these arguments; what it says goes to the log.
+    /// Starts `oncesink` with these arguments. Its standard output and standard error go to the two log
+    /// files.
     pub(super) fn start(arguments: &[String], log: (File, File)) -> Result<Self, Failed> {
         let mut command = command()?;
         command.args(["demo", "child", "--parent", &std::process::id().to_string(), "--"]).args(arguments);
@@ -90,16 +93,16 @@ impl Child {
         Ok(Self { pid: Pid::from_raw(pid), ended: None })
     }
 
-    /// How it ended, if it did.
+    /// Returns how the process ended, or `None` if it is still running.
     pub(super) fn ended(&mut self) -> Option<Ended> {
         self.wait(WaitPidFlag::WNOHANG);
         self.ended
     }
 
-    /// Stops it, wherever it is; gives false when it ended instead.
+    /// Suspends the process with SIGSTOP. Returns false if it has ended instead.
     pub(super) fn freeze(&mut self) -> bool {
         self.signal(Signal::SIGSTOP);
-        // Until it really stands still, or is gone.
+        // Wait until the process has really stopped or exited.
         self.wait(WaitPidFlag::WUNTRACED);
         self.ended.is_none()
     }
@@ -108,7 +111,7 @@ impl Child {
         self.signal(Signal::SIGCONT);
     }
 
-    /// SIGKILL, and it is gone when this returns; gives false when it had ended by itself.
+    /// Sends SIGKILL and waits until the process has ended. Returns false if it had already ended by itself.
     pub(super) fn kill(&mut self) -> bool {
         self.signal(Signal::SIGKILL);
         while self.ended.is_none() {
@@ -117,7 +120,8 @@ impl Child {
         self.ended == Some(Ended::Signal(Signal::SIGKILL))
     }
 
-    /// To a child that was not waited for yet, so that the pid is still its own.
+    /// Sends a signal unless the child has been reaped, because its process id could then belong to another
+    /// process.
     fn signal(&self, signal: Signal) {
         if self.ended.is_none() {
             let _ = kill(self.pid, signal);
@@ -132,7 +136,7 @@ impl Child {
             Ok(WaitStatus::Exited(_, code)) => Some(Ended::Code(code)),
             Ok(WaitStatus::Signaled(_, signal, _)) => Some(Ended::Signal(signal)),
             Ok(_) | Err(Errno::EINTR) => None,
-            // Somebody else waited for it: how it ended is not known, but it did.
+            // The child has been reaped elsewhere. It has ended, but its exit status is unknown.
             Err(_) => Some(Ended::Code(-1)),
         };
     }

@@ -1,4 +1,4 @@
-//! The count at the end, the table, and the verdict.
+//! Counts the rows at the end of the demo, formats the result table and decides whether the demo succeeded.
 
 use serde::Serialize;
 
@@ -6,18 +6,18 @@ use super::orders;
 use super::plan::{INSIDE_MIN, KILLS_MIN, Killed, Plan};
 use super::progress::grouped;
 
-/// Rows against the orders that were in the topic.
+/// The rows of one database, compared with the orders in the topic.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Count {
     pub(super) rows: i64,
-    /// Orders without a row.
+    /// The number of orders that have no row.
     pub(super) missing: i64,
-    /// Rows beyond the first of an order, and rows of no order at all.
+    /// The number of surplus rows: repeated rows of an order, and rows that belong to no order.
     pub(super) duplicates: i64,
 }
 
 impl Count {
-    /// Counts by the rows' own ids, not by what anybody says was written.
+    /// Counts the ids in the rows themselves, so that the result does not depend on what a consumer reports.
     pub(super) fn of(ids: &[String], orders: i64) -> Self {
         let mut seen = vec![false; usize::try_from(orders).unwrap_or(0)];
         let mut first = 0;
@@ -34,7 +34,7 @@ impl Count {
     }
 }
 
-/// What came of it.
+/// The row counts and kill counts of both consumers at the end of the demo.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(super) struct Outcome {
     pub(super) orders: i64,
@@ -49,7 +49,7 @@ pub(super) struct Outcome {
 }
 
 impl Outcome {
-    /// The table for people.
+    /// Formats the row counts as a text table.
     pub(super) fn table(&self) -> String {
         let line = |name: &str, count: &Count| {
             let [rows, missing, duplicates] = [count.rows, count.missing, count.duplicates].map(grouped);
@@ -70,10 +70,11 @@ impl Outcome {
         )
     }
 
-    /// Whether this shows what it is there to show.
+    /// Checks that the run demonstrates the exactly-once guarantee.
     ///
     /// # Errors
-    /// What is wrong: a row lost or doubled, or a run in which none could have been.
+    /// Returns a message if oncesink lost or duplicated a row, or if the run was too gentle to prove
+    /// anything.
     pub(super) fn verdict(&self, plan: &Plan) -> Result<(), String> {
         let Count { missing, duplicates, .. } = self.once_rows;
         if missing != 0 || duplicates != 0 {

@@ -1,6 +1,8 @@
-//! The demo's files, all in the working folder: two databases, the sink's configuration, and what the children said.
+//! The files that the demo creates in the working directory: two databases, the sink's configuration and the
+//! log of the child processes.
 //!
-//! Invariant: a file that is there is replaced only if a demo made it, and no two demos work in one folder.
+//! Invariant: an existing file is replaced only if a demo created it, and only one demo at a time runs in a
+//! directory.
 
 use std::fs::{File, OpenOptions};
 use std::io::Write;
@@ -10,23 +12,23 @@ use super::load::{Ledger, Load};
 use super::tables;
 use crate::exit::Failed;
 
-/// Where the sink writes.
+/// The database that oncesink writes.
 pub(super) const DATABASE: &str = "demo.db";
-/// Where the naive loop writes.
+/// The database that the naive consumer writes.
 pub(super) const NAIVE_DATABASE: &str = "demo-naive.db";
-/// The sink's configuration.
+/// The configuration file of the sink.
 pub(super) const CONFIGURATION: &str = "demo.toml";
-/// What the children said.
+/// The file that receives the output of the child processes.
 pub(super) const LOG: &str = "demo.log";
 
-/// How long the group waits for a member that was killed, in milliseconds.
+/// How long the consumer group waits for a member that was killed, in milliseconds.
 pub(super) const SESSION_MS: u32 = 500;
 
-/// What SQLite and the sink put beside a database.
+/// The suffixes of a database file and of the files that SQLite and the sink create next to it.
 const BESIDE: [&str; 4] = ["", "-wal", "-shm", "-oncesink"];
 const HEAD: &str = "# Written by `oncesink demo`, and by the next one again.";
 
-/// The files of one demo; nobody else has them as long as this lives.
+/// The files of one demo run. A lock keeps other demos from using them until this value is dropped.
 pub(super) struct Files {
     _lock: File,
 }
@@ -42,7 +44,7 @@ fn foreign(name: &str) -> Failed {
 }
 
 impl Files {
-    /// Makes new ones in the place of an earlier demo's.
+    /// Creates the files, and replaces those of an earlier demo.
     pub(super) fn prepare(load: &Load) -> Result<Self, Failed> {
         let text = match std::fs::read_to_string(CONFIGURATION) {
             Ok(text) => text,
@@ -70,22 +72,22 @@ impl Files {
         Ok(Self { _lock: lock })
     }
 
-    /// Writes the sink's configuration.
+    /// Writes the sink's configuration file.
     pub(super) fn configure(&self, text: &str) -> Result<(), Failed> {
-        // In place: the lock is on this very file.
+        // Overwrite the file in place, because the lock is held on this file and not on its name.
         let written = OpenOptions::new().write(true).truncate(true).open(CONFIGURATION);
         written
             .and_then(|mut file| file.write_all(text.as_bytes()))
             .map_err(|error| failed(CONFIGURATION, &error))
     }
 
-    /// The log, for a child to write behind what is there.
+    /// Opens the log file for appending, so that a child process can write to it.
     pub(super) fn log(&self) -> Result<File, Failed> {
         OpenOptions::new().create(true).append(true).open(LOG).map_err(|error| failed(LOG, &error))
     }
 }
 
-/// The sink's configuration.
+/// Returns the text of the sink's configuration file.
 pub(super) fn configuration(brokers: &str, batch: i64, Ledger { name, .. }: Ledger, section: &str) -> String {
     format!(
         "{HEAD}

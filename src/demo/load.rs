@@ -1,6 +1,8 @@
-//! What a demo sends, and into which table: made-up orders, or the records of a file.
+//! The records that the demo produces, and the tables for them. The records are generated orders or come from
+//! a file.
 //!
-//! Invariant: each record that is sent becomes exactly one row, with a number of its own. Without that the count would mean nothing.
+//! Invariant: each record has a unique number and becomes exactly one row. Counting the rows would otherwise
+//! prove nothing.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -17,14 +19,15 @@ use super::progress::grouped;
 use crate::exit::Failed;
 use crate::json_file::{self, Entry};
 
-/// The mock keeps 5 MB of a partition, and drops older records in silence.
+/// The most bytes that are produced to one partition. The mock broker keeps 5 MB, and silently drops older
+/// records.
 const PARTITION_BYTES: usize = 4_000_000;
-/// What a record has there beside its value: a key, and at worst the head of a batch.
+/// The bytes that a record takes in a partition besides its value: its key and, at worst, a batch header.
 const OVERHEAD: usize = 100;
-/// With fewer records there is too little to interrupt.
+/// The fewest records for a demo. With fewer, a consumer finishes before it can be killed often enough.
 const RECORDS_MIN: usize = 600;
 
-/// What topic and table are called, and the column that tells records apart.
+/// The name of the demo's topic and table, and the column that identifies each record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Ledger {
     pub(super) name: &'static str,
@@ -34,14 +37,16 @@ pub(super) struct Ledger {
 pub(super) const ORDERS: Ledger = Ledger { name: "orders", id: "order_id" };
 pub(super) const RECORDS: Ledger = Ledger { name: "records", id: "demo_id" };
 
+/// The records that the demo produces, with the tables and the mapping that fit them.
 pub(super) struct Load {
     pub(super) ledger: Ledger,
     pub(super) values: Vec<String>,
-    /// `CREATE TABLE` for the sink, and for the naive loop. No key, on purpose: one would hide a duplicate.
+    /// The `CREATE TABLE` statements for the sink and for the naive consumer. The tables have no key, because
+    /// a key would hide duplicates.
     pub(super) tables: [String; 2],
-    /// The sink's section for its table.
+    /// The `table` section of the sink's configuration.
     pub(super) section: String,
-    /// What was made of the file.
+    /// Messages that tell the user which records of the file are used.
     pub(super) notes: Vec<String>,
 }
 
@@ -57,7 +62,7 @@ impl Load {
         }
     }
 
-    /// The records of a file, again and again until they are so many.
+    /// Reads the records of a file, and repeats them until there are `count` records.
     pub(super) fn of_file(path: &Path, count: i64) -> Result<Self, Failed> {
         let wrong = |why| Failed::configuration(format!("{}: {why}", path.display()));
         let count = usize::try_from(count).unwrap_or(0);
@@ -108,7 +113,7 @@ impl Load {
     }
 }
 
-/// An array is so many records, as in a file that a program exported.
+/// Splits a JSON array into one record per element, since exported files often consist of one array.
 fn elements(entry: Entry) -> Vec<Entry> {
     let Ok(elements) = serde_json::from_str::<Vec<Box<RawValue>>>(entry.json.get()) else {
         return vec![entry];
@@ -127,7 +132,8 @@ fn part(entries: &[Entry]) -> Part {
     Part::whole(Arc::new(slice.build()))
 }
 
-/// The values that become one row. A bad one would stop the sink half-way, so it is told now.
+/// Returns the values that produce exactly one row. A bad record is reported now, because it would stop the
+/// sink in the middle of the demo.
 fn with_a_row<'e>(
     entries: &'e [Entry],
     records: &[Record<'_>],
@@ -159,7 +165,7 @@ fn with_a_row<'e>(
     Ok(values)
 }
 
-/// As many as the partitions hold, which get them in turn.
+/// Returns as many of the values as fit into the partitions when they are distributed round-robin.
 fn fitting<'v>(values: impl Iterator<Item = &'v str>) -> Vec<String> {
     let mut bytes = [0; PARTITIONS as usize];
     let fit = values.zip((0..bytes.len()).cycle()).take_while(|(value, partition)| {

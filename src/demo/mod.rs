@@ -1,9 +1,12 @@
-//! `demo`: what the guarantee is worth, seen in half a minute without a Kafka and without a database server.
+//! `demo`: demonstrates the exactly-once guarantee in half a minute, without Kafka or a database server.
 //!
-//! A mock cluster in this process holds the orders. Two children read the same records into a SQLite file each, without a key that could hide a duplicate: `oncesink
-//! run`, as anybody runs it, and a loop in the usual order of commits. Both are killed again and again; then the rows are counted.
+//! A mock cluster in this process holds the orders. Two child processes copy them into one SQLite file each,
+//! whose table has no key that could hide a duplicate. One child is an ordinary `oncesink run`. The other is
+//! a naive consumer that writes rows and then commits offsets to Kafka. Both are killed repeatedly, and then
+//! the rows are counted.
 //!
-//! Must not: help the sink in any way. It is started by its command line, with a file that could have been written by hand.
+//! The demo must not help the sink in any way. It starts the sink through the command line, with a
+//! configuration file that a user could have written.
 
 mod child;
 mod count;
@@ -32,12 +35,12 @@ use crate::arguments::{Demo, DemoVerb};
 use crate::exit::{Exit, Failed};
 use crate::output::Output;
 
-/// What stands in one transaction of either side: as many records as Kafka's own consumers fetch at a time, fewer when there are few orders, so that there is
-/// something to interrupt.
+/// The most records in one transaction of either consumer. The Java consumer polls the same number at a time.
+/// With few orders the batches are smaller, so that there are enough transactions to interrupt.
 const BATCH_MAX: i64 = 500;
 const BATCHES_MIN: i64 = 100;
 
-/// Does what the command line says after `demo`.
+/// Runs the demo or one of its subcommands.
 pub(crate) fn run(demo: &Demo, output: Output) -> Result<Exit, Failed> {
     match &demo.verb {
         None => show(demo, output),
@@ -77,7 +80,8 @@ fn show(demo: &Demo, output: Output) -> Result<Exit, Failed> {
         (joined(first.join()), joined(second.join()))
     });
     let outcome = Outcome { orders: plan.orders, once: once?, naive: naive?, ..counted(&plan, ledger)? };
-    // By whatever the demo was started with: scripts/demo builds a command that is in nobody's path.
+    // scripts/demo builds an executable that is not on the PATH, and sets DEMO_COMMAND to the command to
+    // suggest.
     let command = std::env::var("DEMO_COMMAND").unwrap_or_else(|_| "oncesink demo".to_owned());
     let look = if demo.records.is_some() { "records LIMIT 5" } else { "kafka_offsets" };
     let lines = outcome.table() + &format!("Inspect the result: {command} query \"SELECT * FROM {look}\"\n");
@@ -90,7 +94,7 @@ fn joined<T>(side: std::thread::Result<Result<T, Failed>>) -> Result<T, Failed> 
     side.unwrap_or_else(|_| Err(Failed::refused("a thread of the demo panicked")))
 }
 
-/// Makes the tables of the offsets, by the verb that everybody uses.
+/// Creates the offsets table by running `oncesink migrate`, as a user would.
 fn migrate(files: &Files) -> Result<(), Failed> {
     let mut command = child::command()?;
     command.args(["--config", file::CONFIGURATION, "migrate"]).stdout(files.log()?).stderr(files.log()?);

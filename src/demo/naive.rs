@@ -1,7 +1,10 @@
-//! The other side: a consumer in the usual order of commits. It fetches some records, writes them in transactions of the same size as the sink's, and when all are
-//! committed it commits the offsets to Kafka, synchronously and at once. It loses nothing; a kill between its first commit and that last one doubles what was written.
+//! The naive consumer with which the demo compares oncesink. It fetches records and writes them in
+//! transactions of the same size as the sink's. Immediately afterwards, it commits the offsets to Kafka
+//! synchronously. It loses nothing, but a kill between a database commit and the offset commit duplicates the
+//! rows.
 //!
-//! This is the only place outside the framework where librdkafka is used directly: to be compared with, not to be copied.
+//! This is the only direct use of librdkafka outside the framework. It exists for comparison and should not
+//! be copied.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -22,11 +25,11 @@ use super::tables;
 use crate::arguments::Naive;
 use crate::exit::{Exit, Failed};
 
-/// Transactions to what is fetched at a time.
+/// The number of transactions that one fetch fills.
 const FETCHED: usize = 4;
-/// A fetch that does not fill is written after this long.
+/// The longest time for which records are collected before they are written.
 const GATHER: Duration = Duration::from_millis(200);
-/// For an answer of the cluster in the parent process.
+/// The timeout for a request to the mock cluster in the parent process.
 const ANSWER: Duration = Duration::from_secs(10);
 const POLL: Duration = Duration::from_millis(20);
 
@@ -40,23 +43,23 @@ struct Order {
 
 enum Row {
     Order(Order),
-    /// Key and value of any other record.
+    /// The key and the value of a record that is not an order.
     Whole([String; 2]),
 }
 
-/// What came in since the last commit.
+/// The records that were fetched since the last offset commit.
 #[derive(Default)]
 struct Fetched {
     rows: Vec<Row>,
-    /// Next offset of each partition.
+    /// The next offset to read in each partition.
     next: BTreeMap<i32, i64>,
 }
 
-/// Reads all orders, then ends.
+/// Copies all records of the topic into the database, and then exits.
 pub(super) fn run(naive: &Naive) -> Result<Exit, Failed> {
     let path = Path::new(NAIVE_DATABASE);
     let runtime = tables::runtime()?;
-    // Its commits reach the disk as the sink's do.
+    // Flush each commit to disk, as the sink does.
     let options = tables::options(path).synchronous(SqliteSynchronous::Full);
     let mut connection = runtime.block_on(options.connect()).map_err(|error| tables::failed(path, &error))?;
     let kafka = |error: KafkaError| Failed::preflight(format!("embedded Kafka broker: {error}"));
@@ -68,7 +71,7 @@ pub(super) fn run(naive: &Naive) -> Result<Exit, Failed> {
         for rows in fetched.rows.chunks(naive.batch) {
             write(&runtime, &mut connection, rows).map_err(|error| tables::failed(path, &error))?;
         }
-        // Refused when the group has moved on: then reading begins again where the last commit was.
+        // The commit fails if the group has rebalanced. Reading then restarts at the last committed offset.
         if commit(&consumer, topic, &fetched).is_ok() {
             left.retain(|partition, end| fetched.next.get(partition).is_none_or(|next| next < end));
         }
@@ -80,7 +83,7 @@ fn consumer(brokers: &str, topic: &str) -> Result<BaseConsumer, KafkaError> {
     let consumer: BaseConsumer = ClientConfig::new()
         .set("bootstrap.servers", brokers)
         .set("group.id", "naive")
-        // As the sink has it in the demo.
+        // These timeouts match the sink's configuration in the demo.
         .set("session.timeout.ms", SESSION_MS.to_string())
         .set("heartbeat.interval.ms", (SESSION_MS / 4).to_string())
         .set("fetch.wait.max.ms", "20")
@@ -91,7 +94,8 @@ fn consumer(brokers: &str, topic: &str) -> Result<BaseConsumer, KafkaError> {
     Ok(consumer)
 }
 
-/// The ends of the partitions that are not committed to their ends. Nothing is produced any more, so that they stay so.
+/// Returns the end offset of each partition whose committed offset has not reached it. The end offsets do not
+/// change, because all records have already been produced.
 fn left(consumer: &BaseConsumer, topic: &str) -> Result<BTreeMap<i32, i64>, KafkaError> {
     let mut all = TopicPartitionList::new();
     all.add_partition_range(topic, 0, PARTITIONS - 1);
@@ -110,7 +114,7 @@ fn fetch(consumer: &BaseConsumer, most: usize, whole: bool) -> Result<Fetched, K
     let mut fetched = Fetched::default();
     let until = Instant::now() + GATHER;
     while fetched.rows.len() < most && Instant::now() < until {
-        // Errors of transport and the like: librdkafka tries again.
+        // Ignore errors such as a lost connection, because librdkafka retries.
         let Some(Ok(message)) = consumer.poll(POLL) else { continue };
         let [key, value] = [message.key(), message.payload()].map(Option::unwrap_or_default);
         fetched.rows.push(if whole {

@@ -1,4 +1,5 @@
-//! The topic: orders as a shop would write them, each with an id of its own, so that a lost or a doubled one is seen.
+//! Generates the orders of the demo's topic. Each has a unique id, so that a lost or duplicated order can be
+//! detected.
 
 use oncesink::kafka::MockCluster;
 
@@ -7,21 +8,21 @@ use crate::exit::Failed;
 
 pub(super) const PARTITIONS: i32 = 6;
 
-/// 2026-11-01T00:00:00Z, when the first order was placed.
+/// The day of November 2026 on which the first order is placed.
 const FIRST_DAY: i64 = 1;
 const SECONDS_A_DAY: i64 = 86_400;
 
-/// The id of an order, by its number from 0 on.
+/// Returns the id of the order with this number. Numbers start at 0.
 pub(super) fn id(number: i64) -> String {
     format!("order-{number:06}")
 }
 
-/// The number of an order's id, or that of a file's record; none when no order has it.
+/// Returns the number in the id of an order or of a record from a file, or `None` if the id has no number.
 pub(super) fn number(id: &str) -> Option<i64> {
     id.strip_prefix("order-").unwrap_or(id).parse().ok()
 }
 
-/// An order as JSON.
+/// Returns the order with this number as JSON.
 pub(super) fn order(number: i64) -> String {
     let cents = number * 7_919 % 99_900 + 100;
     let second = number * 13;
@@ -38,7 +39,7 @@ pub(super) fn order(number: i64) -> String {
     )
 }
 
-/// A cluster in this process with all records, spread over the partitions in turn.
+/// Starts a mock cluster in this process, and produces all records to its partitions round-robin.
 pub(super) fn produce(load: &Load) -> Result<MockCluster, Failed> {
     let failed = |error| Failed::preflight(format!("embedded Kafka broker: {error}"));
     let cluster = MockCluster::start().map_err(failed)?;

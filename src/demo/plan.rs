@@ -1,23 +1,24 @@
-//! When a side is killed: all along its way, and on until what is to be shown was shown.
+//! Decides when the demo kills a consumer. The planned kills are spread over the whole topic, and more follow
+//! until the run has proved its point.
 
 use serde::Serialize;
 
-/// Kills without which nothing is shown, and how many of them must hit a transaction.
+/// The fewest kills, and the fewest kills inside a transaction, with which a run counts as proof.
 pub(crate) const KILLS_MIN: u32 = 5;
 pub(super) const INSIDE_MIN: u32 = 2;
-/// Kills beyond the planned ones come this many times closer together.
+/// The interval between additional kills is the planned interval divided by this number.
 const CLOSER: i64 = 10;
 
-/// What was done to a side so far.
+/// How often a consumer has been killed so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Killed {
-    /// By SIGKILL.
+    /// The number of times that it was killed with SIGKILL.
     pub(super) kills: u32,
-    /// Those of them while a transaction was open.
+    /// The number of kills that happened while a transaction was open.
     pub(super) inside: u32,
 }
 
-/// The same for both sides.
+/// The number of records and of planned kills. Both consumers follow the same schedule.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Plan {
     pub(super) orders: i64,
@@ -29,18 +30,20 @@ impl Plan {
         Self { orders, kills: kills.max(KILLS_MIN) }
     }
 
-    /// After how many rows more the next kill comes; none when enough is `shown` and the side may go on to the end.
+    /// Returns how many more rows the consumer may write before the next kill. Returns `None` if the planned
+    /// kills are done and `shown` says that the run has proved its point.
     pub(super) fn next(&self, killed: Killed, shown: bool) -> Option<i64> {
         let step = self.orders / (i64::from(self.kills) + 1);
         if killed.kills >= self.kills {
             return (!shown).then_some((step / CLOSER).max(1));
         }
-        // Uneven, or a kill might always come when just as much was written as is fetched at a time.
+        // Vary the intervals. Otherwise, every kill might come exactly at the end of a fetch.
         let percent = 75 + i64::from(killed.kills) * 37 % 50;
         Some((step * percent / 100).max(1))
     }
 
-    /// Whether the next kill must hit a transaction. Three in four must; the others hit what they hit.
+    /// Returns whether the next kill must interrupt a transaction. Three of four kills must, and the others
+    /// happen at an arbitrary moment.
     pub(super) fn must_be_inside(killed: Killed) -> bool {
         killed.kills % 4 != 3 || (killed.kills >= KILLS_MIN && killed.inside < INSIDE_MIN)
     }

@@ -1,4 +1,4 @@
-//! What is seen while it runs: two bars on a terminal, two plain lines elsewhere.
+//! Displays the progress of the demo: two bars on a terminal, and two plain lines elsewhere.
 
 use std::io::{IsTerminal, Write};
 use std::sync::atomic::{AtomicI64, AtomicU32, Ordering};
@@ -9,7 +9,7 @@ use super::plan::{Killed, Plan};
 const EVERY: Duration = Duration::from_millis(100);
 const CELLS: i64 = 20;
 
-/// One side's state, written by the thread that drives it.
+/// The progress of one consumer. The thread that controls the consumer updates it.
 #[derive(Debug, Default)]
 pub(super) struct Bar {
     rows: AtomicI64,
@@ -35,7 +35,7 @@ impl Bar {
     }
 }
 
-/// Both sides.
+/// The progress bars of both consumers.
 #[derive(Debug, Default)]
 pub(super) struct Board {
     pub(super) once: Bar,
@@ -43,7 +43,7 @@ pub(super) struct Board {
 }
 
 impl Board {
-    /// Draws until both are over; what was drawn last stays.
+    /// Redraws the bars until `over` returns true. The last frame stays on the screen.
     pub(super) fn draw(&self, plan: &Plan, wanted: bool, over: impl Fn() -> bool) {
         let mut out = std::io::stdout();
         let terminal = wanted && out.is_terminal();
@@ -51,7 +51,8 @@ impl Board {
         loop {
             let last = over();
             if terminal || (wanted && last) {
-                // Back to where the bars began, and over them. A line that is wider than the terminal is cut by it, not wrapped.
+                // Move the cursor back and overwrite the bars. Wrapping is turned off, so the terminal
+                // truncates a line that is too wide.
                 let (back, clear) = match (terminal, drawn) {
                     (true, true) => ("\x1b[2A\r\x1b[?7l", "\x1b[K"),
                     (true, false) => ("\x1b[?7l", "\x1b[K"),
@@ -83,7 +84,7 @@ impl Board {
     }
 }
 
-/// With commas between the thousands.
+/// Formats a number with commas as thousands separators.
 pub(super) fn grouped(number: i64) -> String {
     let digits = number.unsigned_abs().to_string();
     let mut text = String::new();

@@ -1,6 +1,6 @@
-//! `demo query`: one statement that only reads, on the file that the sink wrote.
+//! `demo query`: runs one read-only statement on the database that the sink wrote.
 //!
-//! Invariant: the file is opened for reading only, whatever the statement says.
+//! Invariant: the database is opened read-only, so no statement can change it.
 
 use std::path::Path;
 
@@ -44,12 +44,12 @@ pub(super) fn run(path: &Path, sql: &str, output: Output) -> Result<Exit, Failed
     Ok(Exit::Done)
 }
 
-/// SQLite's own words.
+/// Returns SQLite's error message without the prefix that sqlx adds.
 fn said(error: &sqlx::Error) -> String {
     error.as_database_error().map_or_else(|| error.to_string(), |error| error.message().to_owned())
 }
 
-/// Whether a semicolon stands at most at the end. Quotes are those of SQL.
+/// Returns whether the text is a single statement. Semicolons inside SQL quotes or at the end do not count.
 fn is_single(sql: &str) -> bool {
     let mut quote = None;
     let mut ended = false;

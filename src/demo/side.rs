@@ -1,7 +1,8 @@
-//! One side of the comparison: a child that reads all orders, and the hand that kills it on its way.
+//! Runs one of the demo's two consumers as a child process, and kills and restarts it until it has read all
+//! orders.
 //!
-//! Invariant: whether a kill hits a transaction is known and not guessed. The child is stopped first, then the file's write lock is tried from outside, then the child
-//! that still stands where it was is killed.
+//! Invariant: the demo knows whether a kill interrupted a transaction, and does not guess. It suspends the
+//! child, tests the database's write lock from outside, and then kills the child while it is still suspended.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -15,44 +16,48 @@ use super::tables::Look;
 use crate::exit::Failed;
 
 const PAUSE: Duration = Duration::from_millis(4);
-/// So long a transaction is waited for when one must be hit.
+/// How long to wait for an open transaction when a kill must interrupt one.
 const AIM_MAX: Duration = Duration::from_secs(5);
-/// Between two looks whether a transaction is open now.
+/// The pause between two tests for an open transaction.
 const AIM_PAUSE: Duration = Duration::from_micros(700);
-/// So long without a row is no progress any more; ten times what a start was seen to take on a busy machine.
+/// A consumer that writes no row for this long is stuck. This is ten times the start-up time that was
+/// measured on a busy machine.
 const STUCK: Duration = Duration::from_secs(30);
 
-/// So long after a kill the mock's group has surely forgotten the dead member: its session, the second between two of the mock's looks, and some more. The mock names
-/// members by addresses in its memory, which recur, and two members of one name crash librdkafka; no broker has two such.
+/// The time after a kill by which the mock broker has removed the dead member from the group: the session
+/// timeout, the second between two of the mock's checks, and a margin. The mock derives member ids from
+/// memory addresses, which can be reused, and two members with the same id crash librdkafka. Real brokers
+/// never issue the same id twice.
 const FORGOTTEN: Duration = Duration::from_millis(SESSION_MS as u64 + 1_000 + 300);
 
-/// One side.
+/// One of the two consumers that the demo compares: oncesink or the naive consumer.
 pub(super) struct Side<'a> {
     files: &'a Files,
     ledger: Ledger,
     database: &'static Path,
-    /// Of `oncesink`.
+    /// The command-line arguments with which `oncesink` is started.
     arguments: Vec<String>,
-    /// Whether to go on killing until it shows duplicates, or until transactions were hit.
+    /// If true, the kills continue until duplicates appear. Otherwise, they continue until enough
+    /// transactions have been interrupted.
     shows_duplicates: bool,
 }
 
-/// What a child came to.
+/// The point that a child process has reached.
 enum Came {
-    /// The place where it is to be killed.
+    /// It has written the number of rows after which it is to be killed.
     ToTheTarget,
-    /// The end of the orders.
+    /// It has read all orders and exited.
     ToTheEnd,
 }
 
 impl<'a> Side<'a> {
-    /// The sink.
+    /// Returns the consumer that runs the oncesink sink.
     pub(super) fn once(files: &'a Files, ledger: Ledger) -> Self {
         let arguments = ["--config", CONFIGURATION, "run", "--until-end"].map(str::to_owned).into();
         Self { files, ledger, database: Path::new(DATABASE), arguments, shows_duplicates: false }
     }
 
-    /// The loop in the usual order of commits.
+    /// Returns the consumer that writes rows and then commits offsets to Kafka.
     pub(super) fn naive(files: &'a Files, ledger: Ledger, brokers: &str, batch: i64) -> Self {
         let batch = batch.to_string();
         let arguments = ["demo", "naive", "--brokers", brokers, "--batch", &batch].into_iter();
@@ -61,7 +66,7 @@ impl<'a> Side<'a> {
         Self { files, ledger, database: Path::new(NAIVE_DATABASE), arguments, shows_duplicates: true }
     }
 
-    /// Starts it, kills it by the plan, starts it again, until all orders are read.
+    /// Starts the consumer, and kills and restarts it according to the schedule until it has read all orders.
     pub(super) fn run(&self, plan: &Plan, bar: &Bar) -> Result<Killed, Failed> {
         let mut killed = Killed::default();
         loop {
@@ -85,7 +90,7 @@ impl<'a> Side<'a> {
         }
     }
 
-    /// Until the rows reach the target, or the child has read everything.
+    /// Waits until the row count reaches `target`, or the child has read all orders.
     fn wait(
         &self,
         child: &mut Child,
@@ -120,7 +125,8 @@ impl<'a> Side<'a> {
     }
 }
 
-/// Stops the child and looks whether it stands in a transaction; when it `must`, again and again. Leaves it stopped.
+/// Suspends the child and returns whether it is inside a transaction. If `must` is set, retries until it is
+/// or the time is up. The child is left suspended.
 fn aim(child: &mut Child, look: &mut Look, must: bool) -> bool {
     let began = Instant::now();
     loop {

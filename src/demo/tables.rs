@@ -1,4 +1,5 @@
-//! The SQLite files as the demo looks at them: made, watched, counted. The sink's own way to its file is the store's, and not here.
+//! Creates the demo's SQLite files, watches them and counts their rows. The sink does not use this module. It
+//! opens its file through its own store.
 
 use std::path::Path;
 use std::time::Duration;
@@ -10,10 +11,10 @@ use tokio::runtime::Runtime;
 use super::load::Ledger;
 use crate::exit::Failed;
 
-/// Stands in the head of a file that a demo made; `once` in letters.
+/// The `application_id` that marks a SQLite file as created by the demo. It spells `once` in ASCII.
 pub(super) const MARK: i64 = 0x6f6e_6365;
 
-/// Waits for others' checkpoints; far longer than one takes.
+/// How long to wait for another connection's checkpoint. A checkpoint takes far less time.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 pub(super) fn failed(path: &Path, error: &sqlx::Error) -> Failed {
@@ -27,12 +28,12 @@ pub(super) fn runtime() -> Result<Runtime, Failed> {
         .map_err(|error| Failed::preflight(format!("cannot start threads: {error}")))
 }
 
-/// How a file is opened here.
+/// Returns the connection options for a SQLite file of the demo.
 pub(super) fn options(path: &Path) -> SqliteConnectOptions {
     SqliteConnectOptions::new().filename(path).busy_timeout(PATIENCE).disable_statement_logging()
 }
 
-/// Makes a file with its table.
+/// Creates a SQLite file and runs the statement that creates its table.
 pub(super) fn create(path: &Path, table: &str) -> Result<(), Failed> {
     let made = runtime()?.block_on(async {
         let mut connection =
@@ -43,7 +44,7 @@ pub(super) fn create(path: &Path, table: &str) -> Result<(), Failed> {
     made.map_err(|error| failed(path, &error))
 }
 
-/// Whether a file that is there was made by a demo.
+/// Returns whether an existing file was created by a demo.
 pub(super) fn is_marked(path: &Path) -> Result<bool, Failed> {
     let mark = runtime()?.block_on(async {
         let mut connection = options(path).read_only(true).connect().await?;
@@ -51,11 +52,11 @@ pub(super) fn is_marked(path: &Path) -> Result<bool, Failed> {
         connection.close().await?;
         Ok::<_, sqlx::Error>(mark)
     });
-    // Another's file, perhaps none of SQLite's at all.
+    // An error means that the file is not the demo's, and perhaps not a SQLite database at all.
     Ok(mark.is_ok_and(|mark| mark == MARK))
 }
 
-/// The ids of all rows.
+/// Returns the ids of all rows.
 pub(super) fn ids(path: &Path, Ledger { name, id }: Ledger) -> Result<Vec<String>, Failed> {
     let ids = runtime()?.block_on(async {
         let mut connection = options(path).read_only(true).connect().await?;
@@ -66,12 +67,13 @@ pub(super) fn ids(path: &Path, Ledger { name, id }: Ledger) -> Result<Vec<String
     ids.map_err(|error| failed(path, &error))
 }
 
-/// A look at a file while its owner writes.
+/// Watches the row count and the write lock of a SQLite file while a child process writes to it.
 pub(super) struct Look {
     runtime: Runtime,
     ledger: Ledger,
     reading: SqliteConnection,
-    /// Without patience: a lock that is held is what is looked for.
+    /// The connection that tests the write lock. It has no busy timeout, so that a held lock is reported at
+    /// once.
     trying: SqliteConnection,
 }
 
@@ -84,12 +86,12 @@ impl Look {
         Ok(Self { runtime, ledger, reading, trying })
     }
 
-    /// Rows that are committed. Nothing is ever deleted, so the last row's number is their count.
+    /// Returns the number of committed rows. No row is ever deleted, so the highest rowid equals the count.
     pub(super) fn rows(&mut self) -> Result<i64, Failed> {
         self.number(&format!("SELECT COALESCE(MAX(rowid), 0) FROM {}", self.ledger.name))
     }
 
-    /// Rows beyond the first of each order.
+    /// Returns the number of rows that repeat an earlier row's id.
     pub(super) fn doubled(&mut self) -> Result<i64, Failed> {
         self.number(&format!(
             "SELECT COUNT(*) - COUNT(DISTINCT {}) FROM {}",
@@ -102,7 +104,8 @@ impl Look {
         number.map_err(|error| Failed::preflight(format!("cannot count the rows: {error}")))
     }
 
-    /// Whether somebody holds the write lock, which is to say: stands inside a transaction that writes.
+    /// Returns whether another connection holds the write lock, which means that it has a write transaction
+    /// open.
     pub(super) fn is_locked(&mut self) -> bool {
         self.runtime.block_on(async {
             match sqlx::raw_sql("BEGIN IMMEDIATE").execute(&mut self.trying).await {

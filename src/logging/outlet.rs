@@ -1,10 +1,10 @@
-//! The log's way out of the process: a queue, and one thread that writes what is in it.
+//! The queue of log lines, and the thread that writes them to standard error.
 //!
-//! Invariants: whoever logs neither waits nor fails, whatever becomes of the lines; the queue is bounded; lines that were dropped, or could not be written, are
-//! counted, and the count stands in the log where they are missing.
+//! Invariants: logging never blocks and never fails, and the queue is bounded. Lines that were dropped or
+//! could not be written are counted, and the count appears in the log at the position of the gap.
 //!
-//! Why not `tracing-appender`: it does not count what could not be written, and where nobody reads at the end of the process, it prints into standard output, which
-//! may be the same closed pipe.
+//! `tracing-appender` is not used, because it does not count failed writes. Also, if its output is blocked at
+//! exit, it prints to standard output, which may be the same closed pipe.
 
 use std::collections::VecDeque;
 use std::fs::File;
@@ -13,16 +13,17 @@ use std::os::fd::AsFd;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Bytes of lines that wait to be written: some tens of thousands of usual ones.
+/// The capacity of the queue in bytes, which is enough for tens of thousands of typical lines.
 const ROOM: usize = 4 << 20;
 
-/// How long a file that would block is left alone: who shares it may have made it so.
+/// The pause before a write that would block is retried. Another process that shares the descriptor may have
+/// made it non-blocking.
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// Says how many lines are missing, in the form of the log.
+/// A function that formats the warning about a number of missing lines, in the format of the log.
 pub(super) type Notice = fn(u64) -> Vec<u8>;
 
-/// Lines on their way out.
+/// A bounded queue of log lines that wait to be written to standard error.
 pub(super) struct Outlet {
     state: Mutex<State>,
     news: Condvar,
@@ -31,17 +32,17 @@ pub(super) struct Outlet {
 struct State {
     lines: VecDeque<Line>,
     bytes: usize,
-    /// Dropped since the last line that found room.
+    /// The number of lines that were dropped since the last line was queued.
     dropped: u64,
-    /// A thread writes, and how it says that lines are missing.
+    /// Formats the warning about missing lines. It is `None` until the writer thread has been started.
     notice: Option<Notice>,
-    /// It has a line in hand.
+    /// Whether the writer thread has taken a line from the queue and is still writing it.
     writing: bool,
 }
 
 struct Line {
     text: Vec<u8>,
-    /// So many were dropped right before it.
+    /// The number of lines that were dropped immediately before this one.
     dropped: u64,
 }
 
@@ -55,7 +56,7 @@ impl Outlet {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Starts the thread that writes to standard error; a second call changes nothing.
+    /// Starts the thread that writes to standard error. A second call has no effect.
     pub(super) fn open(&'static self, notice: Notice) -> io::Result<()> {
         let mut state = self.state();
         if state.notice.is_none() {
@@ -66,7 +67,7 @@ impl Outlet {
         Ok(())
     }
 
-    /// Takes lines, or counts them as dropped.
+    /// Queues a log line, or counts it as dropped if the queue is full.
     pub(super) fn push(&self, text: &[u8]) {
         let mut state = self.state();
         if state.bytes + text.len() > ROOM {
@@ -80,7 +81,8 @@ impl Outlet {
         self.news.notify_all();
     }
 
-    /// Waits until everything is written, but no longer than this. Where no thread was ever started, nothing else runs either, and it is written here.
+    /// Waits until all lines have been written or the timeout expires. If the writer thread was never
+    /// started, nothing else is running either, and this function writes the lines itself.
     pub(super) fn finish(&self, patience: Duration) {
         let begin = Instant::now();
         let mut state = self.state();
@@ -110,14 +112,15 @@ impl Outlet {
             if missing > 0 && paper.write(&notice(missing)) {
                 missing = 0;
             }
-            // Behind a gap that could not be told nothing is written: it would seem to follow.
+            // No line is written after a gap until the warning about the gap has been written. The log would
+            // otherwise look complete.
             if missing > 0 || !paper.write(&line.text) {
                 missing += 1;
             }
         }
     }
 
-    /// The next line; what was in hand before is done.
+    /// Marks the previous line as written, and waits for the next one.
     fn next(&self) -> (Line, Notice) {
         let mut state = self.state();
         state.writing = false;
@@ -135,15 +138,16 @@ impl Outlet {
     }
 }
 
-/// Standard error by a descriptor of its own: the lock of the library's is held as long as a write takes, and others would wait for it.
+/// Duplicates the descriptor of standard error. Writing through `io::stderr()` would hold its lock for the
+/// whole write, and block other threads that use it.
 fn standard_error() -> io::Result<File> {
     Ok(io::stderr().as_fd().try_clone_to_owned()?.into())
 }
 
-/// What is written on.
+/// The stream to which the log is written. After a partial write, it starts the next line on a new line.
 struct Paper<W> {
     out: W,
-    /// It ends in the midst of a line.
+    /// Whether the last write ended in the middle of a line.
     torn: bool,
 }
 
@@ -152,7 +156,7 @@ impl<W: Write> Paper<W> {
         Self { out, torn: false }
     }
 
-    /// Writes whole lines, on a new one; answers whether all of it is there.
+    /// Writes complete lines, and first ends a partly written line. Returns whether all bytes were written.
     fn write(&mut self, text: &[u8]) -> bool {
         if self.torn && self.some(b"\n") < 1 {
             return false;
@@ -162,7 +166,7 @@ impl<W: Write> Paper<W> {
         written == text.len()
     }
 
-    /// How much of this could be written.
+    /// Writes as much of the text as possible, and returns the number of bytes written.
     fn some(&mut self, text: &[u8]) -> usize {
         let mut written = 0;
         while written < text.len() {
@@ -184,7 +188,7 @@ mod tests {
 
     use super::*;
 
-    /// Takes as many bytes as are left, like a disk.
+    /// A writer that accepts a limited number of bytes, like a disk that fills up.
     #[derive(Clone, Default)]
     struct Disk(Arc<Mutex<(Vec<u8>, usize)>>);
 
@@ -215,7 +219,7 @@ mod tests {
         }
     }
 
-    /// Each write waits for a word.
+    /// A writer that blocks each write until it receives a message or the channel is closed.
     struct Blocked(mpsc::Receiver<()>, Disk);
 
     impl Write for Blocked {
@@ -233,7 +237,7 @@ mod tests {
         format!("({missing} missing)\n").into_bytes()
     }
 
-    /// An outlet that a thread empties into this.
+    /// Returns a log queue with a thread that writes its lines to `out`.
     fn outlet(out: impl Write + Send + 'static) -> &'static Outlet {
         let outlet: &'static Outlet = Box::leak(Box::new(Outlet::new()));
         outlet.state().notice = Some(notice);
@@ -269,7 +273,7 @@ mod tests {
         let outlet = outlet(Blocked(reads, disk.clone()));
         let line = [&[b'x'; 1023][..], b"\n"].concat();
         let begin = Instant::now();
-        // One may be in hand already, and leave its room.
+        // The writer thread may already have taken one line, which frees its space in the queue.
         for _ in 0..ROOM / line.len() + 10 {
             outlet.push(&line);
         }

@@ -34,7 +34,7 @@ struct Section {
     options: Vec<Description>,
 }
 
-/// One option.
+/// The documentation of one configuration option: its name, types, default and example.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Description {
@@ -57,7 +57,7 @@ struct Description {
     connector: bool,
 }
 
-/// The type of a value.
+/// The type that the value of a configuration option can have.
 #[derive(Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Type {

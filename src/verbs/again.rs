@@ -1,22 +1,26 @@
-//! What a reset would have written a second time: in mode insert nothing else tells a row from its double.
+//! Counts the records that a `reset` would write a second time. In insert mode, nothing else would prevent
+//! the duplicate rows.
 //!
-//! Must not: ask a database or a broker; what they said is given.
+//! This module must not contact a database or a broker. Its callers pass in the offsets.
 
 use oncesink::kafka::Ends;
 use oncesink::store::operator_rules::StatusRow;
 
-/// A partition that is to be moved.
+/// The planned change of one partition's offset in a `reset`.
 pub(super) struct Move<'m> {
-    /// Next offset to read.
+    /// The next offset to read after the reset.
     pub(super) to: i64,
     pub(super) ends: &'m Ends,
-    /// What is stored of it now.
+    /// The partition's current row in the offsets table, if it has one.
     pub(super) row: Option<&'m StatusRow>,
 }
 
-/// How many records at most are read again whose rows were written already. `topic_id` is that of the topic now, empty where the brokers tell none: what is stored of
-/// another topic of this name says nothing of its records. `looked` says that a person gave the offset itself, and so knows what of a partition without a stored
-/// offset is there.
+/// Returns an upper bound for the number of already written records that would be read again.
+///
+/// `topic_id` is the current id of the topic, or empty if the brokers report none. An offset that was stored
+/// for an earlier topic of the same name is ignored. A partition without a stored offset counts as fully
+/// written, unless `looked` says that the operator knows what the table contains, for example because they
+/// gave an explicit offset.
 pub(super) fn records(moves: &[Move<'_>], topic_id: &str, looked: bool) -> i64 {
     let again = moves.iter().map(|Move { to, ends, row }| {
         let written = match row {
@@ -30,6 +34,7 @@ pub(super) fn records(moves: &[Move<'_>], topic_id: &str, looked: bool) -> i64 {
     again.sum()
 }
 
+/// Returns whether the offset was stored for an earlier topic of the same name.
 pub(super) fn is_other(row: &StatusRow, topic_id: &str) -> bool {
     !topic_id.is_empty() && row.topic_id.as_deref().is_some_and(|stored| stored != topic_id)
 }

@@ -1,4 +1,4 @@
-//! `check`: what `run` looks at before it consumes anything, by itself, with a verdict a line.
+//! `check`: performs the startup checks of `run`, and prints one line with a result for each.
 
 use std::sync::Arc;
 
@@ -16,17 +16,18 @@ use crate::exit::{Exit, Failed};
 use crate::output::counted;
 use crate::terminal::{Colour, Terminal};
 
-/// Records of each topic that are looked at.
+/// The number of records that are sampled from each topic.
 pub(super) const SAMPLED: usize = 20;
 
+/// The result of one check, which is one line in the output of `check`.
 #[derive(Debug, Serialize)]
 pub(crate) struct Finding {
-    /// `registry`, `kafka`, `target`, `mapping`, `dedupe` or `offsets`.
+    /// The subject of the check, such as `registry`, `kafka`, `target`, `mapping`, `dedupe` or `offsets`.
     what: &'static str,
-    /// Brokers, database or table.
+    /// The brokers, database or table that was checked.
     place: String,
     ok: bool,
-    /// It works, and is not known to be safe.
+    /// Whether the check passed with a warning: the setup works, but is not known to be safe.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     warning: bool,
     says: String,
@@ -48,7 +49,7 @@ impl Finding {
     }
 }
 
-/// What was found, and the promise of each sink for which all is well.
+/// The results of all checks, and the delivery guarantee of each sink that passed its checks.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Findings {
     pub(super) checks: Vec<Finding>,
@@ -83,7 +84,7 @@ pub(crate) async fn run(context: &Context) -> Result<Exit, Failed> {
     Ok(if findings.ok() { Exit::Done } else { Exit::Preflight })
 }
 
-/// Looks at everything; a problem of one part does not hide those of another.
+/// Runs all checks. A problem in one component does not hide the problems of the others.
 pub(crate) async fn look(context: &Context) -> Result<Findings, Failed> {
     let mut findings = Findings { checks: registry(context).await, ..Findings::default() };
     for sink in &context.config.sinks {
@@ -104,7 +105,7 @@ pub(crate) async fn look(context: &Context) -> Result<Findings, Failed> {
         let (brokers, ids) = kafka(context, sink, monitor, &topics).await;
         let promised = brokers.ok.then_some(ids);
         findings.checks.push(brokers);
-        // Without an answer about patterns, what is named can be looked at nevertheless.
+        // If the patterns could not be expanded, the explicitly named topics can still be checked.
         let mut topics = topics.unwrap_or_else(|_| {
             let named = sink.topics.iter().filter(|topic| !topic.starts_with('^'));
             named.map(|topic| topic.as_str().into()).collect()
@@ -136,7 +137,7 @@ pub(crate) async fn look(context: &Context) -> Result<Findings, Failed> {
     Ok(findings)
 }
 
-/// Each URL of the schema registry; one that answers is enough to run.
+/// Checks each URL of the schema registry. One reachable URL is enough for a sink to run.
 async fn registry(context: &Context) -> Vec<Finding> {
     let Some(sink) = context.config.sinks.first() else { return Vec::new() };
     let verdicts = sink.schemas.probe().await;
@@ -171,16 +172,17 @@ fn report_rehearsal(sink: &SinkSection, rehearsal: Rehearsal, findings: &mut Fin
     }
 }
 
-/// The stored offsets of a sink, as far as they can be seen.
+/// Returns the stored offsets of a sink, or an empty list if its store cannot be created.
 async fn stored(context: &Context, sink: &SinkSection) -> Result<Vec<StatusRow>, VerbError> {
     match context.store(sink) {
         Ok(store) => store.status(&sink.group).await,
-        // Said where the database is looked at.
+        // The database check reports this error.
         Err(_) => Ok(Vec::new()),
     }
 }
 
-/// What the brokers say, also about topics of which offsets are stored, and whether topics have ids there.
+/// Checks the brokers and the sink's topics, including whether a topic was recreated after its offsets were
+/// stored. Also returns whether the brokers report topic ids.
 async fn kafka(
     context: &Context,
     sink: &SinkSection,
@@ -268,7 +270,8 @@ async fn stopped(context: &Context, sink: &SinkSection) -> Result<String, VerbEr
     Ok([(stopped, "stopped"), (paused, "paused")].map(describe).concat())
 }
 
-/// A claim refuses offsets that were stored for another sink or target.
+/// Returns an error message if offsets were stored for another sink or target, because a claim would refuse
+/// them.
 async fn renamed(context: &Context, sink: &SinkSection, targets: &[(Arc<str>, String)]) -> Option<String> {
     stored(context, sink).await.ok()?.into_iter().find_map(|row| {
         let (topic, target) = targets.iter().find(|(topic, _)| *topic == row.place.topic)?;
@@ -345,7 +348,7 @@ async fn database(
             },
         },
         problems => {
-            // The table's name stands in front already.
+            // The output line already begins with the name of the table.
             let named = format!("{offsets}: ");
             let told = problems.iter().map(|problem| problem.strip_prefix(&named).unwrap_or(problem));
             Err(told.collect::<Vec<_>>().join("; "))

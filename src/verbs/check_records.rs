@@ -78,7 +78,7 @@ pub(super) async fn mapping(context: &Context, sink: &SinkSection, topic: &str) 
         Err(SinkError::Failed(failure)) if matches!(failure.class, Class::Transient | Class::SickObject) => {
             return Some(Finding::new("mapping", topic, Err(failure.to_string())));
         }
-        // A connector that cannot show what a record becomes.
+        // This connector cannot preview records.
         Err(_) => return None,
     };
     let statements = match super::tables::verdict(context, sink, topic, &previewed).await {

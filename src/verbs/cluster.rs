@@ -1,4 +1,4 @@
-//! What verbs ask Kafka, through a client without a group.
+//! The Kafka metadata queries of the commands. They use a client that joins no consumer group.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -11,23 +11,25 @@ use serde::Serialize;
 
 use crate::exit::Failed;
 
-/// Longer than Kafka takes to give a partition another leader while brokers are up.
+/// How long to wait for a partition leader. This is longer than an election takes while the brokers are up.
 const LEADER_COMES: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// A client without a group.
+/// Creates a Kafka client that joins no consumer group.
 pub(crate) fn monitor(kafka: &KafkaSection) -> Result<Monitor, Failed> {
     let properties = kafka.current().map_err(Failed::configuration)?;
-    // Files that are named but cannot be used: what the file of the configuration says is well, so it is not that.
+    // This fails if a file that the configuration names is unusable. The configuration itself is valid, so
+    // this is not reported as a configuration error.
     Monitor::new(&properties).map_err(|error| Failed::preflight(format!("kafka: {error}")))
 }
 
-/// Puts the brokers in front of what they say.
+/// Converts a Kafka error into a command error that begins with the broker addresses.
 pub(crate) fn at(kafka: &KafkaSection, error: &MonitorError) -> Failed {
     Failed::preflight(format!("kafka {}: {error}", kafka.brokers()))
 }
 
-/// A topic's id, empty when the brokers tell none, and its partition count.
+/// Returns the id and the partition count of a topic that must exist. The id is empty if the brokers report
+/// none.
 pub(crate) fn present(facts: TopicFacts) -> Result<(Arc<str>, i32), String> {
     match facts.state {
         TopicState::Exists { id, partitions } => Ok((id.unwrap_or_default().into(), partitions)),
@@ -36,17 +38,17 @@ pub(crate) fn present(facts: TopicFacts) -> Result<(Arc<str>, i32), String> {
     }
 }
 
-/// A topic beside an offset that is stored for it.
+/// Whether the topic for which an offset was stored still exists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum TopicNow {
-    /// Nothing speaks against its being the one that the offset belongs to.
+    /// The topic exists, and there is no sign that it was recreated.
     Present,
-    /// It is another one of the same name.
+    /// The topic was deleted and created again with the same name.
     Recreated,
-    /// There is none of the name.
+    /// No topic has this name.
     Absent,
-    /// Nothing is stored, or the brokers do not tell.
+    /// No offset is stored, or the brokers did not report the topic's state.
     Unknown,
 }
 
@@ -63,7 +65,7 @@ impl TopicNow {
         }
     }
 
-    /// What a person has to know about a topic that is not the one that was read.
+    /// Returns the advice for an operator about a topic that was deleted or recreated.
     pub(crate) fn advice(self, sink: &str, topic: &str) -> String {
         let reset =
             command_hints::command(format_args!("reset {sink} {topic} --to earliest --reason \"...\""));
@@ -80,21 +82,22 @@ impl TopicNow {
     }
 }
 
-/// The topics of a sink: those that are named, and those that match a pattern now.
+/// Returns the topics of a sink: the named ones, and those that currently match a pattern.
 pub(crate) async fn topics(monitor: &Monitor, sink: &SinkSection) -> Result<Vec<Arc<str>>, MonitorError> {
-    // The file was read with the same eyes.
+    // Parsing cannot fail here, because the same parser has validated the configuration.
     let topics = Topics::parse(&sink.topics).map_err(MonitorError::Transient)?;
     let matching = monitor.matching(&topics).await?.into_iter().map(|(name, _)| name);
     Ok(topics.names().iter().cloned().chain(matching).collect())
 }
 
-/// All partitions of a topic.
+/// Returns all partitions of a topic that has `count` partitions.
 pub(crate) fn partitions(topic: &str, count: i32) -> Vec<TopicPartition> {
     let topic: Arc<str> = topic.into();
     (0..count).map(|partition| TopicPartition { topic: Arc::clone(&topic), partition }).collect()
 }
 
-/// The ends of partitions that must all be known. One whose leader is moving, or was just made, is waited for.
+/// Returns the start and end offsets of all given partitions. Waits for a partition that has no leader yet,
+/// because it is new or its leader is changing.
 pub(crate) async fn ends(
     monitor: &Monitor,
     kafka: &KafkaSection,
@@ -103,7 +106,7 @@ pub(crate) async fn ends(
     let begin = Instant::now();
     loop {
         let answers = match monitor.ends(places).await {
-            // So it is when none of them has a leader.
+            // The whole request fails if none of the partitions has a leader.
             Err(MonitorError::Transient(_)) if begin.elapsed() < LEADER_COMES => {
                 tokio::time::sleep(PAUSE).await;
                 continue;

@@ -10,7 +10,7 @@ use crate::exit::{Exit, Failed};
 use crate::output::Output;
 
 pub(crate) fn run(shell: Shell, output: Output) -> Result<Exit, Failed> {
-    // Into memory first: the generator panics at a closed pipe.
+    // Generate the script in memory, because the generator panics if it writes to a closed pipe.
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut with_hints(Arguments::command()), "oncesink", &mut script);
     let script = String::from_utf8_lossy(&script);

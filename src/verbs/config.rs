@@ -6,7 +6,7 @@ use serde::Serialize;
 use crate::exit::{Exit, Failed};
 use crate::output::Output;
 
-/// A key for machines.
+/// One configuration option in the JSON output of `config`.
 #[derive(Debug, Serialize)]
 struct Key<'r> {
     path: &'r [String],

@@ -1,4 +1,5 @@
-//! `migrate`: our tables in each database that the file names, or the SQL for a DBA.
+//! `migrate`: creates or upgrades oncesink's internal tables in each configured database, or prints the SQL
+//! for an administrator.
 
 use oncesink::config::SinkSection;
 use oncesink::store::operator_rules::{Meaning, VerbError};
@@ -40,7 +41,8 @@ pub(crate) async fn run(context: &Context, migrate: &Migrate) -> Result<Exit, Fa
             })
         };
         match made {
-            // Beside databases for which something is done, a store that makes its own is told about; alone it is no success.
+            // A store that does not support `migrate` is only mentioned in the output. The command fails if
+            // no other store supports it either.
             Err(VerbError::Unsupported(why)) => {
                 lines.push(format!("-- {database}: {why}"));
                 results.push(json!({ "database": database, "unsupported": why }));
@@ -81,14 +83,15 @@ fn nothing_to_do(database: &str) -> String {
     format!("{database}: nothing to do")
 }
 
-/// One sink for each database and offsets table; one with `dedupe` if there is any, since that needs a table more.
+/// Returns one sink for each combination of database and offsets table. A sink with `dedupe` is preferred,
+/// because it needs an additional table.
 fn databases(sinks: &[SinkSection]) -> Vec<&SinkSection> {
     let mut chosen: Vec<&SinkSection> = Vec::new();
     for sink in sinks {
         let same = |other: &&SinkSection| {
             other.target.url == sink.target.url && other.target.offsets == sink.target.offsets
         };
-        // In Kafka each sink has a topic of its own.
+        // Sinks that write to Kafka are never merged, because each has its own internal topic.
         match chosen.iter().position(same).filter(|_| sink.target.cluster().is_none()) {
             None => chosen.push(sink),
             Some(other) if sink.dedupe.is_some() => chosen[other] = sink,
@@ -98,7 +101,7 @@ fn databases(sinks: &[SinkSection]) -> Vec<&SinkSection> {
     chosen
 }
 
-/// The sink whose rows are adopted: that of the group, or the only database there is.
+/// Returns the sink whose consumer group the adopted offsets will belong to.
 fn of_group<'c>(context: &'c Context, group: &str) -> Result<&'c SinkSection, Failed> {
     let sinks = &context.config.sinks;
     if let Some(sink) = sinks.iter().find(|sink| sink.group == group) {

@@ -1,6 +1,7 @@
-//! What the verbs do. Each prints one result and ends with one exit code.
+//! The implementations of the subcommands. Each prints one result and returns one exit code.
 //!
-//! Invariant: a verb that is refused, or that cannot do what it was asked, has changed nothing and does not end with 0. One that did a part says which.
+//! Invariant: a command that is refused or fails has changed nothing, and its exit code is not 0. If it
+//! completed a part of its work, it reports which part.
 
 pub(crate) mod again;
 pub(crate) mod check;
@@ -43,7 +44,7 @@ use crate::place::Place;
 use crate::registry::{AnyStore, Registry};
 use crate::relays::AnyRelay;
 
-/// What every verb works with.
+/// The configuration, the connectors and the output format that every command works with.
 pub(crate) struct Context {
     pub(crate) config: Config,
     pub(crate) registry: Registry,
@@ -51,13 +52,13 @@ pub(crate) struct Context {
 }
 
 impl Context {
-    /// The relay whose ledger this sink reads.
+    /// Creates the relay for a `[relays]` section, which is represented by the sink of its ledger topic.
     pub(crate) fn relay(&self, sink: &SinkSection) -> Result<Box<dyn AnyRelay>, Failed> {
         let (_, make) = self.registry.relay(sink)?;
         make(&self.config.kafka, sink, &who()).map_err(|failure| at(sink, failure))
     }
 
-    /// The store of a sink.
+    /// Creates the store of a sink.
     pub(crate) fn store(&self, sink: &SinkSection) -> Result<Box<dyn AnyStore>, Failed> {
         self.registry.of(sink)?.store(sink, &sink.group, &who()).map_err(|failure| at(sink, failure))
     }
@@ -73,9 +74,9 @@ fn label(sink: &SinkSection) -> String {
     format!("{} {}", if sink.relay().is_some() { "relay" } else { "sink" }, sink.name)
 }
 
-/// Puts the sink in front of what its database says.
+/// Converts a database failure into a command error that begins with the sink and its target.
 pub(crate) fn at(sink: &SinkSection, failure: oncesink::Failure) -> Failed {
-    // Our own tables are all that verbs ask for.
+    // Commands query only oncesink's internal tables, so `migrate` is the fix for a missing table.
     let no_table = failure.sql_state.as_deref() == Some("42P01")
         || failure.has_cause(oncesink::FailureCause::MissingTable);
     let remedy =
@@ -83,12 +84,12 @@ pub(crate) fn at(sink: &SinkSection, failure: oncesink::Failure) -> Failed {
     Failed::preflight(format!("{}: {}: {failure}{remedy}", sink.name, sink.target.shown()))
 }
 
-/// The place as words; a wrong one is a mistake on the command line.
+/// Parses `[SINK] TOPIC[/PARTITION]`. Invalid arguments are reported as a usage error.
 pub(crate) fn place(words: &[String]) -> Result<Place, Failed> {
     Place::parse(words).map_err(Failed::configuration)
 }
 
-/// The place's one partition, for verbs that need one.
+/// Returns the selected partition, for commands that need exactly one.
 pub(crate) fn partition(place: &Place) -> Result<TopicPartition, Failed> {
     match place.partition {
         Some(partition) => Ok(TopicPartition::new(place.topic.as_str(), partition)),
@@ -96,7 +97,7 @@ pub(crate) fn partition(place: &Place) -> Result<TopicPartition, Failed> {
     }
 }
 
-/// A verb's answer from the store.
+/// Converts the error of a store operation into a command error that names the sink.
 pub(crate) fn answer<T>(sink: &SinkSection, answer: Result<T, VerbError>) -> Result<T, Failed> {
     answer.map_err(|error| match error {
         VerbError::Refused(reason) | VerbError::Unsupported(reason) => {
@@ -106,7 +107,7 @@ pub(crate) fn answer<T>(sink: &SinkSection, answer: Result<T, VerbError>) -> Res
     })
 }
 
-/// A failure behind what was done already, which stays done.
+/// Adds the steps that were completed before an error to its message, because they are not rolled back.
 pub(crate) fn after(done: &[String], failed: Failed) -> Failed {
     if done.is_empty() {
         return failed;
@@ -117,7 +118,7 @@ pub(crate) fn after(done: &[String], failed: Failed) -> Failed {
     }
 }
 
-/// A moved partition for machines.
+/// The old and the new offset of a partition, for JSON output.
 #[derive(Debug, Serialize)]
 pub(crate) struct MovedRow {
     topic: String,
@@ -137,7 +138,7 @@ impl From<&Moved> for MovedRow {
     }
 }
 
-/// A moved partition for people.
+/// Describes the old and the new offset of a partition, for text output.
 pub(crate) fn moved_line(moved: &Moved) -> String {
     let place = &moved.place;
     match (moved.old, moved.new) {
@@ -149,7 +150,7 @@ pub(crate) fn moved_line(moved: &Moved) -> String {
     }
 }
 
-/// Who acts, for the events that verbs write.
+/// Returns `user@host`, which identifies the operator in the events that commands record.
 fn who() -> String {
     let user = ["USER", "LOGNAME"].into_iter().find_map(|name| std::env::var(name).ok());
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").ok();

@@ -1,6 +1,7 @@
-//! What keeps a sink as a whole from working, as far as another process can find out by itself: the topics, the group, the target, our tables. Nothing is joined or written.
+//! Finds the problems that block a whole sink, as far as another process can detect them. It checks the
+//! topics, the consumer group, the target and the internal tables. It joins no group and writes nothing.
 //!
-//! A running sink tells the same at `/readyz`; but it may run elsewhere, or not at all.
+//! A running sink reports the same problems at `/readyz`, but it may be running elsewhere or not at all.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,7 +14,8 @@ use oncesink::{SinkError, TopicPartition, Topics, command_hints};
 use super::{Context, cluster, who};
 use crate::exit::Failed;
 
-/// Each as a sentence with what mends it. `silent` is why Kafka need not be asked again.
+/// Returns one sentence for each problem, including its fix. `silent` is an earlier error from Kafka. If it
+/// is set, it is reported and Kafka is not asked again.
 pub(crate) async fn of(context: &Context, sink: &SinkSection, silent: Option<String>) -> Vec<String> {
     let names = Topics::parse(&sink.topics).map(|topics| topics.names().to_vec()).unwrap_or_default();
     let mut found = match silent {
@@ -32,13 +34,14 @@ pub(crate) async fn of(context: &Context, sink: &SinkSection, silent: Option<Str
     found
 }
 
-/// Partitions whose row somebody has deleted, which therefore stand in no list of rows; each with what mends it.
+/// Returns the partitions whose row was deleted from the offsets table, each with a message that gives the
+/// fix. Such partitions would otherwise be missing from the status.
 pub(crate) async fn without_rows(
     context: &Context,
     sink: &SinkSection,
     rows: &[StatusRow],
 ) -> Option<Vec<(TopicPartition, String)>> {
-    // A cluster keeps no count of what was claimed.
+    // A sink that writes to Kafka does not record how many partitions it has claimed.
     let store = context.store(sink).ok().filter(|_| sink.target.cluster().is_none())?;
     let mut topics = Topics::parse(&sink.topics).ok()?.names().to_vec();
     topics.extend(rows.iter().map(|row| Arc::clone(&row.place.topic)));
@@ -50,7 +53,7 @@ pub(crate) async fn without_rows(
         places.remove(&row.place);
     }
     if !places.is_empty() {
-        // A first claim may have come between the rows and the counts.
+        // A sink may have claimed a partition for the first time after `rows` was read.
         for row in store.status(&sink.group).await.ok()? {
             places.remove(&row.place);
         }
@@ -87,7 +90,7 @@ async fn in_kafka(
     Ok(found)
 }
 
-/// A named topic that is not there.
+/// Returns the message for a configured topic that does not exist, and suggests a similar name.
 pub(crate) async fn absent(monitor: &Monitor, topic: &str) -> String {
     let meant = match monitor.meant(topic).await {
         Ok(Some(near)) => format!(". Did you mean {near}?"),

@@ -1,4 +1,4 @@
-//! A third party's store that says how it is named and made, and nothing more: what runs, and what each other verb says.
+//! Tests the commands on a custom store that implements only the required items of `Operated`.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use crate::arguments::Arguments;
 use crate::exit::Exit;
 use crate::operated::Operated;
 
-/// Somebody's own, over SQLite so that there is something behind it.
+/// A custom store without optional operations. It uses SQLite for its data.
 struct Plain(Sqlite);
 
 impl Operated for Plain {
@@ -69,7 +69,7 @@ impl Stage {
         Self { file: File::new(stem), kafka }
     }
 
-    /// `more` are further sections.
+    /// Runs a command line. `more` is appended to the configuration file.
     async fn run(&self, more: &str, line: &str) -> Result<Exit, Failed> {
         let text = format!(
             "[kafka]\nbrokers = \"{}\"\n[sinks.o]\ntopics = [\"t\"]\n[sinks.o.target]\nkind = \"rows\"\nurl = \"{}\"\n{more}",
@@ -144,7 +144,7 @@ async fn what_such_a_store_needs_is_found_by_its_own_look() {
     assert_eq!(stage.run("", "check").await.unwrap(), Exit::Preflight);
 }
 
-/// Word for word the one behind it.
+/// Every method forwards to the wrapped SQLite store.
 #[async_trait::async_trait]
 impl Store for Plain {
     type Session = <Sqlite as Store>::Session;

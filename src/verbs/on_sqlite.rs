@@ -1,4 +1,4 @@
-//! The verbs on a SQLite file and a cluster inside this process, from the words of the command line to what stands in the file.
+//! Tests the commands end to end, with a SQLite file and a mock Kafka cluster in this process.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use super::*;
 use crate::arguments::Arguments;
 use crate::exit::Exit;
 
-/// A sink that looks whether its table is there.
+/// A sink that only checks that its table exists.
 struct Rows;
 
 #[derive(serde::Deserialize)]
@@ -47,7 +47,7 @@ struct Stage {
 }
 
 impl Stage {
-    /// A topic of two partitions with five records each; no file yet.
+    /// Creates a topic with two partitions of five records each. The SQLite file is not created yet.
     fn new(stem: &str) -> Self {
         let kafka = MockCluster::start().unwrap();
         kafka.create_topic("t", 2).unwrap();
@@ -62,7 +62,7 @@ impl Stage {
         self.run_with("", line).await
     }
 
-    /// `more` are further keys of the target.
+    /// Runs a command line. `more` has additional options for the target.
     async fn run_with(&self, more: &str, line: &str) -> Result<Exit, Failed> {
         let text = format!(
             "[kafka]\nbrokers = \"{}\"\n[sinks.o]\ntopics = [\"t\"]\n[sinks.o.target]\nkind = \"rows\"\nurl = \"{}\"\n{more}",
@@ -83,7 +83,7 @@ impl Stage {
         Sqlite::new(SqliteConfig::new(self.file.url()), "oncesink-o").unwrap()
     }
 
-    /// As if the sink had claimed partition 0 and stopped there.
+    /// Stores the state of a sink that has claimed partition 0 and stopped there.
     async fn stopped(&self) {
         let store = self.store();
         let text = |text: &str| Arc::<str>::from(text);

@@ -1,6 +1,7 @@
 //! `preview`: shows records, and the row, the delete or the error that each of them produces.
 //!
-//! Here values are shown to whoever asks, on standard output; that is its purpose. Must not: write, join a group, or let a value reach the log.
+//! This command prints record values, but only to standard output. It must not write, join a consumer group,
+//! or log a value.
 
 use oncesink::config::SinkSection;
 use oncesink::plan::Preview;
@@ -15,7 +16,7 @@ use crate::arguments;
 use crate::exit::{Exit, Failed};
 use crate::place;
 
-/// A record, and what it becomes.
+/// A record, and what the sink would write for it.
 #[derive(Debug, Serialize)]
 struct Shown {
     sink: String,
@@ -34,12 +35,12 @@ struct Shown {
     headers: Vec<(String, Option<String>)>,
     target: String,
     becomes: Becomes,
-    /// The columns of its row that are added to.
+    /// The columns of the row whose values are added to the stored values.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     adds: Vec<String>,
 }
 
-/// Columns with their values as JSON, in the table's order.
+/// The columns of a row with their values as JSON, in the table's order.
 #[derive(Debug)]
 struct Cells(Vec<(String, Box<RawValue>)>);
 
@@ -49,6 +50,7 @@ impl Serialize for Cells {
     }
 }
 
+/// What the sink would do with a record.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "lowercase")]
 enum Becomes {
@@ -59,20 +61,21 @@ enum Becomes {
     Bad { reason: &'static str, column: Option<String>, message: String },
 }
 
-/// One of several things that a record does.
+/// One of several changes that a single record causes.
 #[derive(Debug, Serialize)]
 struct Change {
     target: String,
     becomes: Becomes,
-    /// The columns of its row that are added to.
+    /// The columns of the row whose values are added to the stored values.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     adds: Vec<String>,
 }
 
+/// The complete output of `preview`.
 #[derive(Debug, Default, Serialize)]
 struct Previews {
     records: Vec<Shown>,
-    /// Topics without a record.
+    /// The topics that have no records.
     empty: Vec<String>,
     /// The topics in which no record is waiting, so that their newest records are shown.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -223,7 +226,7 @@ fn show(
     }
 }
 
-/// Text where the bytes are text, else hexadecimal digits.
+/// Returns the bytes as text if they are valid UTF-8, and as hexadecimal digits otherwise.
 pub(super) fn bytes(bytes: &[u8]) -> String {
     match std::str::from_utf8(bytes) {
         Ok(text) => text.to_owned(),
@@ -231,7 +234,8 @@ pub(super) fn bytes(bytes: &[u8]) -> String {
     }
 }
 
-/// Values stay as they were written: a number keeps all of its digits. What is no JSON, as bytes are not, becomes a string.
+/// Converts column values to JSON and keeps their text, so that a number keeps all of its digits. A value
+/// that is not valid JSON, such as binary data, becomes a string.
 fn json(cells: Vec<(String, String)>) -> Cells {
     let of = |text: String| {
         RawValue::from_string(text.clone()).or_else(|_| serde_json::value::to_raw_value(&text))

@@ -99,7 +99,7 @@ pub(crate) async fn run(context: &Context, reset: &Reset) -> Result<Exit, Failed
     Ok(Exit::Done)
 }
 
-/// What the command line says and cannot mean.
+/// Refuses combinations of arguments that make no sense for this sink.
 fn check_line(reset: &Reset, sink: &SinkSection, places: &[Place]) -> Result<(), Failed> {
     if places.is_empty() {
         return Err(Failed::configuration(format!(
@@ -141,13 +141,13 @@ fn check_line(reset: &Reset, sink: &SinkSection, places: &[Place]) -> Result<(),
     Ok(())
 }
 
-/// A place as it is to be.
+/// The planned reset of one topic or partition from the command line.
 struct Order {
     place: Place,
     topic: TopicIdentity,
     partitions: Vec<TopicPartition>,
     ends: Vec<Ends>,
-    /// Next offsets to read, of each of them.
+    /// The next offset to read after the reset, for each of `partitions`.
     to: Vec<i64>,
     /// The tables from which `--delete-rows` deletes.
     tables: Vec<TracedTable>,
@@ -229,7 +229,8 @@ impl Order {
         }
     }
 
-    /// Whether records that were not read would never be: those before the new offset, or the last ones of a log that is gone.
+    /// Returns whether the reset would skip unread records: those before the new offset, or the last records
+    /// of a log that was recreated or truncated.
     fn passes_over(&self, rows: &[StatusRow]) -> bool {
         self.partitions.iter().zip(&self.ends).zip(&self.to).any(|((partition, ends), to)| {
             rows.iter().find(|row| row.place == *partition).map_or(*to > 0, |row| {
@@ -238,7 +239,7 @@ impl Order {
         })
     }
 
-    /// How many records at most would be written again.
+    /// Returns an upper bound for the number of records that would be written again.
     fn again(&self, rows: &[StatusRow], looked: bool) -> i64 {
         let moves = self.partitions.iter().zip(&self.ends).zip(&self.to).map(|((partition, ends), to)| {
             Move { to: *to, ends, row: rows.iter().find(|row| row.place == *partition) }
@@ -247,7 +248,7 @@ impl Order {
     }
 }
 
-/// Id and partition count of a topic that must be there.
+/// Returns the id and the partition count of a topic. Fails if the topic does not exist.
 async fn present(
     monitor: &Monitor,
     kafka: &KafkaSection,
@@ -262,7 +263,7 @@ async fn present(
     }
 }
 
-/// Refuses what would write rows a second time into a table in which nothing tells them apart.
+/// Refuses a reset that would write duplicate rows into a table that cannot detect them.
 async fn refuse_doubles(
     context: &Context,
     sink: &SinkSection,
@@ -270,14 +271,14 @@ async fn refuse_doubles(
     target: Target,
 ) -> Result<(), Failed> {
     let rows = match context.store(sink)?.status(&sink.group).await {
-        // Such a store tells nothing of what it has.
+        // This store cannot list its offsets, so there is nothing to compare with.
         Err(VerbError::Unsupported(_)) => return Ok(()),
         rows => answer(sink, rows)?,
     };
     if sink.relay().is_some() && orders.iter().any(|order| order.passes_over(&rows)) {
         return super::relay::refuse_reset(context, sink).await;
     }
-    // The file's word on tables that have rows is about what has no stored offset yet.
+    // The option that allows a start on a table with rows applies only to partitions without a stored offset.
     let looked = matches!(target, Target::Offset(_)) || sink.into_rows;
     for order in orders {
         let again = order.again(&rows, looked);
@@ -327,7 +328,7 @@ async fn holds_rows(context: &Context, sink: &SinkSection, topic: &str) -> Resul
     })
 }
 
-/// The sink and where its rows go, as a claim compares it.
+/// Returns the text `SINK: TARGET`, which a claim compares with the stored one.
 async fn identity(context: &Context, sink: &SinkSection, topic: &str) -> Result<String, Failed> {
     let targets = context
         .registry
@@ -339,7 +340,8 @@ async fn identity(context: &Context, sink: &SinkSection, topic: &str) -> Result<
     Ok(format!("{}: {}", sink.name, target.unwrap_or_default()))
 }
 
-/// What is written down beside the count; a bare offset is no policy.
+/// Returns the start policy that is stored with the topic's partition count. If `--to` is not a policy, the
+/// configured one is kept.
 fn policy(target: Target, configured: StartPolicy) -> StartPolicy {
     match target {
         Target::Policy(policy) => policy,
@@ -347,7 +349,8 @@ fn policy(target: Target, configured: StartPolicy) -> StartPolicy {
     }
 }
 
-/// Next offsets to read. The ends were read before the timestamp is looked up: a record that comes in between is read, not passed over.
+/// Returns the next offset to read for each partition. `ends` was read before the timestamp is looked up, so
+/// a record that arrives in between is read and not skipped.
 async fn positions(
     monitor: &Monitor,
     target: Target,
@@ -368,7 +371,7 @@ async fn positions(
                 .map(|(found, ends)| found.unwrap_or(ends.high_watermark))
                 .collect())
         }
-        // Nothing moves.
+        // No offset changes.
         Target::Stored => Ok(Vec::new()),
         Target::Offset(offset) => {
             places.iter().zip(ends).map(|(place, ends)| within(place, offset, ends)).collect()

@@ -16,7 +16,7 @@ use super::{Context, again, cluster, who};
 use crate::exit::Failed;
 use crate::operated::Operated;
 
-/// A kind of sink whose rows can be deleted by offset.
+/// The operations of `reset --delete-rows`, for a connector whose rows can be deleted by offset.
 #[async_trait]
 pub(crate) trait DeletesRows: Send + Sync {
     async fn tables(&self, sink: &SinkSection, topic: &str) -> Result<Vec<TracedTable>, VerbError>;
@@ -37,7 +37,7 @@ pub(crate) trait DeletesRows: Send + Sync {
     ) -> Result<(Vec<Moved>, RowCounts), VerbError>;
 }
 
-/// The implementation for the table sink `K` on the store `S`.
+/// Implements [`DeletesRows`] for the table sink `K` on the store `S`.
 pub(crate) struct TableRows<S, K>(pub(crate) PhantomData<fn() -> (S, K)>);
 
 #[async_trait]

@@ -1,4 +1,5 @@
-//! `run`: the sinks until a signal, or until the ends of their topics are stored.
+//! `run`: runs the sinks until a signal arrives or, with `--until-end`, until they reach the ends of their
+//! topics.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -17,7 +18,8 @@ use crate::{signals, systemd};
 /// How often the status page is refreshed while it has a viewer.
 const PAGE_INTERVAL: Duration = Duration::from_secs(2);
 
-/// `any_port`: another than the configured one will do, where that is taken.
+/// Runs all sinks and relays. If `any_port` is set and the configured HTTP port is in use, a free port is
+/// used instead.
 pub(crate) async fn run(context: Context, until_end: bool, any_port: bool) -> Result<Exit, Failed> {
     let stopped = signals::listen()?;
     let recorded = http::recorder()?;
@@ -59,7 +61,8 @@ fn progress(sinks: &[Arc<LiveSink>]) -> (u64, Option<u64>) {
     (processed, remaining.map(|remaining| processed + remaining))
 }
 
-/// The worst that happened decides, also where other sinks did their work: whoever starts the process again must hear of it. Each said why when it ended.
+/// Returns the exit code for the worst outcome among the sinks, even if the others succeeded, so that a
+/// process supervisor notices the failure. Each sink has already logged why it ended.
 fn exit(ended: &[(Arc<str>, Ended)]) -> Exit {
     let codes: Vec<Exit> = ended
         .iter()
@@ -74,7 +77,7 @@ fn exit(ended: &[(Arc<str>, Ended)]) -> Exit {
     worst.into_iter().find(|exit| codes.contains(exit)).unwrap_or(Exit::Done)
 }
 
-/// All sinks of the process.
+/// The combined health and metrics of all sinks in this process.
 struct All(Vec<Arc<LiveSink>>);
 
 impl Live for All {

@@ -1,6 +1,6 @@
 //! Samples the records of a topic, and finds out what a sink would make of them.
 //!
-//! Must not: join a group, write, or let a value reach the log.
+//! This module must not join a consumer group, write anything, or log a record value.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -169,7 +169,8 @@ pub(crate) async fn records_at(
     Err(missing(format!("it was compacted or aborted, or the offset holds a transaction marker{next}")))
 }
 
-/// About so many of the oldest records, and as many of the newest: producers change what they write.
+/// Reads about `limit` of the oldest records and as many of the newest, because producers change their format
+/// over time. Returns `None` if the topic does not exist.
 pub(crate) async fn both_ends(
     monitor: &Monitor,
     kafka: &KafkaSection,
@@ -211,7 +212,7 @@ pub(crate) fn counted(records: usize) -> String {
     crate::output::counted(records, "record")
 }
 
-/// A record of each partition in turn, up to so many, then in the order of partitions and offsets.
+/// Takes up to `limit` records from the partitions round-robin, and sorts them by partition and offset.
 pub(crate) fn in_turn(parts: &[Part], limit: usize) -> Vec<Record<'_>> {
     alternate(parts.iter().map(Part::records), limit)
 }
@@ -237,7 +238,7 @@ fn alternate<'p>(
     chosen
 }
 
-/// What the sink makes of records.
+/// Returns the number of distinct top-level fields in the records, and what the sink would write for them.
 pub(crate) async fn previewed(
     context: &Context,
     sink: &SinkSection,
@@ -253,7 +254,7 @@ pub(crate) async fn previewed(
     Ok((sampled.fields.len(), previewed))
 }
 
-/// The top-level fields of the values that are JSON objects.
+/// Returns the names of the top-level fields in the values that are JSON objects.
 fn fields(records: &[Record<'_>]) -> Vec<String> {
     let mut fields = BTreeSet::new();
     for value in records.iter().filter_map(Record::value) {

@@ -1,4 +1,4 @@
-//! `skip`: one record is left out, by its offset, with a reason.
+//! `skip`: skips the one record at a given offset, and records the operator's reason.
 
 use oncesink::TopicPartition;
 use oncesink::config::SinkSection;

@@ -1,6 +1,6 @@
-//! What the verbs say and do about tables that are still to be made or extended.
+//! The parts of the commands that deal with target tables that are yet to be created or extended.
 //!
-//! Must not: make or alter one.
+//! This module must not create or alter a table.
 
 use oncesink::config::SinkSection;
 use oncesink::plan::Keys;
@@ -12,10 +12,10 @@ use super::{Context, at, cluster, sample};
 use crate::exit::{Exit, Failed};
 use crate::registry::Previewed;
 
-/// Records from each end of a topic.
+/// The number of records that are sampled from each end of a topic.
 pub(super) const SAMPLED: usize = 500;
 
-/// Statements for one table.
+/// The proposed SQL for one table, in the output of `preview --ddl`.
 #[derive(Serialize)]
 struct Ddl {
     sink: String,
@@ -24,7 +24,7 @@ struct Ddl {
     sql: String,
 }
 
-/// The oldest and the newest records of each topic of a sink.
+/// Reads the oldest and the newest records of each topic of a sink.
 async fn samples(context: &Context, sink: &SinkSection) -> Result<Vec<(String, Vec<Part>)>, Failed> {
     let kafka = &context.config.kafka;
     let (monitor, mut samples) = (cluster::monitor(kafka)?, Vec::new());
@@ -39,7 +39,7 @@ fn comment(text: &str) -> String {
     format!("-- {}\n", text.replace(char::is_control, " "))
 }
 
-/// `preview --ddl`. Of topics that share a table the first one speaks.
+/// Implements `preview --ddl`. If several topics share a table, the first topic determines its definition.
 pub(super) async fn preview(context: &Context, mut sinks: Vec<&SinkSection>) -> Result<Exit, Failed> {
     if sinks.iter().any(|sink| crate::dry::of(sink).is_ok()) {
         sinks.retain(|sink| crate::dry::of(sink).is_ok());
@@ -76,7 +76,9 @@ pub(super) async fn preview(context: &Context, mut sinks: Vec<&SinkSection>) -> 
     Ok(Exit::Done)
 }
 
-/// For `migrate --print`: what the sink would run; none for one that makes nothing. Our own tables are printed even where Kafka is not there yet.
+/// Returns the statements that a sink would run on its tables, for `migrate --print`, or `None` if the sink
+/// does not manage its tables. An error becomes a SQL comment, so that the internal tables are printed even
+/// if Kafka is unavailable.
 pub(super) async fn migration_text(context: &Context, sink: &SinkSection) -> Option<String> {
     crate::dry::of(sink).ok()?;
     sink.sink_config::<Keys>().ok().filter(Keys::manage_tables)?;
@@ -127,7 +129,8 @@ async fn previewed(
     previewed.map(|(_, previewed)| previewed).map_err(|error| Failed::preflight(format!("{topic}: {error}")))
 }
 
-/// For `check`: a remark for each statement that a run would begin with, or why it could not.
+/// Returns a remark for each statement that `run` would execute first, or the reason why it could not execute
+/// one. This is a part of `check`.
 pub(super) async fn verdict(
     context: &Context,
     sink: &SinkSection,
@@ -137,7 +140,7 @@ pub(super) async fn verdict(
     if first.managed.is_empty() {
         return Ok(Vec::new());
     }
-    // A new schema, or the first one, shows in the newest records.
+    // Sample the newest records too, because a new schema, or the first one, appears there.
     let (kafka, sampled) = (&context.config.kafka, super::check::SAMPLED);
     let both_ends = async {
         let parts = sample::both_ends(&cluster::monitor(kafka)?, kafka, sink, topic, sampled).await?;
@@ -146,7 +149,7 @@ pub(super) async fn verdict(
     let previewed = both_ends.await.map_err(|failed| failed.message)?;
     let store = context.store(sink).map_err(|failed| failed.message)?;
     let tables = store.tables().map_err(|failure| failure.message)?;
-    // What is wrong with our own tables has its own finding.
+    // A problem with the internal tables is reported by a separate check.
     none_dropped(&previewed.managed, &tables.in_use().await.unwrap_or_default())
         .map_err(|failure| failure.message)?;
     let mut remarks = Vec::new();
@@ -161,7 +164,8 @@ pub(super) async fn verdict(
     previewed.account.without_schema.map_or(Ok(remarks), Err)
 }
 
-/// After a `reset` of a whole topic its tables that are gone may be made anew; a line for each.
+/// Allows the sink to create the dropped tables of a topic again, after a `reset` of the whole topic. Returns
+/// one line of text for each such table.
 pub(super) async fn forget_dropped(
     context: &Context,
     sink: &SinkSection,

@@ -1,6 +1,7 @@
-//! The checklist of whatever writes to Kafka in transactions. What cannot work is to be fixed; what is unsafe, or cannot be seen, is warned of.
+//! The checks for a sink or a relay that writes to Kafka in transactions. A setup that cannot work is marked
+//! FIX. One that is unsafe or cannot be inspected is marked WARN.
 //!
-//! Must not: fence a producer that runs, or call well what it has not seen.
+//! The checks must not fence a running producer, or report `ok` for something that they could not inspect.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::CStr;
@@ -28,7 +29,8 @@ use Verdict::{Fix, Warn, Well};
 
 type Looked = Result<Verdict, MonitorError>;
 
-/// `id` is the transactional.id, or with `*` at its end what all of them begin with; `topics` are those that are written to.
+/// Runs the transaction checks. `id` is the `transactional.id`, or a prefix of such ids followed by `*`.
+/// `topics` are the output topics.
 pub(crate) async fn checklist(
     kafka: &KafkaSection,
     kind: Transactions,
@@ -63,7 +65,7 @@ pub(crate) async fn checklist(
     lines.into_iter().map(finding).collect()
 }
 
-/// The same for a sink, whose topics go to these targets.
+/// Runs the transaction checks for a sink. `targets` has the target of each of its input topics.
 pub(crate) async fn of_sink(
     kafka: &KafkaSection,
     sink: &SinkSection,
@@ -76,6 +78,7 @@ pub(crate) async fn of_sink(
     checklist(kafka, Transactions::RecordsAndOffsets, &ids, &sink.group, &Vec::from_iter(topics)).await
 }
 
+/// A connection to the Kafka cluster whose support for transactions is checked.
 struct Cluster {
     monitor: Monitor,
     properties: BTreeMap<String, String>,
@@ -99,7 +102,8 @@ impl Cluster {
         Ok(self.monitor.broker_numbers(key).await?.and_then(|all| all.into_iter().min()))
     }
 
-    /// The brokers' settings count only until the log is made, so it is asked first.
+    /// Checks the replication of the transaction log. The topic's own values take precedence, because the
+    /// broker settings apply only when the topic is created.
     async fn log(&self) -> Looked {
         let wanted = self.least(c"transaction.state.log.replication.factor").await?;
         let least = self.monitor.topic_number(LOG, c"min.insync.replicas").await?;
@@ -217,11 +221,11 @@ fn readers() -> Verdict {
     )
 }
 
-/// Of the partition of a topic that is worst off.
+/// The replica counts of a topic, taken from its least replicated partition.
 struct Copies {
     replicas: usize,
     in_sync: usize,
-    /// Its min ISR, where that can be seen.
+    /// The topic's `min.insync.replicas`, if it can be read.
     least: Option<usize>,
 }
 
@@ -235,7 +239,7 @@ impl Copies {
             ));
         };
         let facts = format!("replication {replicas}, min ISR {least}");
-        // Newer brokers ask for no more copies than there are.
+        // Newer brokers limit min ISR to the number of replicas.
         if in_sync < least.min(replicas) {
             Fix(format!("{facts}, in sync {in_sync}: nothing can be written. Bring the missing brokers back"))
         } else if replicas < least {

@@ -29,7 +29,7 @@ pub(super) struct DeadEvents<'c> {
     selectors: &'c [String],
 }
 
-/// Why an event is not replayed.
+/// The reason why a dead event of a relay is not replayed.
 struct Obstacle {
     code: &'static str,
     message: String,

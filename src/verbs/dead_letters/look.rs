@@ -1,6 +1,7 @@
-//! `dead-letters list` and `show`.
+//! `dead-letters list` and `dead-letters show`.
 //!
-//! `show` gives a record to whoever asks, on standard output; that is its purpose. Must not: write, or let a record reach the log or a list.
+//! Only `show` prints the content of a record, and only to standard output. This module must not write to the
+//! database, or put the content of a record into the log or a list.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -105,7 +106,8 @@ fn described(place: &TopicPartition, letter: &Letter) -> Value {
     })
 }
 
-/// Some members of objects under their names, and an empty line; nothing without objects.
+/// Formats the named members of JSON objects as a table, followed by an empty line. Returns an empty string
+/// if there are no objects.
 pub(super) fn columns(objects: &[Value], names: &[&str]) -> String {
     if objects.is_empty() {
         return String::new();
@@ -125,7 +127,7 @@ pub(super) fn cell(object: &Value, name: &str) -> String {
     }
 }
 
-/// Text where the bytes are text, else hexadecimal digits.
+/// Returns the bytes as text if they are valid UTF-8, and as hexadecimal digits otherwise.
 pub(super) fn bytes(bytes: &[u8]) -> String {
     match std::str::from_utf8(bytes) {
         Ok(text) => text.to_owned(),

@@ -1,4 +1,4 @@
-//! `dead-letters`: which of them a command line means, and `discard`.
+//! `dead-letters`: determines which dead letters the command line selects, and implements `discard`.
 
 mod events;
 mod look;
@@ -57,7 +57,7 @@ fn code_and_text(discard: &Discard) -> Result<(Option<&str>, &str), Failed> {
     }
 }
 
-/// Some letters of a sink.
+/// The dead letters of one sink that a command line selects.
 struct Chosen<'c> {
     context: &'c Context,
     sink: &'c SinkSection,
@@ -66,7 +66,7 @@ struct Chosen<'c> {
 }
 
 impl Chosen<'_> {
-    /// A slip in a topic's name or in an offset must not look like nothing to do.
+    /// Refuses an unknown topic or offset, so that a typo does not look like an empty selection.
     async fn is_there(&self) -> Result<(), Failed> {
         for named in &self.selection.places {
             let why = match named {
@@ -115,7 +115,7 @@ fn selected<'c>(
     Ok((sink, selection))
 }
 
-/// `[SINK] PLACE...`, where a partition may have `@OFFSET` behind it, as in the log.
+/// Parses `[SINK] PLACE...` into a selection. A partition may be followed by `@OFFSET`, as in the log.
 fn placed<'c>(context: &'c Context, words: &[String]) -> Result<(&'c SinkSection, Selection), Failed> {
     let split = |word: &String| match word.split_once('@') {
         None => Ok((word.clone(), None)),

@@ -1,4 +1,5 @@
-//! `dead-letters replay`: what was written, and why the others stay. It ends with 0 only when none of those that were meant is left.
+//! `dead-letters replay`: reports how many dead letters were written, and why the others were not. The exit
+//! code is 0 only if all selected dead letters were replayed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,7 +13,7 @@ use crate::exit::{Exit, Failed};
 use crate::progress::Progress;
 use crate::verbs::{answer, at, who};
 
-/// Letters that are named to people for each kind of obstacle.
+/// How many dead letters the text output names for each reason that prevents a replay.
 const NAMED: usize = 5;
 
 impl Chosen<'_> {

@@ -1,4 +1,5 @@
-//! `init --create`: our tables and the proposed ones, over the connection that the sink will have.
+//! `init --create`: creates oncesink's internal tables and the proposed target tables, with the connection
+//! settings that the sink will use.
 
 use std::path::Path;
 
@@ -35,7 +36,7 @@ impl<'s> Script<'s> {
     }
 }
 
-/// A line for each thing done.
+/// Creates the internal tables and runs the scripts. Returns one line of text for each change.
 pub(super) async fn tables(sink: &SinkSection, scripts: &[Script<'_>]) -> Result<Vec<String>, Failed> {
     match crate::dry::of(sink)?.target() {
         Target::Postgres => {
@@ -52,7 +53,8 @@ pub(super) async fn tables(sink: &SinkSection, scripts: &[Script<'_>]) -> Result
     }
 }
 
-/// All proposed tables or none, unless each statement `commits` by itself.
+/// Runs all scripts in one transaction. If `commits` is set, the database commits each DDL statement by
+/// itself, so an error leaves the earlier tables in place.
 async fn create<S: Operated>(
     sink: &SinkSection,
     scripts: &[Script<'_>],

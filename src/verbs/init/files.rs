@@ -1,4 +1,4 @@
-//! Files that are new, all or none.
+//! Writes the files of `init`. Either all of them are created or none, and no file is overwritten.
 
 use std::fs::{File, read_to_string};
 use std::io::Write;
@@ -8,7 +8,8 @@ use oncesink::command_hints::command;
 
 use crate::exit::Failed;
 
-/// Says before any work what [`NewFiles::write`] would say after it.
+/// Fails if one of the files exists. [`NewFiles::write`] would also fail, but only after the topics were
+/// sampled.
 pub(super) fn must_be_new(paths: &[&Path]) -> Result<(), Failed> {
     match paths.iter().find(|path| path.symlink_metadata().is_ok()) {
         Some(path) => Err(Failed::refused(format!(
@@ -48,7 +49,7 @@ impl Earlier {
     }
 }
 
-/// Removes what it made, unless that is kept.
+/// Newly created files, which are removed on drop unless [`NewFiles::keep`] is called.
 #[derive(Default)]
 pub(super) struct NewFiles(Vec<PathBuf>);
 
@@ -73,7 +74,7 @@ impl NewFiles {
 impl Drop for NewFiles {
     fn drop(&mut self) {
         for path in &self.0 {
-            // The failure that led here is the one to tell.
+            // Ignore this error, because the error that caused the cleanup is the one to report.
             let _ = std::fs::remove_file(path);
         }
     }

@@ -1,6 +1,7 @@
-//! `init`: a first configuration and its tables, from what the topics hold.
+//! `init`: generates a first configuration and its table definitions from the records in the topics.
 //!
-//! Invariant: no file and no table that is there is changed, and one that fails leaves no file. Must not: join a group, or write a password or a value.
+//! Invariant: no existing file or table is changed, and a failed `init` leaves no file behind. It must not
+//! join a consumer group, or write a password or a record value.
 
 mod create;
 mod files;
@@ -58,7 +59,7 @@ pub(crate) struct Init {
     create: bool,
 }
 
-/// The file of the tables that belongs to a configuration.
+/// Returns the path of the SQL file with the table definitions that belongs to a configuration file.
 pub(crate) fn tables_beside(config: &Path) -> PathBuf {
     config.with_extension("sql")
 }
@@ -72,7 +73,7 @@ pub(crate) fn run(init: &Init, path: &Path, known: &Known<'_>, output: Output) -
     let target = Target::of(&init.target, known)?;
     let runtime = tokio::runtime::Runtime::new()
         .map_err(|error| Failed::preflight(format!("cannot start threads: {error}")))?;
-    // Sinks of the environment are those of another file.
+    // Sinks and relays that the environment defines belong to another configuration file.
     let variables =
         std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
     let environment: Environment = variables
@@ -147,7 +148,7 @@ fn next_steps(init: &Init, target: &Target, sql: &Path) -> Vec<String> {
     next
 }
 
-/// Tries the records by the very texts that are written.
+/// Maps the sample records with the generated configuration and SQL, and adds a note if any record is bad.
 fn rehearse(sink: &SinkSection, topic: &mut Topic) -> Result<(), Failed> {
     let tables = dry::tables(&topic.proposal.sql, "the new tables", crate::dry::of(sink)?.target())
         .map_err(Failed::preflight)?;
@@ -168,7 +169,8 @@ const SQL_HEAD: &str = "\
 -- deliberately wide. Narrow them, and add NOT NULL constraints and indexes, to suit your data.
 ";
 
-/// Without topics it only says how Kafka and the database are reached.
+/// Returns the text of the configuration file. Without topics, it is only good for connecting to Kafka and
+/// the database.
 fn configuration(init: &Init, target: &str, topics: &[Topic]) -> String {
     let name = topics.first().map_or("init", |topic| &topic.proposal.table);
     let listed: Vec<String> = topics.iter().map(|topic| toml_string(&topic.name)).collect();

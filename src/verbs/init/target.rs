@@ -1,4 +1,5 @@
-//! `--target` as it stands in the file: without its password.
+//! Converts `--target` into the `target` option of the configuration file, which must not contain the
+//! password.
 
 use oncesink::config::{Known, Secret};
 use oncesink::plan::capability;
@@ -7,14 +8,14 @@ use percent_encoding::percent_decode_str;
 
 use crate::exit::Failed;
 
-/// The variable that the file names in the place of a password.
+/// The environment variable that the generated file refers to instead of a password.
 pub(super) const PASSWORD: &str = "DATABASE_PASSWORD";
 
-/// Two values for the key `target`.
+/// The TOML value of a sink's `target` option, with and without the password.
 pub(crate) struct Target {
-    /// For this process.
+    /// The value with the URL as it was given, which this process uses.
     pub(crate) given: String,
-    /// For the file.
+    /// The value without the password, which is written to the file.
     pub(super) written: String,
 }
 
@@ -35,7 +36,7 @@ impl Target {
                 kinds().map(|kind| kind.example).collect::<Vec<_>>().join(" or ")
             ))
         })?;
-        // First: where a password ends is known only of a URL that can be read.
+        // Validate the URL first, because the password can be located reliably only in a valid URL.
         (kind.check_url)(resolved.expose()).map_err(wrong)?;
         let keys =
             |url: &str, more: &str| format!("{{ kind = {:?}, url = {}{more} }}", kind.name, toml_string(url));
@@ -46,7 +47,8 @@ impl Target {
     }
 }
 
-/// A password may stand behind the user, or among the parameters. One that is only referred to stays.
+/// Removes the password from a URL, where it can follow the user name or be a query parameter. A `${env:...}`
+/// or `${file:...}` reference is kept.
 fn without_password(url: &str) -> String {
     let is_secret = |text: &str| {
         !((text.starts_with("${env:") || text.starts_with("${file:"))

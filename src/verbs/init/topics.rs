@@ -1,4 +1,4 @@
-//! The topics that `init` is to look at, and the table that each asks for.
+//! Selects the topics for `init`, samples them, and proposes a table for each.
 
 use std::sync::Arc;
 
@@ -13,9 +13,10 @@ use crate::exit::Failed;
 use crate::verbs::tables::SAMPLED;
 use crate::verbs::{cluster, sample};
 
-/// Of more topics nobody means all.
+/// The most topics that `init` takes if none are named. With more, the user is unlikely to want all of them.
 const UNNAMED_MAX: usize = 20;
 
+/// A topic with its sample records and the table that `init` proposes for it.
 pub(super) struct Topic {
     pub(super) name: Arc<str>,
     parts: Vec<Part>,
@@ -43,7 +44,8 @@ impl Topic {
     }
 }
 
-/// At least one topic, and a line for each that is left out. One that is named is never left out.
+/// Samples the topics and proposes their tables. Returns at least one topic, and a message for each topic
+/// that was skipped. A topic that the user named is never skipped, and causes an error instead.
 pub(super) async fn look(config: &Config, init: &Init) -> Result<(Vec<Topic>, Vec<String>), Failed> {
     let Init { topics: ref asked, snake_case, offsets, .. } = *init;
     let (kafka, sink) = (&config.kafka, &config.sinks[0]);

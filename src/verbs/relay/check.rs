@@ -1,4 +1,4 @@
-//! `check`: a relay's ledger, its tables, and the events that it would publish first.
+//! `check` for a relay: checks its ledger topic, its tables, and the events that it would publish first.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::verbs::check::{Finding, Findings};
 use crate::verbs::cluster::{self, TopicNow};
 use crate::verbs::{Context, obstacles, transactions};
 
-/// Events that are looked at.
+/// The number of outbox events that are sampled.
 const SAMPLED: usize = 1000;
 
 pub(crate) async fn check(
@@ -61,11 +61,11 @@ pub(crate) async fn check(
     Ok(found)
 }
 
-/// What stands against a start in Kafka.
+/// Checks that the relay can use its ledger topic and its consumer group.
 pub(crate) async fn ledger(context: &Context, sink: &SinkSection) -> Result<(), String> {
     let (kafka, relay) = (&context.config.kafka, context.relay(sink).map_err(|failed| failed.message)?);
     let head = relay.ledger_head().await.map_err(|failure| failure.to_string())?;
-    // What is wrong with the outbox is told of the outbox.
+    // If the outbox cannot be read, the outbox check reports that, and ownership is not checked.
     if relay.inspect(1).await.is_ok()
         && let Err(failure) = relay.owns(&head).await
         && failure.class == Class::Fatal
@@ -76,7 +76,7 @@ pub(crate) async fn ledger(context: &Context, sink: &SinkSection) -> Result<(), 
     obstacles::group(&monitor, kafka, sink).await.map_or(Ok(()), Err)
 }
 
-/// Our tables, and what the ledger's row there says.
+/// Checks the internal tables, and the state in the offsets row of the ledger topic.
 async fn offsets(context: &Context, sink: &SinkSection) -> Result<String, String> {
     let store = context.store(sink).map_err(|failed| failed.message)?;
     let found = store.preflight().await.map_err(|failure| failure.to_string())?;
@@ -98,7 +98,7 @@ async fn offsets(context: &Context, sink: &SinkSection) -> Result<String, String
     Ok(said.into_iter().flatten().collect::<Vec<_>>().join("; "))
 }
 
-/// Gathers their topics.
+/// Checks that the sampled events can be published, and adds their topics to `topics`.
 fn events(
     sink: &SinkSection,
     relay: &RelaySection,

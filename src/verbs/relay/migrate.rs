@@ -1,4 +1,4 @@
-//! `migrate`: a relay's tables and its ledger.
+//! `migrate` for a relay: creates its tables and its ledger topic.
 
 use oncesink::config::{RelaySection, SinkSection};
 use oncesink::kafka::{TopicState, topics};
@@ -8,7 +8,7 @@ use super::ledger_of;
 use crate::exit::Failed;
 use crate::verbs::{Context, after, at, cluster};
 
-/// A line for each thing done.
+/// Creates the relay's tables and ledger topic. Returns one line of text for each change.
 pub(crate) async fn migrate(
     context: &Context,
     sink: &SinkSection,
@@ -33,7 +33,8 @@ pub(crate) async fn migration_text(
 
 async fn make_ledger(context: &Context, sink: &SinkSection) -> Result<bool, Failed> {
     let (kafka, ledger) = (&context.config.kafka, ledger_of(sink));
-    // Who may not create topics is refused one that is there, too.
+    // Look for the topic first. Without the permission to create topics, the request fails even if the topic
+    // exists.
     let monitor = cluster::monitor(kafka)?;
     let facts = monitor.topics(&[ledger.as_str().into()]).await;
     let facts = facts.map_err(|error| Failed::preflight(monitor.explain(&error, kafka.brokers())))?;

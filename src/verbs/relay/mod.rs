@@ -1,4 +1,4 @@
-//! What the verbs do for a relay, beside what they do for the sink of its ledger.
+//! The relay-specific parts of the commands. Otherwise, a relay is handled as the sink of its ledger topic.
 
 mod check;
 mod migrate;

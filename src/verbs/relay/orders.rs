@@ -1,4 +1,5 @@
-//! `skip` and `reset`. The events of a ledger record that is passed over are published again.
+//! `skip` and `reset` for a relay. If a record of the ledger topic is skipped, its events are published
+//! again.
 
 use oncesink::command_hints::command;
 use oncesink::config::SinkSection;
@@ -27,7 +28,8 @@ pub(crate) async fn skip(context: &Context, sink: &SinkSection, skip: &Skip) -> 
     Ok(Exit::Done)
 }
 
-/// Of a ledger only a stranger's record is left out.
+/// Refuses to skip a record of a ledger topic unless the relay is stopped at it, which happens only for a
+/// record that another program wrote.
 pub(crate) async fn refuse_skip(context: &Context, sink: &SinkSection) -> Result<(), Failed> {
     if sink.relay().is_none() {
         return Ok(());
@@ -44,7 +46,7 @@ pub(crate) async fn refuse_skip(context: &Context, sink: &SinkSection) -> Result
     )))
 }
 
-/// For a reset that passes over records of the ledger: harmless where the outbox is empty.
+/// Refuses a reset that would skip records of the ledger topic, unless the outbox is empty.
 pub(crate) async fn refuse_reset(context: &Context, sink: &SinkSection) -> Result<(), Failed> {
     let found = context.relay(sink)?.inspect(1).await.map_err(|failure| at(sink, failure))?;
     let Some((first, _)) = found.backlog.positions else { return Ok(()) };

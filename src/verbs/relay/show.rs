@@ -1,4 +1,4 @@
-//! `status` and `preview`: what waits in an outbox.
+//! `status` and `preview` for a relay: shows the events that are waiting in its outbox.
 
 use std::fmt;
 
@@ -10,6 +10,7 @@ use crate::exit::Failed;
 use crate::verbs::preview::bytes;
 use crate::verbs::{Context, at};
 
+/// The number and the age of the events that are waiting in a relay's outbox.
 #[derive(Debug, Serialize)]
 pub(crate) struct Waiting {
     relay: String,
@@ -41,7 +42,8 @@ impl fmt::Display for Waiting {
     }
 }
 
-/// None for a sink, and where the outbox cannot be read, which is told as an obstacle.
+/// Returns the backlog of a relay. Returns `None` for a sink, and for an unreadable outbox, which is reported
+/// separately.
 pub(crate) async fn waiting(context: &Context, sink: &SinkSection) -> Option<Waiting> {
     sink.relay()?;
     Some(Waiting::of(sink, &context.relay(sink).ok()?.inspect(1).await.ok()?))

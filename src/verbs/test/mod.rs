@@ -1,6 +1,7 @@
-//! `test`: records in a file against the rows that another file expects of them.
+//! `test`: maps the records in one file, and compares the result with the expected rows in another.
 //!
-//! Invariant: every record has its expectation, and what only a database can say is named. Must not: contact anything, or need a secret.
+//! Invariant: every record needs an expected result, and the output lists what cannot be checked without a
+//! database. This command must not contact any server or need a secret.
 
 mod records;
 mod rows;
@@ -56,10 +57,10 @@ pub(crate) struct Test {
     topic: Option<String>,
 }
 
-/// What the records come to.
+/// The results of mapping the records of `--records`.
 #[derive(Default)]
 struct Tried {
-    /// In their order.
+    /// The result of each record, in the order of the file.
     outcomes: Vec<Outcome>,
     warnings: Vec<String>,
     unknown: BTreeSet<String>,
@@ -74,7 +75,7 @@ pub(crate) fn run(
 ) -> Result<Exit, Failed> {
     let text = secrets::with_stand_ins(&Config::text(path)?, known);
     let config = Config::parse(&text, &path.display().to_string(), environment, known)?;
-    // Exit code 1 is for rows that differ.
+    // A wrong sink name is a usage error, because exit code 1 means that rows differ.
     let sink =
         place::sink(test.sink.as_deref(), &config).map_err(|failed| Failed::configuration(failed.message))?;
     let target = crate::dry::of(sink)?.target();
@@ -90,7 +91,7 @@ pub(crate) fn run(
 }
 
 fn try_all(sink: &SinkSection, tables: &[Declared], parts: &[Part]) -> Result<Tried, Failed> {
-    // Fetches nothing, and shows which records would need it.
+    // This does not contact the schema registry. It only reveals which records would need a schema from it.
     sink.schemas.serve(parts);
     let all: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
     let (mut tried, mut outcomes) = (Tried::default(), Vec::new());

@@ -1,4 +1,4 @@
-//! The lines of `--records` as records of a topic.
+//! Converts the lines of the `--records` file into Kafka records.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,6 +16,7 @@ use crate::json_file::Entry;
 const WHOLE: &str = "with --whole, each line must be an object with the member value and, optionally, key, key_hex, \
      headers (an object), topic, partition, offset and timestamp (milliseconds)";
 
+/// One line of the `--records` file, in the format of `--whole`.
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Line<'l> {
@@ -32,13 +33,13 @@ struct Line<'l> {
     headers: BTreeMap<String, Option<&'l RawValue>>,
 }
 
-/// A part for each line.
+/// Returns one single-record [`Part`] for each line.
 pub(super) fn of(entries: &[Entry], test: &Test, sink: &SinkSection) -> Result<Vec<Part>, Failed> {
     let topics = Topics::parse(&sink.topics).map_err(Failed::configuration)?;
     let only = topics.names().first().filter(|_| sink.topics.len() == 1).map(|name| &**name);
     let part = |nth, json: &RawValue| {
         let line = match test.whole {
-            // Serde's own words would quote a value.
+            // The message from serde is not used, because it would quote a value.
             true => serde_json::from_str(json.get())
                 .map_err(|error| format!("column {}: {WHOLE}", error.column()))?,
             false => Line { value: Some(json), ..Line::default() },
@@ -66,7 +67,7 @@ pub(super) fn of(entries: &[Entry], test: &Test, sink: &SinkSection) -> Result<V
 }
 
 impl Line<'_> {
-    /// In a `whole` record a string stands for its text, which need not be JSON.
+    /// Builds the record. With `whole`, a JSON string stands for its content, which need not be JSON itself.
     fn part(&self, topic: &str, nth: i64, whole: bool) -> Result<Part, String> {
         let bytes = |json: &RawValue| {
             value::text(json.get()).ok().filter(|_| whole).unwrap_or(json.get().into()).as_bytes().to_vec()

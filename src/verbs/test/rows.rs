@@ -1,6 +1,6 @@
-//! The lines of `--rows`: how they are written, and when two say the same.
+//! Formats the result of a record as a line of the `--rows` file, and compares it with the expected line.
 //!
-//! Invariant: numbers are compared by all their digits, never as floats.
+//! Invariant: numbers are compared by all of their digits, and never as floats.
 
 use std::collections::BTreeMap;
 
@@ -13,13 +13,13 @@ use serde_json::value::RawValue;
 use crate::exit::Failed;
 use crate::json_file::Entry;
 
-/// Further down, documents are compared as text: this bounds the stack.
+/// JSON that is nested deeper than this is compared as text, which limits the recursion.
 const DEPTH_MAX: usize = 64;
 
-/// What a record becomes.
+/// The result of mapping one record, in the JSON format of the `--rows` file.
 pub(super) struct Outcome {
     pub(super) json: Box<RawValue>,
-    /// Why it is bad.
+    /// The error message, if the record is bad.
     pub(super) why: Option<String>,
 }
 
@@ -46,7 +46,7 @@ impl Outcome {
         })
     }
 
-    /// For people; none where it is as expected.
+    /// Describes how the result differs from the expected line. Returns `None` if they are equal.
     pub(super) fn difference(&self, record: &Entry, expected: &Entry) -> Option<String> {
         let path = differs(expected.json.get(), self.json.get(), 0)?;
         let path = path.strip_prefix('.').map(|path| format!(" in {path}")).unwrap_or_default();
@@ -70,7 +70,7 @@ fn written(effect: &Effect) -> String {
     format!("{{\"table\":{},\"{}\":{{{}}}{adds}}}", json!(effect.table), effect.verb, members(&effect.cells))
 }
 
-/// The path to a place where two values differ.
+/// Returns the path of the first difference between two JSON values, or `None` if they are equal.
 fn differs(one: &str, other: &str, depth: usize) -> Option<String> {
     if depth < DEPTH_MAX
         && one.get(..1) == other.get(..1)
@@ -89,7 +89,7 @@ fn differs(one: &str, other: &str, depth: usize) -> Option<String> {
     (one != other && !same_number && !same_text).then(String::new)
 }
 
-/// The members of an object, or the elements of an array by their places.
+/// Returns the members of a JSON object by name, or the elements of an array by index.
 fn parts(json: &str) -> Option<BTreeMap<String, &RawValue>> {
     match serde_json::from_str::<Vec<&RawValue>>(json) {
         Ok(elements) => {

@@ -1,18 +1,19 @@
-//! A configuration on a machine that has none of its secrets.
+//! Makes a configuration loadable on a machine that does not have its secrets.
 
 use std::ops::Range;
 
 use oncesink::config::{Known, Secret};
 use toml::de::{DeTable, DeValue};
 
-/// Passes for a password, a name and a broker.
+/// A placeholder that is valid as a password, a user name and a broker address.
 const STAND_IN: &str = "not-set:1";
 
-/// The text with something else for each `${env:..}` and `${file:..}` of a connection that cannot be had. Its lines stay where they are, for messages.
+/// Replaces each unresolvable `${env:...}` and `${file:...}` in the connection options with a placeholder.
+/// Line numbers do not change, so error messages stay correct.
 pub(super) fn with_stand_ins(text: &str, known: &Known<'_>) -> String {
     let text = text.trim_start_matches('\u{feff}');
     let mut found = Vec::new();
-    // What is no TOML is told by whoever reads the configuration.
+    // The configuration parser reports invalid TOML later.
     if let Ok(root) = DeTable::parse(text) {
         collect(root.get_ref(), &[], known, &mut found);
     }
