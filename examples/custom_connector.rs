@@ -1,6 +1,8 @@
-//! A connector of one's own, on SQLite and a Kafka cluster inside this process: `cargo run --example custom_connector`.
+//! A custom connector that runs against SQLite and an in-process mock Kafka cluster. Start it with
+//! `cargo run --example custom_connector`.
 //!
-//! A movement is written once and its account's balance moves with it; a second delivery would spoil the balance.
+//! The connector inserts each movement and adds it to the balance of its account. A duplicate would corrupt
+//! the balance.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +12,7 @@ use oncesink::sqlite::{Sqlite, SqliteConfig, Tx};
 use oncesink::sqlx::{self, Connection};
 use oncesink::{Batch, Sink, SinkError, SinkSettings, SinkTask, Written, async_trait};
 
-/// Keys of `[sinks.<name>.target]` beside the connection, were it run by the command.
+/// The connector's own options. The `oncesink` command would read them from `[sinks.<name>.target]`.
 #[derive(Clone, serde::Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Config {
@@ -36,7 +38,7 @@ impl Sink<Sqlite> for Ledger {
     const KIND: &'static str = "ledger";
     type Config = Config;
 
-    /// Before anything is consumed, and again on each new connection: a missing table stops the start, by name.
+    /// Checks that both tables exist. Runs at startup and on each new connection.
     async fn open(config: Config, _topics: &[String], tx: &mut Tx) -> Result<Self, SinkError> {
         sqlx::query("SELECT 1 FROM movements, balances WHERE false").execute(tx.sql()).await?;
         Ok(Self { config })
@@ -46,18 +48,19 @@ impl Sink<Sqlite> for Ledger {
         "movements".to_owned()
     }
 
-    /// Rows only: offset, COMMIT, retry and dead letters are the framework's, which may call it again with the same batch or a part of it.
+    /// Writes the rows. The framework handles offsets, COMMIT, retries and dead letters, and may call this
+    /// again with all or part of the same batch.
     async fn write(&self, tx: &mut Tx, batch: &Batch) -> Result<Written, SinkError> {
         let mut movements = Vec::new();
         for record in batch.records() {
-            let movement: Movement = record.json()?; // no movement: this record is bad, the rest go on
+            let movement: Movement = record.json()?; // An error marks only this record as bad.
             if movement.cents.unsigned_abs() > self.config.largest_cents {
                 return Err(record.reject("more cents than largest_cents allows"));
             }
             movements.push([movement.account, movement.cents]);
         }
         let list = serde_json::json!(movements).to_string();
-        sqlx::query(MOVE).bind(&list).execute(tx.sql()).await?; // an error's code gives its class
+        sqlx::query(MOVE).bind(&list).execute(tx.sql()).await?; // Errors are classified by code.
         sqlx::query(ADD_UP).bind(&list).execute(tx.sql()).await?;
         Ok(Written::records(movements.len()))
     }
@@ -75,13 +78,13 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let folder = tempfile::tempdir()?;
     let url = format!("sqlite:{}", folder.path().join("ledger.db").display());
     let store = Arc::new(Sqlite::new(SqliteConfig::new(&url), "ledger")?);
-    store.apply(None).await?; // what `oncesink migrate` does
+    store.apply(None).await?; // This is what `oncesink migrate` does.
     let mut database = sqlx::SqliteConnection::connect(&url).await?;
     let tables =
         "CREATE TABLE movements (account, cents); CREATE TABLE balances (account PRIMARY KEY, cents)";
     sqlx::raw_sql(tables).execute(&mut database).await?;
 
-    // The first run is cut off after some rows; the second one reads on from the database.
+    // The first run is stopped after some rows. The second resumes at the offsets in the database.
     for (until_end, cut) in [(false, Duration::from_millis(400)), (true, Duration::from_secs(60))] {
         let mut settings = SinkSettings::of("ledger", kafka.brokers(), &["movements"]);
         (settings.group, settings.writers, settings.until_end) = ("ledger".into(), 1, until_end);

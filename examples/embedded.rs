@@ -1,9 +1,12 @@
-//! A sink of one's own inside one's own tokio program, without the command.
+//! Runs a custom sink inside your own tokio program, without the `oncesink` command.
 //!
-//! A movement is written once, and its account's balance moves with it: a second delivery would spoil the balance.
+//! The connector inserts each movement and adds it to the balance of its account. A duplicate would corrupt
+//! the balance.
 //!
-//! `KAFKA=localhost:9092 DATABASE_URL=postgres://app@localhost/shop cargo run --example embedded`, after `oncesink migrate` and
-//! `CREATE TABLE movements (account bigint, cents bigint); CREATE TABLE balances (account bigint PRIMARY KEY, cents bigint)`.
+//! Run `oncesink migrate`, and create the tables with `CREATE TABLE movements (account bigint, cents bigint);
+//! CREATE TABLE balances (account bigint PRIMARY KEY, cents
+//! bigint)`. Then start the example with `KAFKA=localhost:9092 DATABASE_URL=postgres://app@localhost/shop
+//! cargo run --example embedded`.
 
 use std::sync::Arc;
 
@@ -39,7 +42,7 @@ impl Sink<Postgres> for Ledger {
     const KIND: &'static str = "ledger";
     type Config = Config;
 
-    /// Before anything is consumed, and again on each new connection: a missing table stops the start, by name.
+    /// Checks that both tables exist. Runs at startup and on each new connection.
     async fn open(config: Config, _topics: &[String], tx: &mut Tx) -> Result<Self, SinkError> {
         sqlx::query("SELECT FROM movements, balances WHERE false").execute(tx.sql()).await?;
         Ok(Self { config })
@@ -49,18 +52,19 @@ impl Sink<Postgres> for Ledger {
         "movements".to_owned()
     }
 
-    /// Rows only: offset, COMMIT and retry are the framework's.
+    /// Writes the rows. The framework handles offsets, COMMIT and retries.
     async fn write(&self, tx: &mut Tx, batch: &Batch) -> Result<Written, SinkError> {
         let (mut accounts, mut cents) = (Vec::new(), Vec::new());
         for record in batch.records() {
-            let movement: Movement = record.json()?; // no movement: this record is bad
+            let movement: Movement = record.json()?; // An error marks only this record as bad.
             if movement.cents.unsigned_abs() > self.config.largest_cents {
                 return Err(record.reject("more cents than largest_cents allows"));
             }
             accounts.push(movement.account);
             cents.push(movement.cents);
         }
-        sqlx::query(WRITE).bind(&accounts).bind(&cents).execute(tx.sql()).await?; // its SQLSTATE gives the class
+        // A database error is classified by its SQLSTATE.
+        sqlx::query(WRITE).bind(&accounts).bind(&cents).execute(tx.sql()).await?;
         Ok(Written::records(accounts.len()))
     }
 }

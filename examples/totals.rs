@@ -1,4 +1,4 @@
-//! Reads orders, and writes the total of each to another topic, by customer: exactly once.
+//! Reads orders and writes the total of each to another topic exactly once, with the customer as the key.
 //!
 //! ```toml
 //! [sinks.totals]

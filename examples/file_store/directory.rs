@@ -1,7 +1,8 @@
-//! The directory: its newest manifest, and the one way to the next.
+//! Reads the newest manifest in the directory, and creates the next one.
 //!
-//! Invariant: manifest N+1 is made only of what N says, only where no N+1 stands, and only after everything that it names was synced. So whoever was overtaken,
-//! for however long he was frozen and wherever, finds the number taken and looks again.
+//! Invariant: manifest N+1 is derived only from manifest N. It is created only if no N+1 exists, and only
+//! after every file that it names has been synced. A writer that was overtaken therefore finds the number
+//! taken and reads again, no matter where or how long it was frozen.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -18,17 +19,18 @@ use super::manifest::{Added, Manifest};
 pub(super) struct Directory {
     path: PathBuf,
     pub(super) disk: Disk,
-    /// Number and attempt of the newest manifest that was seen; none before the first look. Held while a step is made: steps of one process take turns.
+    /// The newest manifest read so far, or `None` before the first read. The lock is held during an update,
+    /// so the updates of one process run one at a time.
     seen: Mutex<Option<Seen>>,
 }
 
 type Seen = (u64, Uuid);
 
-/// A step that may not have been made.
+/// A failure to create the next manifest.
 pub(super) enum Undone {
-    /// It was not.
+    /// The manifest was certainly not created.
     Before(Failure),
-    /// It may have been: the next manifest tells.
+    /// The manifest may have been created. Reading the newest manifest shows whether it was.
     Unknown(Failure),
 }
 
@@ -61,7 +63,8 @@ impl Directory {
         self.folder("manifests").join(format!("{number:020}.json"))
     }
 
-    /// Makes the folders and the first manifest, unless they are there; answers whether it did.
+    /// Creates the folders and the first manifest if they are missing. Returns whether it created the
+    /// manifest.
     pub(super) fn make(&self) -> Result<bool, Failure> {
         for name in ["manifests", "data", "pending"] {
             fs::create_dir_all(self.folder(name)).map_err(|error| failed(&self.folder(name), error))?;
@@ -74,11 +77,11 @@ impl Directory {
         Ok(self.create(&first)?)
     }
 
-    /// Looks whether the directory is there and may be written.
+    /// Checks that the directory exists and is writable.
     pub(super) fn verify(&self) -> Result<(), Failure> {
         self.newest()?;
         for name in ["data", "pending"] {
-            // One that is left behind is collected, as a manifest of a number long taken.
+            // A leftover probe file looks like a pending manifest with an old number, so it gets collected.
             let path = self.folder(name).join(format!("0-probe-{}", Uuid::new_v4()));
             let probed = self.disk.write(&path, b"").and_then(|()| self.disk.remove(&path));
             probed.map_err(|error| Failure {
@@ -89,12 +92,13 @@ impl Directory {
         Ok(())
     }
 
-    /// The newest manifest.
+    /// Returns the newest manifest.
     pub(super) fn newest(&self) -> Result<Manifest, Failure> {
         self.look(&mut self.seen.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// From the last one seen on, one by one. If that is not there any more, somebody restored the directory, and what stands now counts.
+    /// Finds the newest manifest by reading forward from the last one seen. If that one is gone or was
+    /// replaced, the directory was restored from a backup, and the search starts with a new listing.
     fn look(&self, seen: &mut Option<Seen>) -> Result<Manifest, Failure> {
         let known = match seen.take() {
             Some((number, attempt)) => self.read(number)?.filter(|stands| stands.attempt == attempt),
@@ -111,7 +115,7 @@ impl Directory {
         Ok(newest)
     }
 
-    /// The first look.
+    /// Finds the newest manifest by listing the folder, and checks that no earlier one is missing.
     fn last_listed(&self) -> Result<Manifest, Failure> {
         let none = || {
             Failure::fatal(format!(
@@ -151,8 +155,9 @@ impl Directory {
         }
     }
 
-    /// Makes the next manifest by `change`, which decides by what stands and may be asked again: once for every step of somebody else that came before. One that
-    /// refuses, or changes nothing, makes none.
+    /// Creates the next manifest by applying `change` to the newest one. If another writer gets there first,
+    /// `change` is called again on that writer's manifest. No manifest is created if `change` returns an
+    /// error or changes nothing.
     pub(super) fn step<T, E>(
         &self,
         mut change: impl FnMut(&mut Manifest) -> Result<T, E>,
@@ -175,7 +180,7 @@ impl Directory {
         }
     }
 
-    /// Gives a manifest its number; answers whether that was free.
+    /// Writes a manifest under its number. Returns `false` if another writer has taken the number.
     fn create(&self, manifest: &Manifest) -> Result<bool, Undone> {
         let name = self.manifest(manifest.number);
         let pending = self.folder("pending").join(format!("{:020}-{}", manifest.number, manifest.attempt));
@@ -184,7 +189,7 @@ impl Directory {
         self.disk.write(&pending, &bytes).map_err(before)?;
         let unknown = |error| Undone::Unknown(failed(&name, error));
         let linked = self.disk.link(&pending, &name).map_err(unknown)?;
-        // On a network file system "taken" may be the answer to a link that was made and asked for again.
+        // A network file system may retry a successful link, and then report that the name exists.
         let mine = linked || {
             let stands = self.read(manifest.number).map_err(Undone::Unknown)?;
             stands.is_some_and(|stands| stands.attempt == manifest.attempt)
@@ -192,16 +197,18 @@ impl Directory {
         if mine {
             self.disk.sync_folder(&self.folder("manifests")).map_err(unknown)?;
         }
-        // What is left behind is collected at a start.
+        // If the removal fails, the file is collected at the next startup.
         let _ = self.disk.remove(&pending);
         Ok(mine)
     }
 
-    /// Removes what killed processes left: data files that no manifest names or ever will, and manifests whose number was taken. Beside other processes: a data
-    /// file bears the token of an owner in its name, and while that owner may still commit, its token stands in the newest manifest.
+    /// Removes the files that killed processes left: data files that no manifest will ever name, and pending
+    /// manifests whose number is taken. This is safe while other processes write. The name of a data file
+    /// contains its owner's token, and that token is in the newest manifest for as long as the owner can
+    /// commit.
     pub(super) fn collect(&self) -> Result<usize, Failure> {
         let listed = |folder: &str| self.list(folder).map_err(|error| failed(&self.folder(folder), error));
-        // Listed before the manifests are read: what is made afterwards is not looked at.
+        // List the files before reading the manifests, so that files created later are left alone.
         let (data, pending) = (listed("data")?, listed("pending")?);
         let newest = self.newest()?;
         let mut named = BTreeSet::new();
@@ -233,12 +240,12 @@ impl Directory {
     }
 }
 
-/// Whether the owner that wrote a data file may still have it named by a manifest.
+/// Returns whether the owner that wrote a data file can still commit it.
 fn may_commit(newest: &Manifest, name: &str) -> bool {
     name.get(..36).is_some_and(|token| newest.bears(token))
 }
 
-/// Waiting may mend it: a full disk, a network share that is away.
+/// Converts an I/O error to a transient failure, since a full disk or a network share may recover.
 pub(super) fn failed(path: &Path, error: io::Error) -> Failure {
     Failure::new(Class::Transient, format!("{}: {error}", path.display())).with_source(error)
 }

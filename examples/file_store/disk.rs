@@ -1,6 +1,7 @@
-//! The few calls to the file system that the promise rests on.
+//! The file system calls that the exactly-once guarantee depends on.
 //!
-//! Invariant: what is linked or named was synced before, and a name is durable when its folder was synced after.
+//! Invariant: a file is synced before it is linked or named in a manifest. Its name is durable only after its
+//! folder has been synced too.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Write};
@@ -8,7 +9,7 @@ use std::path::Path;
 #[cfg(test)]
 use std::sync::Arc;
 
-/// The file system. A test may look, or fail, before each call: it kills and freezes an owner there.
+/// Access to the file system. Tests install a hook before each call to kill or freeze an owner there.
 #[derive(Clone, Default)]
 pub(super) struct Disk {
     #[cfg(test)]
@@ -24,7 +25,7 @@ impl Disk {
         Ok(())
     }
 
-    /// A new file with these bytes, synced.
+    /// Creates a file with these bytes and syncs it.
     pub(super) fn write(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
         self.about_to("create")?;
         let mut file = OpenOptions::new().write(true).create_new(true).open(path)?;
@@ -34,8 +35,8 @@ impl Disk {
         file.sync_all()
     }
 
-    /// Gives the file at `from` the name `to` as well, unless that is taken; answers whether it was free. A source that has gone was collected after the name
-    /// had been taken (see `Directory::collect`).
+    /// Creates the hard link `to` for the file `from`. Returns `false` if the name `to` is taken. A missing
+    /// `from` means the same, because `Directory::collect_garbage` removes it only after the name was taken.
     pub(super) fn link(&self, from: &Path, to: &Path) -> io::Result<bool> {
         self.about_to("link")?;
         match fs::hard_link(from, to) {
@@ -51,7 +52,7 @@ impl Disk {
         File::open(folder)?.sync_all()
     }
 
-    /// Removes a file that nothing names; one that has gone is as good.
+    /// Removes a file that no manifest names. A file that is already gone is not an error.
     pub(super) fn remove(&self, path: &Path) -> io::Result<()> {
         self.about_to("remove")?;
         match fs::remove_file(path) {

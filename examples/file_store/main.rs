@@ -1,19 +1,26 @@
-//! A target that is no SQL database: lines in a directory of data files, exactly once, by a `Store` of its own.
+//! A custom `Store` for a target that is not a SQL database. It writes each record exactly once, as a line in
+//! a directory of data files.
 //!
 //! ```text
-//! DIR/manifests/00000000000000000007.json   the seventh state: all offsets, and what this step added; written once, never changed, never deleted
-//! DIR/data/TOKEN-ID.jsonl                   lines of one transaction; they count when a manifest names the file
-//! DIR/pending/00000000000000000008-ID       a manifest on its way
+//! DIR/manifests/00000000000000000007.json   all offsets and what version 7 added; never changed
+//! DIR/data/TOKEN-ID.jsonl                   one transaction's lines; valid once a manifest names them
+//! DIR/pending/00000000000000000008-ID       a manifest that is being written
 //! ```
 //!
-//! Everything that happens, a claim as well as a transaction with its rows, makes manifest N+1 out of manifest N. It is written and synced under another name, and
-//! then linked to its own: a link is made only where nothing stands, so of two that saw N one makes N+1, and the other looks again. That is the whole of the
-//! compare-and-set on which the promise rests. A rename would not do: it takes the place of whatever stands there, and an owner that was frozen between its look
-//! and its rename would wipe out what a newer one wrote. For the same reason no manifest is ever deleted: its number must stay taken.
+//! Every change, whether a claim or a transaction, creates manifest N+1 from manifest N. The manifest is
+//! written and synced under a temporary name, and then hard-linked to its final name. A link fails if the
+//! name exists. So if two writers have read N, only one creates N+1 and the other reads again. This
+//! compare-and-set is the basis of the exactly-once guarantee.
 //!
-//! What a reader of the lines does: list `manifests/`, and read in its order the files that `added.file` names.
+//! A rename would not work, because it replaces an existing file. An owner that froze between its read and
+//! its rename would overwrite the manifest of a newer owner. For the same reason manifests are never deleted:
+//! their numbers must stay taken.
 //!
-//! `cargo run --example file_store -- migrate`, then `run`, `check`, `preview`, `status`, `skip`, `resume`, `reset`, as with the bundled kinds:
+//! To read the lines, go through `manifests/` in order and read the file that each `added.file` names.
+//!
+//! Start with `cargo run --example file_store --
+//! migrate`. The commands `run`, `check`, `preview`, `status`, `skip`, `resume` and `reset` then work as they
+//! do for the built-in targets:
 //!
 //! ```toml
 //! [sinks.archive]

@@ -1,4 +1,5 @@
-//! One state of the directory: where every partition stands and who owns it, and what the step to it added.
+//! A manifest is one version of the store's state. It holds the offset and owner of every partition, and
+//! lists what was added since the previous version.
 
 use std::collections::BTreeMap;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -9,20 +10,21 @@ use oncesink::store::{EventRow, Fence};
 use oncesink::{DeadLetter, TopicPartition, Uuid};
 use serde::{Deserialize, Serialize};
 
-/// A manifest, as it stands in its file.
+/// The contents of a manifest file.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Manifest {
     pub(super) number: u64,
-    /// Made by one attempt: by it an attempt knows its own manifest again.
+    /// A random id by which a writer recognizes the manifest that it tried to create.
     #[serde(with = "text")]
     pub(super) attempt: Uuid,
-    /// Lines in all files that were named so far.
+    /// The total number of lines in all committed data files.
     pub(super) lines: u64,
     pub(super) groups: BTreeMap<String, BTreeMap<String, Topic>>,
     pub(super) added: Added,
 }
 
-/// A topic of a group: recorded by its first claim, or before it exists.
+/// The stored state of one topic for one consumer group. It is recorded at the first claim, or before the
+/// topic exists.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Topic {
     pub(super) id: Option<String>,
@@ -31,7 +33,8 @@ pub(super) struct Topic {
     pub(super) rows: BTreeMap<i32, Row>,
 }
 
-/// A partition: what `kafka_offsets` has a row for in a SQL database. Times are milliseconds since the epoch.
+/// The stored state of one partition, like a row of `kafka_offsets` in a SQL database. Times are in
+/// milliseconds since the Unix epoch.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Row {
     pub(super) offset: i64,
@@ -50,7 +53,7 @@ pub(super) struct Row {
     pub(super) updated_at: i64,
 }
 
-/// What one step added.
+/// The data file, dead letters and events that one manifest adds.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Added {
     pub(super) file: Option<DataFile>,
@@ -58,14 +61,15 @@ pub(super) struct Added {
     pub(super) events: Vec<Event>,
 }
 
-/// Lines of one transaction.
+/// A file with the lines of one transaction.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct DataFile {
     pub(super) name: String,
     pub(super) lines: u64,
 }
 
-/// A bad record. One that comes again after a reset is there twice, and counts by its coordinates: the last one says what is wrong with it now.
+/// A stored bad record. A record that is consumed again after a reset is stored again. Such entries count as
+/// one, identified by topic, partition and offset, and the last has the current reason.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Letter {
     pub(super) group: String,
@@ -73,7 +77,7 @@ pub(super) struct Letter {
     pub(super) partition: i32,
     pub(super) offset: i64,
     pub(super) timestamp: Option<i64>,
-    /// Bytes as hexadecimal digits; headers as Kafka sends them.
+    /// The key, value and headers are stored in hexadecimal. The headers are in Kafka's wire format.
     pub(super) key: Option<String>,
     pub(super) value: Option<String>,
     pub(super) headers: Option<String>,
@@ -82,7 +86,7 @@ pub(super) struct Letter {
     pub(super) seen: i64,
 }
 
-/// A line of the chronicle.
+/// An entry in the audit log, such as a skip or a reset.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Event {
     pub(super) at: i64,
@@ -113,7 +117,7 @@ impl Manifest {
         self.groups.get_mut(group)?.get_mut(&*place.topic)?.rows.get_mut(&place.partition)
     }
 
-    /// Whether some owner of now bears this token.
+    /// Returns whether the current owner of any partition has this token.
     pub(super) fn bears(&self, token: &str) -> bool {
         let topics = self.groups.values().flat_map(BTreeMap::values);
         topics.flat_map(|topic| topic.rows.values()).any(|row| row.token.to_string() == token)
@@ -125,12 +129,12 @@ impl Row {
         Fence { epoch: self.epoch, token: self.token }
     }
 
-    /// Gives it to an owner, or takes it from one.
+    /// Stores a new fence, which shuts out the previous owner.
     pub(super) fn raise(&mut self, fence: Fence) {
         (self.epoch, self.token, self.updated_at) = (fence.epoch, fence.token, now());
     }
 
-    /// Is in this state from now on, unless a person ordered a pause.
+    /// Sets the state, unless an operator has paused the partition.
     pub(super) fn go_on(&mut self, state: &str) {
         if self.state.as_deref() != Some("paused") {
             self.set_state(state, None);
@@ -146,7 +150,7 @@ impl Row {
         self.updated_at = now();
     }
 
-    /// As a claim compares it.
+    /// Returns the fields that a claim checks.
     pub(super) fn locked(&self) -> Locked {
         Locked {
             offset: self.offset,
@@ -160,7 +164,7 @@ impl Row {
         }
     }
 
-    /// As a verb compares it.
+    /// Returns the fields that `skip`, `resume` and `reset` check.
     pub(super) fn standing(&self) -> Standing {
         Standing { offset: self.offset, state: self.state.clone() }
     }
@@ -204,13 +208,13 @@ fn digits(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// Milliseconds since the epoch.
+/// Returns the current time in milliseconds since the Unix epoch.
 pub(super) fn now() -> i64 {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(now.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// An identity as its text.
+/// Serializes a UUID as a string.
 mod text {
     use oncesink::Uuid;
     use serde::{Deserialize, Deserializer, Serializer, de::Error};

@@ -1,4 +1,5 @@
-//! The sink: a record becomes a line of JSON with its coordinates. It knows nothing of manifests, and could not forget the offset.
+//! The sink, which turns each record into a line of JSON with its topic, partition and offset. Manifests and
+//! stored offsets are left entirely to the store.
 
 use oncesink::plan::{Outlook, Preview};
 use oncesink::{Batch, Encoded, Failure, Reason, Record, Sink, SinkError, Written, async_trait};
@@ -8,11 +9,12 @@ use serde_json::value::RawValue;
 use super::store::FileStore;
 use super::transaction::Tx;
 
-/// Keys of `[sinks.<name>.target]` beside the connection; unknown ones are refused with the nearest known.
+/// The connector's own options in `[sinks.<name>.target]`. An unknown option is an error that suggests the
+/// most similar known one.
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Config {
-    /// Bytes of the longest line that is written; a record that needs more is bad.
+    /// The maximum length of a line in bytes. A record that needs a longer line is a bad record.
     #[serde(default = "longest")]
     pub(super) largest_line: usize,
 }
@@ -21,7 +23,7 @@ fn longest() -> usize {
     1 << 20
 }
 
-/// Appends lines.
+/// A sink that appends one line of JSON for each record.
 pub(super) struct Lines {
     config: Config,
 }
@@ -29,7 +31,8 @@ pub(super) struct Lines {
 impl Lines {
     fn line(&self, record: &Record<'_>) -> Result<Vec<u8>, SinkError> {
         let value: &RawValue = record.json()?;
-        // As it was written, number by number: in valid JSON a line break stands between tokens only.
+        // Keep the original text, so that numbers stay exact. Replacing line breaks is safe, because valid
+        // JSON has them only between tokens.
         let value: String =
             value.get().chars().map(|c| if matches!(c, '\n' | '\r') { ' ' } else { c }).collect();
         let (topic, partition, offset) = (record.topic(), record.partition(), record.offset());
@@ -73,7 +76,8 @@ impl Sink<FileStore> for Lines {
         Some(Outlook { known: fields.len(), way: "a line for each record".to_owned() })
     }
 
-    /// On the writer's own thread, while the batch before commits. All bad records of a batch are named at once.
+    /// Builds the lines on the writer's thread while the previous batch commits. Reports all bad records of
+    /// the batch at once.
     fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
         let (mut lines, mut bad) = (Vec::with_capacity(batch.len()), Vec::new());
         for record in batch.records() {

@@ -1,6 +1,7 @@
-//! The store: each of its calls is a look at the newest manifest, or a step to the next one.
+//! The `Store` implementation. Each method either reads the newest manifest or creates the next one.
 //!
-//! What a claim and a settle make of the rows that they find is decided by `oncesink::store::judge`, as for the bundled databases.
+//! As in the built-in stores, `oncesink::store::judge` decides the result of a claim or of a commit in doubt
+//! from the stored rows.
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -16,7 +17,7 @@ use super::disk::Disk;
 use super::manifest::{Event, Letter, Manifest, Row, now};
 use super::transaction::{Session, Tx};
 
-/// Offsets and lines of one group in one directory.
+/// Stores the offsets and lines of one consumer group in a directory.
 pub(super) struct FileStore {
     pub(super) directory: Arc<Directory>,
     pub(super) group: Arc<str>,
@@ -24,14 +25,14 @@ pub(super) struct FileStore {
 }
 
 impl FileStore {
-    /// The store of a group. Nothing is opened yet.
+    /// Creates the store for a consumer group, without opening any file.
     pub(super) fn new(path: impl Into<PathBuf>, group: &str, who: &str, disk: Disk) -> Self {
         let directory = Arc::new(Directory::new(path.into(), disk));
         Self { directory, group: group.into(), who: who.into() }
     }
 
-    /// A call that waits for the disk, on a thread that may wait. When the caller has gone, it is done all the same: what it did is then in doubt, as a COMMIT
-    /// without an answer is.
+    /// Runs a disk operation on a blocking thread. The operation completes even if the caller is cancelled.
+    /// Its result is then in doubt, like that of a COMMIT without a reply.
     pub(super) async fn on_disk<T: Send + 'static>(
         &self,
         call: impl FnOnce(&Directory, &str) -> T + Send + 'static,
@@ -40,7 +41,7 @@ impl FileStore {
         blocking(move || call(&directory, &group)).await
     }
 
-    /// A step that any row may be part of, and that may be made again when it is in doubt.
+    /// Creates the next manifest by applying `change`, which must be safe to retry after a result in doubt.
     async fn step<T: Send + 'static>(
         &self,
         mut change: impl FnMut(&mut Manifest, &str) -> Result<T, Failure> + Send + 'static,
@@ -77,7 +78,8 @@ impl Store for FileStore {
         Ok(format!("{}/manifests", self.directory.shown()))
     }
 
-    /// Not for one process only, but asked once before a sink joins its group: time to clear up.
+    /// Removes leftover files. This store needs no exclusive lock, but the method is a convenient place
+    /// because it runs once before the sink joins its group.
     async fn take_possession(&self) -> Result<(), Failure> {
         self.on_disk(|directory, _| directory.collect()).await?.map(drop)
     }
@@ -90,7 +92,7 @@ impl Store for FileStore {
         tx.session.number
     }
 
-    /// There is no server on which something of ours could go on.
+    /// Does nothing, because there is no server on which a session could outlive its client.
     async fn end_session(&self, _: Uuid) -> Result<bool, Failure> {
         Ok(false)
     }
@@ -117,7 +119,8 @@ impl Store for FileStore {
         self.step(move |next, group| claim(next, group, &identity, &wanted)).await
     }
 
-    /// Nobody holds a row, so nobody is waited for: a commit under way comes before the claim's manifest, or finds its number taken.
+    /// Claims without waiting, because this store has no row locks. A concurrent commit either precedes the
+    /// claim's manifest or finds its number taken.
     async fn claim_waiting(&self, identity: &Identity, wanted: &Wanted, _: bool) -> Result<Claim, Failure> {
         let claims = self.claim(identity, std::slice::from_ref(wanted)).await?;
         claims.into_iter().next().ok_or_else(|| Failure::fatal("a claim without an answer"))
@@ -127,7 +130,8 @@ impl Store for FileStore {
         Ok(Tx::new(session))
     }
 
-    /// So that a stale owner stops before it writes. What decides is the same comparison under the commit.
+    /// Checks the fences and offsets early, so that a stale owner stops before it writes. The commit repeats
+    /// the check, and only that one is binding.
     async fn advance(&self, tx: &mut Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
         tx.steps = steps.to_vec();
         let steps = steps.to_vec();
@@ -146,7 +150,8 @@ impl Store for FileStore {
         Ok(())
     }
 
-    /// Nothing that a connector has in hand can end the transaction; what can fail is the disk, and better here than at the commit.
+    /// Writes the data file, so that a disk failure happens before the commit. There is nothing else to
+    /// check, because a connector cannot end this transaction.
     async fn guard(&self, tx: &mut Tx) -> Result<(), Failure> {
         let session = Session { number: tx.session.number, directory: Arc::clone(&self.directory) };
         let mut whole = std::mem::replace(tx, Tx::new(session));
@@ -170,7 +175,8 @@ impl Store for FileStore {
         Ok(Vec::new())
     }
 
-    /// The manifest that raises the fences is the one that shuts the old transaction out: it comes behind that one's, or takes its number.
+    /// Resolves a commit in doubt by raising the fences in a new manifest. That manifest either follows the
+    /// one of the old transaction or takes its number, so the old transaction cannot commit later.
     async fn settle(&self, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, Failure> {
         let steps = steps.to_vec();
         self.step(move |next, group| {
@@ -276,7 +282,8 @@ impl Store for FileStore {
     }
 }
 
-/// At the first claim a row for every partition; later only for those beyond the recorded count, from their beginning. A topic with another id is left alone: its
+/// Creates a row for every partition at the first claim. Later calls add only the partitions beyond the
+/// recorded count, which start at their beginning. A topic with a different id is left unchanged, and its
 /// claim is refused.
 fn register(next: &mut Manifest, group: &str, identity: &Identity, starts: &Starts) -> Result<(), Failure> {
     let filled = |text: &str| (!text.is_empty()).then(|| text.to_owned());
@@ -308,7 +315,7 @@ fn register(next: &mut Manifest, group: &str, identity: &Identity, starts: &Star
     Ok(())
 }
 
-/// Compares the identity of each row, and raises the fence of those that it fits.
+/// Checks the cluster, topic and target of each row, and raises the fence of the rows that match.
 fn claim(
     next: &mut Manifest,
     group: &str,
@@ -343,7 +350,7 @@ fn claim(
     Ok(claims)
 }
 
-/// A path as it stands in a URL: `lines:relative` or `lines:///absolute`.
+/// Extracts the path from a URL of the form `lines:relative` or `lines:///absolute`.
 pub(super) fn path_of(url: &str) -> Result<&Path, String> {
     let rest = url.strip_prefix("lines:").unwrap_or_default();
     let path = rest.strip_prefix("//").unwrap_or(rest);

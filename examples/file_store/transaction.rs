@@ -1,4 +1,5 @@
-//! The transaction that lines and offsets share: gathered in memory, written to a data file of its own, in force when a manifest names that file.
+//! The transaction that covers both lines and offsets. It collects lines in memory and writes them to a new
+//! data file. It is committed when a manifest names that file.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -9,7 +10,8 @@ use oncesink::{Class, CommitFailure, Failure, Uuid};
 use super::directory::{Directory, Undone};
 use super::manifest::{Added, DataFile, Letter, now};
 
-/// A connection between transactions: a directory needs none, so it is the directory, and a number to tell it by.
+/// The equivalent of a database connection. A directory needs no connection, so this is only an id and a
+/// handle to the directory.
 pub(super) struct Session {
     pub(super) number: Uuid,
     pub(super) directory: Arc<Directory>,
@@ -25,19 +27,19 @@ pub(super) struct Tx {
     file: Option<Unnamed>,
 }
 
-/// A data file that no manifest names yet; goes with its transaction.
+/// A data file that no manifest names yet. It is deleted if its transaction does not commit.
 struct Unnamed {
     directory: Arc<Directory>,
     file: DataFile,
     path: PathBuf,
-    /// A manifest names it, or may.
+    /// Whether to keep the file, because a manifest names it or may name it.
     kept: bool,
 }
 
 impl Drop for Unnamed {
     fn drop(&mut self) {
         if !self.kept {
-            // If this fails, or the process is killed before, it is an orphan, which is ignored and collected.
+            // If the removal fails or never runs, readers ignore the file and the next startup removes it.
             let _ = self.directory.disk.remove(&self.path);
         }
     }
@@ -48,19 +50,20 @@ impl Tx {
         Self { session, steps: Vec::new(), letters: Vec::new(), lines: Vec::new(), count: 0, file: None }
     }
 
-    /// Adds a line; the caller has seen to it that it is one.
+    /// Appends a line, which must not contain a line break.
     pub(super) fn line(&mut self, line: &[u8]) {
         self.lines.extend_from_slice(line);
         self.lines.push(b'\n');
         self.count += 1;
     }
 
-    /// Lines in the directory before this transaction.
+    /// Returns the number of committed lines in the directory.
     pub(super) fn lines_before(&self) -> Result<u64, Failure> {
         Ok(self.session.directory.newest()?.lines)
     }
 
-    /// Writes the lines to a file of their own and syncs it. It bears the token of an owner, by which a collector knows whether it may still be named.
+    /// Writes the lines to a new file and syncs it. The file name contains the owner's token, so that garbage
+    /// collection can check whether the file may still be committed.
     pub(super) fn write_out(&mut self) -> Result<(), Failure> {
         if self.lines.is_empty() {
             return Ok(());
@@ -80,8 +83,9 @@ impl Tx {
         written.map_err(|error| super::directory::failed(&unnamed.path, error))
     }
 
-    /// Makes the manifest that names the lines and moves the offsets, where every row is still mine and stands where it is expected: by what the newest manifest
-    /// says, not by what this transaction saw when it began.
+    /// Creates the manifest that names the data file and advances the offsets. Every partition must still
+    /// have our fence and the expected offset. This is checked against the newest manifest, not the one that
+    /// the transaction saw when it began.
     pub(super) fn commit(mut self, group: &str) -> Result<Session, CommitFailure> {
         self.write_out().map_err(CommitFailure::RolledBack)?;
         let directory = Arc::clone(&self.session.directory);

@@ -1,5 +1,6 @@
-//! What the command asks beside: the directory made and looked at, stored offsets shown and moved by a person's word. What a verb decides is in
-//! `oncesink::store::operate`; there is no `migrate --print`, since there is no text that somebody else could apply, and the command says so.
+//! Supports the operator commands `migrate`, `check`, `status`, `skip`, `resume` and `reset`. Their rules are
+//! in `oncesink::store::operate`. There is no script to print, so `migrate --print` reports that it is not
+//! supported.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -125,7 +126,7 @@ impl Operated for FileStore {
 }
 
 impl FileStore {
-    /// A verb's step, with an event for each partition that it moved in the same manifest.
+    /// Applies an operator command, and records an event for each affected partition in the same manifest.
     async fn moved(
         &self,
         kind: &'static str,
@@ -151,12 +152,13 @@ impl FileStore {
     }
 }
 
-/// A verb's order makes the running owner look again.
+/// Fences the current owner, so that it must claim the partition again and sees the operator's change.
 fn take_away(row: &mut Row) {
     row.raise(Fence { epoch: row.epoch + 1, token: Uuid::new_v4() });
 }
 
-/// Puts rows where a reset wants them, as this topic of this cluster has them now, and removes those that it has no longer.
+/// Applies a reset. It stores the new offsets with the current cluster id and topic id, and removes the rows
+/// of partitions that no longer exist.
 fn move_rows(next: &mut Manifest, group: &str, topic: &TopicIdentity, cluster_id: &str, moves: &[Moved]) {
     let filled = |text: &str| (!text.is_empty()).then(|| text.to_owned());
     let stored = next.topic_mut(group, &topic.name);
@@ -181,7 +183,8 @@ fn only(moves: Vec<Moved>) -> Result<Moved, VerbError> {
     moved.ok_or_else(|| Failure::fatal("a verb that moved nothing").into())
 }
 
-/// The rows of a group; dead letters are counted over all manifests, each record once.
+/// Returns the status of each partition of a group. Dead letters are counted across all manifests, once for
+/// each record.
 fn status(directory: &Directory, group: &str) -> Result<Vec<StatusRow>, Failure> {
     let newest = directory.newest()?;
     let mut letters = HashSet::new();

@@ -1,27 +1,29 @@
-//! What is the same on every database: the keys, and what a batch comes to.
+//! The parts that Postgres and MySQL share: the options, and the decoding of a batch.
 
 use oncesink::{Batch, Failure, SinkError};
 use serde::Deserialize;
 
-/// Keys of `[sinks.<name>.target]` beside the connection; unknown ones are refused with the nearest known.
+/// The connector's own options in `[sinks.<name>.target]`. An unknown option is an error that suggests the
+/// most similar known one.
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Config {
-    /// One statement, run once a batch after its rows; `{bookings}` and `{cents}` stand for their number and their sum.
+    /// A SQL statement that runs once for each batch, after its rows are inserted. `{bookings}` and `{cents}`
+    /// are replaced by the number of bookings and their sum.
     pub(crate) hook: String,
-    /// Goes on after an error of the hook. A mistake: see the head of `main.rs`.
+    /// Whether to continue after the hook fails. This is a deliberate mistake, which `main.rs` explains.
     #[serde(default)]
     pub(crate) ignore_errors: bool,
 }
 
-/// A record's value.
+/// The JSON value of one record.
 #[derive(Deserialize)]
 struct Booking {
     account: i64,
     cents: i32,
 }
 
-/// A batch in columns, and what it comes to.
+/// The bookings of one batch as columns, with their sum.
 #[derive(Default)]
 pub(crate) struct Booked {
     pub(crate) accounts: Vec<i64>,
@@ -33,7 +35,7 @@ impl Booked {
     pub(crate) fn of(batch: &Batch) -> Result<Self, SinkError> {
         let mut booked = Self::default();
         for record in batch.records() {
-            let Booking { account, cents } = record.json()?; // no booking: this record is bad, the rest go on
+            let Booking { account, cents } = record.json()?; // An error marks only this record as bad.
             booked.accounts.push(account);
             booked.cents.push(cents.into());
             booked.sum += i64::from(cents);
@@ -47,7 +49,7 @@ impl Booked {
 }
 
 impl Config {
-    /// Looks at what can be seen without running it.
+    /// Validates the options that can be checked without running the hook.
     pub(crate) fn checked(self) -> Result<Self, Failure> {
         if self.hook.trim().is_empty() {
             return Err(Failure::fatal(
@@ -57,7 +59,7 @@ impl Config {
         Ok(self)
     }
 
-    /// The statement for a batch. Only numbers are put into it.
+    /// Returns the hook statement for a batch. Only numbers are substituted, so no escaping is needed.
     pub(crate) fn statement(&self, booked: &Booked) -> String {
         let statement = self.hook.replace("{bookings}", &booked.len().to_string());
         statement.replace("{cents}", &booked.sum.to_string())

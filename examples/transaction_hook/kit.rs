@@ -1,4 +1,4 @@
-//! The kit on MySQL and MariaDB; `ONCESINK_TEST_MYSQL` names the server.
+//! Configures the conformance kit for the MySQL or MariaDB server in `ONCESINK_TEST_MYSQL`.
 
 use oncesink::testing::{Kit, MysqlTarget};
 
@@ -16,7 +16,7 @@ const TABLES: &str = "
     CREATE TABLE totals (bookings bigint, cents bigint);
     INSERT INTO totals VALUES (0, 0);
     CREATE PROCEDURE booked(n bigint, c bigint) UPDATE totals SET bookings = bookings + n, cents = cents + c";
-/// Events tell how the records were cut into batches, which differs from run to run; their sums do not.
+/// The events are summed, because each describes one batch and batch boundaries differ between runs.
 const ROWS: &str = "
     SELECT 'booking', account, cents FROM bookings
     UNION ALL SELECT 'total', bookings, cents FROM totals WHERE bookings > 0

@@ -1,10 +1,14 @@
-//! Statements of one's own around the rows: a stored procedure is called, and an event row is written, in the transaction that moves the offset.
+//! Runs custom statements in the transaction that advances the offset: a call of a stored procedure, and an
+//! insert of an event row.
 //!
-//! Bookings go into a table; the shop's own procedure, which the file names, makes of them whatever it likes; a row in `booking_events` tells others that there is
-//! something new. Either all of it is there once, and the offset with it, or nothing is.
+//! The sink inserts bookings into a table and calls the procedure named in the configuration file. It then
+//! adds a row to `booking_events` to notify other applications. Either all of this commits exactly once
+//! together with the offset, or none of it does.
 //!
-//! What a hook must not do is end that transaction, or go on after an error as if there had been none: then rows and offset would part. It is found, and ends the
-//! sink by name; see the table in `docs/guides/writing-a-connector.md`. `ignore_errors = true` is that mistake, left in to show what becomes of it.
+//! A hook must not end the transaction or ignore an error, because that would separate the rows from the
+//! offset. The framework detects both and stops the sink with an error; see the table in
+//! `docs/guides/writing-a-connector.md`. The option `ignore_errors = true` makes this mistake on purpose, to
+//! show the result.
 //!
 //! ```toml
 //! [sinks.bookings]
@@ -12,7 +16,7 @@
 //! target = { kind = "bookings", url = "postgres://app@localhost/shop", hook = "CALL booked({bookings}, {cents})" }
 //! ```
 //!
-//! On MySQL and MariaDB the kind is `bookings-mysql`, the rest is the same.
+//! For MySQL and MariaDB, use the kind `bookings-mysql` with the same options.
 //!
 //! ```sql
 //! CREATE TABLE bookings (account bigint, cents bigint);

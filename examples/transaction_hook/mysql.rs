@@ -1,7 +1,8 @@
-//! The sink on MySQL and MariaDB.
+//! The bookings sink for MySQL and MariaDB.
 //!
-//! It says nothing of its statements, so that its transactions run inside XA: a COMMIT or DDL of the hook, or of a procedure that it calls, is refused before anything is
-//! committed, and nothing runs on after a deadlock.
+//! The sink keeps the default of `Sink::STATEMENTS`, so it runs in XA transactions. The server then rejects a
+//! COMMIT or DDL in the hook or its procedures before anything is committed. It also rejects further
+//! statements after a deadlock.
 
 use oncesink::mysql::{Mysql, Tx};
 use oncesink::sqlx::{self, Executor, MySql, QueryBuilder};
@@ -9,10 +10,10 @@ use oncesink::{Batch, Failure, Sink, SinkError, Written, async_trait};
 
 use super::bookings::{Booked, Config};
 
-/// Rows of one statement.
+/// The maximum number of rows in one INSERT statement.
 const ROWS: usize = 500;
 
-/// Bookings with a hook.
+/// A sink that inserts bookings and then runs the configured hook.
 pub(crate) struct Bookings(Config);
 
 #[async_trait]

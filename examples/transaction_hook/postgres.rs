@@ -1,4 +1,4 @@
-//! The sink on Postgres.
+//! The bookings sink for Postgres.
 
 use oncesink::postgres::{Postgres, Tx};
 use oncesink::sqlx::{self, Executor};
@@ -6,7 +6,7 @@ use oncesink::{Batch, Class, Failure, Sink, SinkError, Written, async_trait};
 
 use super::bookings::{Booked, Config};
 
-/// Bookings with a hook.
+/// A sink that inserts bookings and then runs the configured hook.
 pub(crate) struct Bookings(Config);
 
 #[async_trait]
@@ -45,8 +45,9 @@ impl Sink<Postgres> for Bookings {
     }
 }
 
-/// Its SQLSTATE gives the class: RAISE in the procedure makes a bad record, a deadlock is tried again. A COMMIT in the procedure, which the server refuses here, would
-/// be waited for; no waiting mends it, so this connector says otherwise.
+/// Classifies an error of the hook by its SQLSTATE. A RAISE in the procedure means a bad record, and a
+/// deadlock is retried. The server rejects a COMMIT in the procedure, which would be retried by default.
+/// Retrying cannot fix that, so this connector makes it fatal.
 fn of_the_hook(error: sqlx::Error) -> Failure {
     let mut failure = Failure::from(error).context("the hook of the connector \"bookings\"");
     if failure.sql_state.as_deref() == Some("2D000") {

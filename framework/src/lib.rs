@@ -1,4 +1,4 @@
-//! Rows from Kafka reach a database **exactly once**.
+//! Writes Kafka records to a database **exactly once**.
 //!
 //! ```text
 //!                               one transaction
@@ -6,8 +6,9 @@
 //!                               └─ offset ──> kafka_offsets ─┘ COMMIT
 //! ```
 //!
-//! A connector is a [`Sink`]: it writes the rows of a batch into a transaction that it is given. The framework reads from Kafka, moves the
-//! stored offset in the same transaction, commits, tries again, and shuts out whoever was replaced.
+//! A connector implements [`Sink`], which writes the rows of a batch into a transaction that it is given. The
+//! framework consumes from Kafka and advances the stored offset in the same transaction. It also commits,
+//! retries, and fences consumers that have lost their partitions.
 //!
 //! ```no_run
 //! use oncesink::postgres::{Postgres, Tx};
@@ -38,22 +39,22 @@
 //! }
 //! ```
 //!
-//! With the `oncesink-cli` crate one line makes a command of it, `Command::bundled().with::<Postgres, Visits>().main()`; [`run`] runs it inside a
-//! program of your own.
+//! To turn a connector into a command-line program, call `Command::bundled().with::<Postgres,
+//! Visits>().main()` from the `oncesink-cli` crate. To embed it in your own program, call [`run`].
 //!
-//! - [`Sink`]: what a connector is asked for, and when
-//! - [`store::Store`]: where offsets live; implement it for a target that is none of the bundled databases
-//! - `testing` (feature of that name): the kit that says whether a connector keeps the promise
-//! - [`config`]: the file
-//! - [`plan`] and [`value`]: records as rows of tables, for connectors to SQL databases
+//! - [`Sink`] is the trait that a connector implements.
+//! - [`store::Store`] stores the offsets. Implement it for a target other than the built-in databases.
+//! - `testing`, enabled by the feature of that name, tests that a connector writes exactly once.
+//! - [`config`] reads the configuration file.
+//! - [`plan`] and [`value`] map records to table rows, for connectors to SQL databases.
 
-/// What a connector author writes. A writer calls it for each of its batches:
+/// The trait that a connector implements. A writer thread calls it for each batch:
 ///
 /// ```
 /// use oncesink::postgres::{Postgres, Tx};
 /// use oncesink::{Batch, Encoded, Sink, SinkError, Written, async_trait, sqlx};
 ///
-/// /// Counts the bytes of each record by its key.
+/// /// Stores the key and the size of each record.
 /// struct Sizes {
 ///     least: i64,
 /// }
@@ -63,7 +64,7 @@
 ///     const KIND: &'static str = "sizes";
 ///     type Config = std::collections::BTreeMap<String, i64>;
 ///
-///     // On every new connection, in a transaction that is rolled back: the place to look whether the table is there.
+///     // Runs on every new connection, in a transaction that is rolled back. Check your tables here.
 ///     async fn open(config: Self::Config, _: &[String], tx: &mut Tx) -> Result<Self, SinkError> {
 ///         sqlx::query("SELECT key, bytes FROM sizes LIMIT 0").execute(tx.sql()).await?;
 ///         Ok(Self { least: config.get("least").copied().unwrap_or(0) })
@@ -73,14 +74,14 @@
 ///         "sizes".to_owned()
 ///     }
 ///
-///     // While the batch before commits, without the database: the place for what takes time, and for finding bad records.
+///     // Runs while the previous batch commits. Do slow work and find bad records here.
 ///     fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
 ///         let size = |value: Option<&[u8]>| value.map_or(0, |bytes| bytes.len() as i64);
 ///         let rows = batch.records().map(|record| (record.key().map(<[u8]>::to_vec), size(record.value())));
 ///         Ok(Encoded::new(rows.filter(|(_, bytes)| *bytes >= self.least).collect::<Vec<_>>()))
 ///     }
 ///
-///     // In the transaction that has moved the offsets already. An error rolls both back, and the batch comes again.
+///     // Runs in the transaction that has advanced the offsets. An error rolls back both rows and offsets.
 ///     async fn write(&self, tx: &mut Tx, batch: &Batch) -> Result<Written, SinkError> {
 ///         for (key, bytes) in batch.encoded::<Vec<(Option<Vec<u8>>, i64)>>().into_iter().flatten() {
 ///             sqlx::query("INSERT INTO sizes VALUES ($1, $2)").bind(key).bind(bytes).execute(tx.sql()).await?;
@@ -91,7 +92,7 @@
 /// ```
 #[doc(inline)]
 pub use oncesink_engine::Sink;
-/// The name that it had at first.
+/// An alias of `command_hints`, kept for compatibility.
 #[doc(hidden)]
 pub use oncesink_engine::command_hints as remedy;
 #[doc(inline)]
@@ -110,7 +111,8 @@ pub use oncesink_sql::{TableSink, offsets, verify};
 #[doc(inline)]
 pub use oncesink_sql::{plan, value};
 
-/// Events of an outbox table reach Kafka exactly once: `Relay::<Postgres, Published<_>>::new(..)?.task(false)` [runs](run) beside sinks.
+/// The outbox relay, which publishes the events in an outbox table to Kafka exactly once. Create a task with
+/// `Relay::<Postgres, Published<_>>::new(..)?.task(false)`, and pass it to [`run`] like a sink.
 pub mod relay {
     #[doc(inline)]
     pub use oncesink_engine::relay::*;
@@ -120,7 +122,7 @@ pub mod relay {
     pub use oncesink_sql::outbox::{Published, migrate, migration_text};
 }
 
-/// The file that says what is read and where it goes.
+/// The configuration file, which defines the topics to read and the targets to write to.
 pub mod config {
     #[doc(inline)]
     pub use oncesink_engine::config::*;
@@ -128,7 +130,7 @@ pub mod config {
     const PARTS: [&[u8]; 2] =
         [oncesink_engine::config::REFERENCE.as_bytes(), oncesink_sql::REFERENCE.as_bytes()];
 
-    /// Both parts, one behind the other.
+    /// The concatenation of both parts, computed at compile time.
     const WHOLE: [u8; PARTS[0].len() + PARTS[1].len()] = {
         let mut whole = [0; PARTS[0].len() + PARTS[1].len()];
         let (first, second) = whole.split_at_mut(PARTS[0].len());
@@ -137,22 +139,23 @@ pub mod config {
         whole
     };
 
-    /// Every key with its default and what it means: those of the engine, and those of the sinks of tables.
+    /// A description of every option with its default value, for both the engine and the table sinks.
     pub const REFERENCE: &str = match std::str::from_utf8(&WHOLE) {
         Ok(text) => text,
         Err(_) => "",
     };
 }
 
-/// Where offsets live: the contract of a store, and those of the bundled databases.
+/// Offset storage: the `Store` trait and its implementations for the built-in databases.
 pub mod store {
-    /// Where offsets live. This is the order in which a writer calls it, once a claim has given it a partition:
+    /// Stores offsets in the same transaction as the rows. After a partition has been claimed, a writer calls
+    /// the methods in this order:
     ///
     /// ```
     /// use oncesink::store::{Step, Store};
     /// use oncesink::{CommitFailure, Failure, Statements};
     ///
-    /// /// Answers whether the rows are written; if not, another process owns one of the partitions by now.
+    /// /// Returns `false` if another process has taken over one of the partitions.
     /// async fn transaction<S: Store>(store: &S, steps: &[Step]) -> Result<bool, Failure> {
     ///     let session = store.connect().await?;
     ///     let mut tx = store.begin(session, Statements::Foreign).await?;
@@ -165,7 +168,7 @@ pub mod store {
     ///     match store.commit(tx).await {
     ///         Ok(_session) => Ok(true),
     ///         Err(CommitFailure::RolledBack(failure)) => Err(failure),
-    ///         // No answer: `Store::settle` finds out on a new session, and shuts the old one out.
+    ///         // There was no reply. `Store::settle` fences the old session and finds the result.
     ///         Err(CommitFailure::InDoubt(failure)) => Err(failure),
     ///     }
     /// }

@@ -1,32 +1,34 @@
-//! Our tables in the user's database, as far as it is the same for every kind: what may stand where the offsets should, which version is there, what a
-//! person is told.
+//! The database-independent rules for oncesink's own tables: their names, privileges and versions, and the
+//! messages about them.
 //!
-//! Invariant: a table that is not ours is never overwritten, and what the offsets of an old table mean is asked, not guessed.
+//! Invariants: a table that oncesink did not create is never overwritten. The operator must say what the
+//! offsets in an adopted table mean, because that is never guessed.
 
 use oncesink_engine::Failure;
 use oncesink_engine::store::operator_rules::Meaning;
 
-/// Our tables beside those of the offsets and of the versions.
+/// The tables that version 1 creates in addition to the offsets table and the migrations table.
 pub const BESIDE: [&str; 3] = [TOPICS, EVENTS, DEAD_LETTERS];
 
-/// How many partitions of a topic have rows.
+/// The table that records how many partitions of each topic have an offset row.
 pub const TOPICS: &str = "oncesink_topics";
-/// What moved or stopped a partition.
+/// The audit log of the events that moved or stopped a partition.
 pub const EVENTS: &str = "oncesink_events";
-/// Bad records.
+/// The table that stores bad records.
 pub const DEAD_LETTERS: &str = "oncesink_dead_letters";
-/// Until when each topic is complete.
+/// The table that records the time up to which each topic is completely written.
 pub const COMPLETENESS: &str = "oncesink_completeness";
-/// The view of it that reports ask.
+/// The view of the completeness table that users query.
 pub const COMPLETE_UNTIL: &str = "oncesink_complete_until";
-/// The version that brings these two.
+/// The schema version that adds the completeness table and its view.
 pub const COMPLETENESS_SINCE: i32 = 2;
-/// The oldest version on which a sink runs.
+/// The oldest schema version on which a sink can run.
 const OLDEST: i32 = 1;
-/// Versions applied.
+/// The table that records the applied migrations.
 pub const VERSIONS: &str = "oncesink_migrations";
 
-/// The privileges that a sink needs on our tables, by the versions applied; `offsets` is the bare name of that of the offsets.
+/// Returns the privileges that a sink needs on each of oncesink's tables, given the applied versions.
+/// `offsets` is the unqualified name of the offsets table.
 pub fn needed<'n>(offsets: &'n str, applied: &[i32]) -> Vec<(&'n str, &'static [&'static str])> {
     const CHANGES: &[&str] = &["SELECT", "INSERT", "UPDATE"];
     let mut needed = vec![
@@ -40,38 +42,40 @@ pub fn needed<'n>(offsets: &'n str, applied: &[i32]) -> Vec<(&'n str, &'static [
     needed
 }
 
-/// The privileges that a DBA is asked for beside all migrations.
+/// Returns the privileges that the script for a DBA grants, which cover all migrations.
 pub fn granted(offsets: &str) -> impl Iterator<Item = (&str, &'static [&'static str])> {
     needed(offsets, &[COMPLETENESS_SINCE]).into_iter().chain([(COMPLETE_UNTIL, &["SELECT"][..])])
 }
 
-/// Longest group name that the tables take, in characters.
+/// The maximum length of a consumer group name in oncesink's tables, in characters.
 const GROUP_MAX: usize = 255;
 
-/// What makes our tables, as text with placeholders for their names.
+/// The SQL scripts that create oncesink's tables, with placeholders for the table names.
 #[derive(Clone, Copy, Debug)]
 pub struct Migrations {
-    /// Makes the table of versions.
+    /// The script that creates the migrations table.
     pub bookkeeping: &'static str,
-    /// Version and text. Each can be run again on tables that stand: running all of them makes what was lost, and touches nothing else.
+    /// Each version with its script. The scripts are idempotent, so running all of them recreates missing
+    /// tables and changes nothing else.
     pub versions: &'static [(i32, &'static str)],
 }
 
-/// What stands where the offsets should.
+/// The kind of table that was found under the name of the offsets table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Present {
-    /// Nothing.
+    /// No table has that name.
     Absent,
-    /// Our table.
+    /// The table is oncesink's offsets table.
     Ours,
-    /// The table of the three-column recipe.
+    /// The table is another consumer's plain offsets table, with `topic`, `partition_id` and `last_offset`.
     Recipe,
-    /// Something else of that name.
+    /// The table is not an offsets table.
     Other,
 }
 
 impl Present {
-    /// By its columns: `recipe` when the three of the recipe are among them, `ours` when the group is, too.
+    /// Classifies an existing table by whether it has the three columns of a plain offsets table, and whether
+    /// it has `consumer_group`.
     pub fn of(recipe: bool, ours: bool) -> Self {
         match (recipe, ours) {
             (true, true) => Self::Ours,
@@ -80,7 +84,8 @@ impl Present {
         }
     }
 
-    /// What stands against a start; `table` is the offsets table for people, `applied` the versions that were noted for it.
+    /// Returns the problem that prevents a sink from starting, if any. `table` is the display name of the
+    /// offsets table, and `applied` lists its recorded versions.
     pub fn problem(self, table: &str, applied: &[i32]) -> Option<String> {
         match self {
             Self::Ours => None,
@@ -95,10 +100,12 @@ impl Present {
         }
     }
 
-    /// Whether an old table is to be renamed before ours is made; `form` is how a name is written.
+    /// Returns whether a plain offsets table must be renamed before oncesink's is created. `form` shows the
+    /// syntax of a table name in error messages.
     ///
     /// # Errors
-    /// `Fatal` when a table of another kind has the name, when a table of the old recipe is there and `adopt` is not given, and the other way round.
+    /// Returns a `Fatal` failure if an unrelated table has the name, if a three-column offsets table exists
+    /// and `adopt` is `None`, or if `adopt` is given and there is no such table.
     pub fn make_room(self, table: &str, form: &str, adopt: Option<Meaning>) -> Result<bool, Failure> {
         match (self, adopt) {
             (Self::Absent | Self::Ours, None) => Ok(false),
@@ -114,7 +121,7 @@ impl Present {
     }
 }
 
-/// What a person is asked.
+/// Returns the message that asks the operator how to adopt a plain offsets table.
 fn question(table: &str) -> String {
     format!(
         "{table} is a three-column offsets table (topic, partition_id, last_offset) from another consumer. \
@@ -124,18 +131,18 @@ fn question(table: &str) -> String {
     )
 }
 
-/// A table of ours is not there.
+/// Returns the message for one of oncesink's tables that is missing.
 pub fn no_table(table: &str) -> String {
     let [ours, dba] = ["migrate", "migrate --print"].map(oncesink_engine::command_hints::command);
     format!("{table}: no such table. Run: {ours} (for your DBA: {dba})")
 }
 
-/// The newest version that this release knows.
+/// Returns the newest schema version that this release knows.
 pub fn newest(migrations: &Migrations) -> i32 {
     migrations.versions.iter().map(|(version, _)| *version).max().unwrap_or(0)
 }
 
-/// What stands against a start, by the versions applied.
+/// Returns an error message if the applied schema version is too old or too new for this release.
 pub fn version_problem(table: &str, applied: &[i32], migrations: &Migrations) -> Option<String> {
     let stands = applied.iter().copied().max().unwrap_or(0);
     let newest = newest(migrations);
@@ -153,14 +160,16 @@ pub fn version_problem(table: &str, applied: &[i32], migrations: &Migrations) ->
     })
 }
 
-/// Our tables that must be there by the versions applied, that of the offsets first: none before the first migration.
+/// Returns the tables that must exist after the applied versions, starting with the offsets table. There are
+/// none before the first migration.
 pub fn made<'n>(offsets: &'n str, applied: &[i32]) -> impl Iterator<Item = &'n str> + use<'n> {
     let any = !applied.is_empty();
     let later = applied.contains(&COMPLETENESS_SINCE).then_some([COMPLETENESS, COMPLETE_UNTIL]);
     [offsets].into_iter().chain(BESIDE).filter(move |_| any).chain(later.into_iter().flatten())
 }
 
-/// A line for the migrations up to `version`, behind those applied `before`; `stood` says that the offsets table was there, and only the record of its version was not.
+/// Describes a migration to `version` from the versions in `before`. `existed` means that the offsets table
+/// was already there, and only its version was not recorded.
 pub fn applied_line(table: &str, version: i32, before: &[i32], stood: bool) -> String {
     match before {
         [] if stood => format!("found {table} and recorded its version ({version})"),
@@ -169,11 +178,12 @@ pub fn applied_line(table: &str, version: i32, before: &[i32], stood: bool) -> S
     }
 }
 
-/// Lines for tables that were made before, were lost, and are made again: what went with them, and what a person has to say now. `lost` are their names, that of
-/// the offsets first, `shown` puts one with its place.
+/// Describes each recreated table, with the data that was lost and what the operator must do. `lost` lists
+/// the tables, starting with the offsets table. `shown` returns the display name of a table.
 ///
-/// Why no start by the policy: the rows of what was read stand in their tables still. The record of topics outlives the offsets, so a partition that was begun has
-/// no row where it must have one, and stops until a person says where it goes on.
+/// Lost offsets do not make a sink restart by its start policy, because the target tables still have the
+/// rows. `oncesink_topics` shows that a partition should have an offset row, so the partition stops until an
+/// operator sets its offset.
 pub fn again_lines(offsets: &str, lost: &[&str], shown: impl Fn(&str) -> String) -> Vec<String> {
     let no_topics = lost.contains(&TOPICS);
     let line = |table: &&str| {
@@ -201,12 +211,12 @@ pub fn again_lines(offsets: &str, lost: &[&str], shown: impl Fn(&str) -> String)
     lost.iter().map(line).collect()
 }
 
-/// An earlier adoption left its table.
+/// Returns the error for a renamed table that an earlier adoption left.
 pub fn in_the_way(place: &str) -> Failure {
     Failure::fatal(format!("{place} exists already, left by an earlier adoption; rename or drop it"))
 }
 
-/// A group that the tables can hold.
+/// Checks that a consumer group name fits into oncesink's tables.
 pub fn check_group(group: &str) -> Result<(), Failure> {
     let length = group.chars().count();
     if length == 0 || length > GROUP_MAX || group.contains('\0') {
@@ -217,7 +227,7 @@ pub fn check_group(group: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-/// One store is one group.
+/// Checks that `group` is the consumer group for which the store was created.
 pub fn same_group(mine: &str, group: &str) -> Result<(), Failure> {
     if mine == group {
         return Ok(());
@@ -225,7 +235,7 @@ pub fn same_group(mine: &str, group: &str) -> Result<(), Failure> {
     Err(Failure::fatal(format!("this store belongs to group {mine:?}, not to {group:?}")))
 }
 
-/// A topic has at most as many partitions as a column counts.
+/// Returns the number of partitions as an `i32`, the type of the column that stores it.
 pub fn partition_count(offsets: &[i64]) -> Result<i32, Failure> {
     i32::try_from(offsets.len()).map_err(|_| Failure::fatal("more partitions than a topic can have"))
 }

@@ -1,33 +1,35 @@
-//! Several servers in one URL, `postgres://app@db1,db2:5433/shop`, of which one takes writes: a primary and those that may follow it.
+//! Finds the primary among the hosts of a URL such as `postgres://app@db1,db2:5433/shop`.
 //!
-//! Invariant: all sessions of a store are on one server, the one that was last found to take writes; it is left only when it does not any more. So nobody goes on
-//! with a former primary that has come back, and nobody believes what it says.
+//! Invariant: all sessions of a store use the server that was last found to accept writes. The store switches
+//! only when that server stops accepting them. It therefore neither writes to nor trusts a former primary
+//! that has come back.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use oncesink_engine::{Class, Failure};
 
-/// The URL once for each of its hosts, in their order.
+/// Splits a URL with several hosts into one URL for each host, in order.
 pub fn each(url: &str) -> Vec<String> {
     let Some(begin) = url.find("://").map(|at| at + 3) else { return vec![url.to_owned()] };
     let end = url[begin..].find(['/', '?', '#']).map_or(url.len(), |at| begin + at);
-    // A comma in a password is none between hosts.
+    // Skip the credentials, because a comma in a password does not separate hosts.
     let begin = url[begin..end].rfind('@').map_or(begin, |at| begin + at + 1);
     let (before, after) = (&url[..begin], &url[end..]);
     url[begin..end].split(',').map(|host| format!("{before}{host}{after}")).collect()
 }
 
-/// Which of the servers takes writes, as far as is known; the first one until it was asked.
+/// The index of the server that was last found to accept writes. It starts at the first server.
 #[derive(Debug, Default)]
 pub struct Writable(AtomicUsize);
 
 impl Writable {
-    /// Whether a session on this server may go on.
+    /// Returns whether this server is the current primary, so that a session on it may still be used.
     pub fn is(&self, server: usize) -> bool {
         self.0.load(Ordering::Relaxed) == server
     }
 
-    /// Connects to the server that took writes last, or else to the next one that does. `connect` gives a session only where writes are taken.
+    /// Connects to the last known primary, or else to the next server that accepts writes. `connect` must
+    /// fail for a server that does not accept writes.
     pub async fn find<O, T, Connecting>(
         &self,
         servers: Vec<O>,
@@ -58,7 +60,7 @@ impl Writable {
     }
 }
 
-/// What is said when none takes writes. As long as one of them may come back it is waited for.
+/// Combines the failures of all servers. The result is retryable if any of them is.
 fn none(mut failures: Vec<Failure>) -> Failure {
     let told: Vec<String> = failures.iter().map(ToString::to_string).collect();
     let hopeful = failures.iter().position(|failure| failure.class != Class::Fatal).unwrap_or(0);

@@ -1,7 +1,7 @@
-//! What connectors to SQL databases share: the mapping of records to columns ([`plan`]), JSON values as columns take them ([`value`]), and our own
-//! tables beside the user's ([`bookkeeping`], [`offsets`]).
+//! The code that the SQL connectors share. [`plan`] maps records to columns, and [`value`] converts JSON
+//! values to column types. [`bookkeeping`] and [`offsets`] manage oncesink's own tables.
 //!
-//! Must not: know a driver. Each database's connector makes its own statements.
+//! This crate must not depend on a database driver. Each connector builds its own statements.
 
 mod batch;
 #[doc(hidden)]
@@ -28,6 +28,6 @@ pub mod value;
 #[doc(hidden)]
 pub mod verify;
 
-/// The keys of `[sinks.<name>.table]`, to stand behind those of the engine.
+/// The reference for the options in `[sinks.<name>.table]`, which is appended to that of the engine.
 #[doc(hidden)]
 pub const REFERENCE: &str = include_str!("reference.toml");

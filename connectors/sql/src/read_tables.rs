@@ -1,7 +1,9 @@
-//! The tables that a sink has read from the catalog, so that its successor reads those of new topics only.
+//! Caches the table definitions that a sink has read from the catalog, so that opening it for more topics
+//! reads only the tables of the new ones.
 //!
-//! Invariant: a topic's table is read when its first records come, and then also for each other section that writes it: what a section refuses is
-//! checked while it reads. Must not: hand a table on to another session.
+//! Invariant: a topic's table is read when its first records arrive. It is then also read again for every
+//! other section that writes to it, because reading a table is what validates a section. A definition must
+//! not be reused on another session.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -11,11 +13,11 @@ use oncesink_engine::SinkError;
 use crate::Database;
 use crate::plan::{Section, TableName};
 
-/// By the name of a section, and that which it gives for a table.
+/// Table definitions, keyed by the name of a section and the table name that the section gives.
 #[derive(Debug)]
 pub(crate) struct ReadTables<D: Database> {
     by_names: HashMap<(String, TableName), Arc<D::Table>>,
-    /// Those that were not handed on, each once.
+    /// The distinct tables that were read from the catalog this time, and not reused from the previous cache.
     fresh: Vec<Arc<D::Table>>,
 }
 
@@ -24,7 +26,8 @@ impl<D: Database> ReadTables<D> {
         Self { by_names: HashMap::new(), fresh: Vec::new() }
     }
 
-    /// A section's table: the one that was read `before`, unless a topic that was asked for earlier has had it read anew.
+    /// Returns the table of a section. It reuses the definition in `before`, unless the same table has just
+    /// been read again for another topic.
     pub(crate) async fn get(
         &mut self,
         tx: &mut D::Tx,

@@ -1,6 +1,8 @@
-//! The sink of tables, the same for every database: opened against the catalog, then a function of batch and transaction.
+//! The table sink that all SQL databases share. It reads the catalog when it is opened, and after that
+//! depends only on the batch and the transaction.
 //!
-//! Invariant: immutable once opened; whatever changes in the catalog is found in `write` and answered by opening again.
+//! Invariant: the sink is immutable once opened. `write` detects changes in the catalog, and the sink is then
+//! opened again.
 
 use std::collections::BTreeSet;
 use std::marker::PhantomData;
@@ -23,33 +25,36 @@ use crate::read_tables::ReadTables;
 use crate::route::topic::Taker;
 use crate::statement::Statement;
 
-/// A row of the offsets table: topic, partition, stored offset, and `sink: target, target`.
+/// A row of the offsets table: the topic, the partition, the stored offset, and the sink with its tables in
+/// the form `sink: table, table`.
 pub type Feed = (String, i32, i64, Option<String>);
 
-/// Whether that partition is written into this target.
+/// Returns whether the partition of an offset row is written to this table.
 fn feeds((_, _, _, sink): &Feed, target: &str) -> bool {
     let targets = sink.as_ref().and_then(|sink| sink.split_once(": "));
     targets.is_some_and(|(_, targets)| format!(", {targets}, ").contains(&format!(", {target}, ")))
 }
 
-/// What a database has of its own, for a sink of its tables.
+/// The database-specific part of a [`TableSink`].
 ///
 /// # Errors
-/// `Fatal` for what a person must fix, naming the table or the key and the remedy; the database's errors by class.
+/// A problem that an operator must fix is `Fatal`, and its message names the table or option and the fix.
+/// Database errors are classified as usual.
 #[async_trait]
 pub trait Database: Send + Sync + 'static {
-    /// Which one it is.
+    /// Identifies the database.
     const TARGET: Target;
-    /// Its tables as they are before they are made.
+    /// Builds the descriptions of tables that have not been created yet.
     const DECLARER: Declarer<Self::Table>;
-    /// The transaction that rows and offsets share.
+    /// The transaction that covers both rows and offsets.
     type Tx: Send;
-    /// A table as its catalog tells it.
+    /// The description of a table, as read from the catalog.
     type Table: Table;
-    /// What `write` does for a batch.
+    /// An encoded batch, ready for `write`.
     type Plan: Send + Sync + 'static;
 
-    /// Reads a table and checks that it can take rows exactly once by these keys.
+    /// Reads a table from the catalog, and checks that rows can be written to it exactly once with these
+    /// options.
     async fn read(
         tx: &mut Self::Tx,
         name: &TableName,
@@ -57,28 +62,29 @@ pub trait Database: Send + Sync + 'static {
         keys: &Section,
     ) -> Result<Self::Table, SinkError>;
 
-    /// The full name that a table would get, as its catalog will spell it; none where something has that name, or no table can.
+    /// Returns the full name that a new table would have in the catalog. Returns `None` if the name is taken
+    /// or cannot be used for a table.
     async fn vacancy(tx: &mut Self::Tx, name: &TableName) -> Result<Option<TableName>, SinkError>;
 
-    /// Prepares a statement of the file; the columns of the answer are its parameters.
+    /// Prepares a statement from the configuration. The returned table has a column for each parameter.
     async fn prepare(tx: &mut Self::Tx, statement: Statement) -> Result<Self::Table, SinkError>;
 
-    /// The partitions that have a stored offset in this database, of whatever group.
+    /// Returns the offset rows of all consumer groups in this database.
     async fn feeds(tx: &mut Self::Tx) -> Result<Vec<Feed>, SinkError>;
 
-    /// The tables that a plan empties, each with the record that asks for it.
+    /// Returns the tables that a plan truncates, each with the record that requests it.
     fn truncates(plan: &Self::Plan) -> Vec<(&Self::Table, RecordAt)>;
 
-    /// Whether two topics go into one table.
+    /// Returns whether two descriptions refer to the same table.
     fn is_same(one: &Self::Table, other: &Self::Table) -> bool;
 
-    /// Whether it holds rows.
+    /// Returns whether a table has any rows.
     async fn holds_rows(tx: &mut Self::Tx, table: &Self::Table) -> Result<bool, SinkError>;
 
-    /// Turns a batch into what is written.
+    /// Encodes a batch for writing.
     fn plan(mappings: &Mappings<Self::Table>, batch: &Batch) -> Result<Self::Plan, SinkError>;
 
-    /// Writes it.
+    /// Writes an encoded batch.
     async fn write(
         tx: &mut Self::Tx,
         batch: &Batch,
@@ -87,8 +93,9 @@ pub trait Database: Send + Sync + 'static {
     ) -> Result<Written, SinkError>;
 }
 
-/// JSON objects as rows of the tables that their topics name. `C` says where they go: a [`Config`], as programs make it, or [`Keys`](crate::plan::Keys), which has all that
-/// a file says.
+/// A sink that writes records as rows of the tables configured for their topics. `C` holds the options. It is
+/// either a [`Config`], which programs build, or [`Keys`](crate::plan::Keys), which supports everything in a
+/// configuration file.
 #[derive(Debug)]
 pub struct TableSink<D: Database, C = Config> {
     mappings: Mappings<D::Table>,
@@ -98,30 +105,33 @@ pub struct TableSink<D: Database, C = Config> {
 }
 
 impl<D: Database, C> TableSink<D, C> {
-    /// Opened for these tables already.
+    /// Creates a sink from mappings whose tables have already been read.
     #[doc(hidden)]
     pub fn of(mappings: Mappings<D::Table>) -> Self {
         Self { mappings, tables: ReadTables::new(), statements: Statements::Known, keys: PhantomData }
     }
 
-    /// What is mapped where.
+    /// Returns the mappings from topics to tables.
     #[doc(hidden)]
     pub fn mappings(&self) -> &Mappings<D::Table> {
         &self.mappings
     }
 
-    /// The tables that a topic's rows go to; the topic's name for a topic that was not there when the sink was opened.
+    /// Returns the names of the tables that a topic is written to. For a topic that the sink was not opened
+    /// for, it returns the topic's name.
     pub fn table(&self, topic: &str) -> String {
         let Some(mappings) = self.mappings.all_of(topic) else { return topic.to_owned() };
-        // Sorted: this is a part of the sink's identity, and the order of its sections is not.
+        // Sort the names. They are part of the sink's stored identity, which must not depend on the order of
+        // the sections.
         let tables: BTreeSet<String> = mappings.iter().map(|mapping| mapping.table.display()).collect();
         if tables.is_empty() { "no table".to_owned() } else { Vec::from_iter(tables).join(", ") }
     }
 
-    /// Whether the table of a topic holds rows that a first pass would add to: not asked where a record that comes again changes nothing.
+    /// Returns whether a topic's table has rows that reading the topic from the start could duplicate.
+    /// Mappings for which a repeated record changes nothing are not checked.
     ///
     /// # Errors
-    /// The server's, by class.
+    /// Returns the classified database error.
     pub async fn holds_rows(&self, tx: &mut D::Tx, topic: &str) -> Result<bool, SinkError> {
         for mapping in self
             .mappings
@@ -130,11 +140,12 @@ impl<D: Database, C> TableSink<D, C> {
             .into_iter()
             .filter(|mapping| (mapping.doubles() || mapping.may_double()) && mapping.absent.is_none())
         {
-            // Of a statement no table is known, and the rows that are updated are there anyway: these go by whether anybody has written the topic here.
+            // A custom statement has no known table, and updates always expect existing rows. For these,
+            // check whether any group has already written the topic here.
             let holds = if mapping.is_statement() || mapping.mode == Mode::Update {
                 Self::was_fed(tx, topic, &mapping.table).await?
             } else if mapping.may_double() {
-                // Rows from elsewhere are what this mode is for.
+                // This mode expects rows from other sources, so only rows from this topic matter.
                 Self::was_fed(tx, topic, &mapping.table).await? && D::holds_rows(tx, &mapping.table).await?
             } else {
                 D::holds_rows(tx, &mapping.table).await?
@@ -146,16 +157,16 @@ impl<D: Database, C> TableSink<D, C> {
         Ok(false)
     }
 
-    /// Whether any group has written this topic into this table.
+    /// Returns whether any consumer group has written this topic into this table.
     async fn was_fed(tx: &mut D::Tx, topic: &str, table: &D::Table) -> Result<bool, SinkError> {
         let all = D::feeds(tx).await?;
         Ok(all.iter().any(|feed| feed.0 == topic && feed.2 > 0 && feeds(feed, &table.display())))
     }
 
-    /// Turns a batch into what is written.
+    /// Encodes a batch for writing.
     ///
     /// # Errors
-    /// All bad records of the batch.
+    /// Returns all bad records of the batch.
     pub fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
         let encoded = Encoded::new(self.plan(batch)?);
         // Only a single suspected record is ever compared with another one.
@@ -168,7 +179,8 @@ impl<D: Database, C> TableSink<D, C> {
         Ok(encoded.with_statements(statements.collect()))
     }
 
-    /// No record is bad while a table can still be made to fit it.
+    /// Encodes a batch. If creating or altering a table would make its bad records fit, it returns
+    /// `StaleCatalog` instead of reporting them.
     fn plan(&self, batch: &Batch) -> Result<D::Plan, SinkError> {
         let plan = D::plan(&self.mappings, batch);
         if matches!(plan, Err(SinkError::Bad(_)))
@@ -184,7 +196,8 @@ impl<D: Database, C> TableSink<D, C> {
         plan
     }
 
-    /// Deletes were passed over for want of a table, which somebody may have made and filled since.
+    /// Fails if a table that was missing now exists. Deletes for a missing table are skipped, which is wrong
+    /// once somebody has created and filled it.
     async fn still_absent(&self, tx: &mut D::Tx, batch: &Batch) -> Result<(), SinkError> {
         let topics: BTreeSet<&str> =
             batch.parts().iter().map(|part| &*part.topic_partition().topic).collect();
@@ -204,10 +217,10 @@ impl<D: Database, C> TableSink<D, C> {
         Ok(())
     }
 
-    /// Writes what [`TableSink::encode`] made of the batch, or encodes it first.
+    /// Writes the result of [`TableSink::encode`], or encodes the batch first if there is none.
     ///
     /// # Errors
-    /// The server's, by class. Where `session_alive` is false the connection must be closed.
+    /// Returns the classified database error. If `session_alive` is false, the connection must be closed.
     pub async fn write(&self, tx: &mut D::Tx, batch: &Batch) -> Result<Written, SinkError> {
         let plan = match batch.encoded::<D::Plan>() {
             Some(plan) => plan,
@@ -220,7 +233,8 @@ impl<D: Database, C> TableSink<D, C> {
         D::write(tx, batch, &self.mappings, plan).await
     }
 
-    /// A truncate is in order with the records of its own partition only: rows from anywhere else may be newer than it, or older and yet to come.
+    /// Rejects a truncate if the table has any other source. A truncate is ordered only relative to its own
+    /// partition. Rows from elsewhere may be newer than it, or older and not yet written.
     async fn may_truncate(
         &self,
         tx: &mut D::Tx,
@@ -259,10 +273,11 @@ impl<D: Database, C> TableSink<D, C> {
 }
 
 impl<D: Database, C: TableKeys> TableSink<D, C> {
-    /// Finds every topic's table and checks that it can take rows exactly once.
+    /// Reads the table of every topic, and checks that rows can be written to it exactly once.
     ///
     /// # Errors
-    /// `Fatal` for what a person must fix, naming the table or the key and the remedy; the server's errors by class.
+    /// A problem that an operator must fix is `Fatal`, and its message names the table or option and the fix.
+    /// Database errors are classified as usual.
     pub async fn open(config: &C, topics: &[String], tx: &mut D::Tx) -> Result<Self, SinkError> {
         Self::open_behind(None, config, topics, tx).await
     }
@@ -274,7 +289,8 @@ impl<D: Database, C: TableKeys> TableSink<D, C> {
         tx: &mut D::Tx,
     ) -> Result<Self, SinkError> {
         let mut sink = Self::of(Mappings::default());
-        // What is read in any case comes first: one table must not be there twice, as it was and as it is.
+        // Start with the topics whose tables must be read anyway, so that the sink never holds both an old
+        // and a new definition of one table.
         let before = |topic: &str| before.filter(|sink| sink.has_tables_of(topic)).map(|sink| &sink.tables);
         let mut found =
             Vec::from_iter(topics.iter().enumerate().map(|(nth, topic)| (nth, topic, Vec::new())));
@@ -313,7 +329,7 @@ impl<D: Database, C: TableKeys> TableSink<D, C> {
                 sections.push(D::DECLARER.onto(section, table).map_err(wrong)?);
             }
         }
-        // All writers write their tables in one order.
+        // Restore the order of the topics, so that all writers write their tables in the same order.
         found.sort_by_key(|(nth, ..)| *nth);
         for (_, topic, sections) in found {
             sink.mappings.add_sections(topic, sections);
@@ -407,27 +423,27 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableKeys> Sink<S> for TableSink<D, C
     }
 }
 
-/// Changes of a batch by table, for databases that make their statements while they write.
+/// The changes of a batch, grouped by table, for databases that build their statements while writing.
 #[derive(Debug)]
 pub struct Plan<T> {
-    /// One for each table that changes.
+    /// One entry for each table that changes.
     pub work: Vec<Work<T>>,
-    /// What became of the records.
+    /// The counts of what happened to the records.
     pub written: Written,
 }
 
-/// What is to be done to one table.
+/// The changes that a batch makes to one table.
 #[derive(Debug)]
 pub struct Work<T> {
-    /// The table.
+    /// The table to change.
     pub table: Arc<T>,
-    /// How.
+    /// The write mode.
     pub mode: Mode,
-    /// Its key, by the columns' places.
+    /// The indexes of the key columns.
     pub key: Vec<usize>,
-    /// Rows and deletes.
+    /// The rows to write and the keys to delete.
     pub changes: Changes,
-    /// Index among the mappings' targets.
+    /// The index of the table in the targets of the mappings.
     pub target: usize,
 }
 
@@ -437,10 +453,10 @@ impl<T: Table> Plan<T> {
         self.work.iter().filter_map(|work| Some((&*work.table, work.changes.truncate()?))).collect()
     }
 
-    /// What a batch comes to. `same` are keys that only the database knows to be one.
+    /// Encodes a batch. `same` lists keys that differ in their bytes but are equal for the database.
     ///
     /// # Errors
-    /// All bad records of the batch.
+    /// Returns all bad records of the batch.
     pub fn of(mappings: &Mappings<T>, batch: &Batch, same: &Same) -> Result<Self, SinkError> {
         let planned = mappings.encode_same(batch, same)?;
         let work = planned.targets.into_iter().filter_map(|(index, changes)| {

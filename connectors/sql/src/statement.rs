@@ -1,6 +1,8 @@
-//! `sql = "UPDATE accounts SET balance = balance + :amount WHERE id = :account"`: a statement of the file, cut at its named parameters.
+//! Parses a custom statement from the configuration, and splits it at its named parameters. An example is
+//! `sql = "UPDATE accounts SET balance = balance + :amount WHERE id = :account"`.
 //!
-//! Invariant: its text comes from the file alone. To the plan it is a table whose columns are its parameters, and each row is one run of it.
+//! Invariant: the SQL text comes only from the configuration file. The plan treats a statement as a table
+//! whose columns are its parameters, and runs it once for each row.
 
 use oncesink_engine::names;
 
@@ -9,38 +11,39 @@ use crate::config::Conversion;
 use crate::plan::{Column, Section, Takes};
 use crate::value::{Reading, Unit};
 
-/// What a statement is called where a table would be named. Its text is no part of a sink's identity: it may be edited.
+/// The name that is used for a custom statement in place of a table name. Its text is not part of the sink's
+/// identity, so it may be edited.
 pub const NAME: &str = "sql";
 
-/// None of these ends a transaction by itself.
+/// The keywords that a statement may start with. None of them ends a transaction by itself.
 const VERBS: [&str; 8] = ["INSERT", "UPDATE", "DELETE", "MERGE", "REPLACE", "CALL", "SELECT", "WITH"];
 
-/// One statement.
+/// A custom SQL statement with named parameters, from the option `sql`.
 #[derive(Clone, Debug)]
 pub struct Statement {
-    /// Text, and the index of the parameter behind it.
+    /// The pieces of SQL text, each with the index of the parameter that follows it.
     pieces: Vec<(String, Option<usize>)>,
-    /// Each once, in the order in which they first occur.
+    /// The distinct parameters, in the order of their first occurrence.
     pub parameters: Vec<Parameter>,
-    /// Its first word, in capitals.
+    /// The first keyword of the statement, in upper case.
     pub verb: String,
-    /// Whether a record is bad for which it finds no row.
+    /// Whether a record is bad if the statement matches no row for it.
     pub needs_row: bool,
 }
 
-/// A named parameter.
+/// A named parameter of a custom statement.
 #[derive(Clone, Debug)]
 pub struct Parameter {
-    /// Without the colon.
+    /// The name, without the colon.
     pub name: String,
-    /// What `as` says that it is, for databases that do not tell.
+    /// The type that the option `as` implies, for databases that do not report the types of parameters.
     pub class: Class,
-    /// Only then it may be NULL, which would make NULL of a sum.
+    /// Whether the parameter may be NULL. That must be requested, because adding NULL would erase a sum.
     optional: bool,
 }
 
 impl Parameter {
-    /// The column that stands for it in the plan.
+    /// Returns the column that represents the parameter in the plan.
     pub fn column(&self, type_name: &str, takes: Takes) -> Column {
         let (name, type_name) = (self.name.clone(), type_name.to_owned());
         Column {
@@ -57,7 +60,7 @@ impl Parameter {
 }
 
 impl Statement {
-    /// Reads the statement of a section. The error is for people.
+    /// Parses and validates the statement of a section. The error is a message for the user.
     pub(crate) fn of(text: &str, section: &Section, target: Target) -> Result<Self, String> {
         let mut statement = Self::parse(text, target)?;
         statement.needs_row = statement.verb == "UPDATE" && !section.may_miss;
@@ -113,7 +116,8 @@ impl Statement {
                         "parameter {token} is positional; use named parameters, such as :amount"
                     ));
                 }
-                // Right behind a name or a number a colon is that of a slice, a[1:n].
+                // In Postgres, a colon directly after a name or number belongs to an array slice, as in
+                // `a[1:n]`.
                 Token::Parameter if target != Target::Postgres || !piece.ends_with(is_of_name) => {
                     let index = statement.parameter(&token[1..]);
                     statement.pieces.push((std::mem::take(&mut piece), Some(index)));
@@ -140,7 +144,8 @@ impl Statement {
         })
     }
 
-    /// The text, with what the database has for the parameter of each index. It may end in a comment.
+    /// Returns the SQL text, with the placeholder that `parameter` returns for each index. The text may end
+    /// in a comment.
     pub fn text(&self, parameter: impl Fn(usize) -> String) -> String {
         self.pieces
             .iter()
@@ -148,14 +153,14 @@ impl Statement {
             .collect()
     }
 
-    /// The indices of the parameters as they stand in the text.
+    /// Returns the index of the parameter at each occurrence in the text.
     pub fn occurrences(&self) -> impl Iterator<Item = usize> {
         self.pieces.iter().filter_map(|(_, index)| *index)
     }
 }
 
 pub(crate) enum Token {
-    /// A blank or a comment.
+    /// Whitespace or a comment.
     Blank,
     Parameter,
     /// A parameter in the database's own notation.
@@ -168,7 +173,7 @@ fn is_of_name(c: char) -> bool {
     c.is_alphanumeric() || c == '_' || c == '$'
 }
 
-/// The first token and its length; none where it has no end.
+/// Returns the first token and its length, or `None` if a quote or comment is not closed.
 pub(crate) fn token(text: &str, target: Target) -> Option<(Token, usize)> {
     use Target::{Mysql, Postgres, Sqlite};
     let mut characters = text.chars();
@@ -201,7 +206,7 @@ pub(crate) fn token(text: &str, target: Target) -> Option<(Token, usize)> {
     })
 }
 
-/// The length of what stands in the quotes that a text begins with.
+/// Returns the length of the quoted string at the start of the text, including its quotes.
 fn quoted(text: &str, has_escapes: bool) -> Option<usize> {
     let bytes = text.as_bytes();
     let mut at = 1;

@@ -1,4 +1,4 @@
-//! The builder, and the run of all scenarios.
+//! The [`Kit`] builder, which configures and runs the scenarios.
 
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
@@ -17,16 +17,19 @@ use super::scenario::Scenario;
 use super::subject::{Material, Subject};
 use super::target::{SqlTarget, Target};
 
-/// Beyond the 65,535 parameters of Postgres and MySQL and the 32,766 of SQLite, with one a record.
+/// The default size of the largest batch. Even with one parameter for each record, it exceeds the limit of
+/// 65,535 parameters in Postgres and MySQL, and that of 32,766 in SQLite.
 const LARGE: usize = 70_000;
-/// A frozen owner is taken over within this time: the lock timeout of a claim and what it takes to end a session, many times over.
+/// The time allowed for taking over from a frozen owner. It is many times the lock timeout of a claim plus
+/// the time needed to end a session.
 const TAKEN_OVER: Duration = Duration::from_secs(30);
-/// Where it is declared that none is, this is long enough to see it.
+/// The shorter wait that is used when the author has declared that a frozen owner cannot be taken over.
 const NOT_TAKEN_OVER: Duration = Duration::from_secs(3);
-/// A scenario that takes longer hangs.
+/// A scenario that takes longer than this is considered to hang.
 const LONGEST: Duration = Duration::from_secs(300);
 
-/// Runs every scenario against one connector on a target of its own; see the [module](super).
+/// Runs the conformance scenarios against one connector on a temporary target. See the [module
+/// documentation](super) for an example.
 pub struct Kit<T: Target> {
     target: T,
     material: Material,
@@ -35,7 +38,7 @@ pub struct Kit<T: Target> {
 }
 
 impl<T: Target> Kit<T> {
-    /// For a store of one's own.
+    /// Creates a kit for the target of a custom store.
     pub fn of(target: T) -> Self {
         let material = Material {
             topic: "kit".into(),
@@ -51,22 +54,24 @@ impl<T: Target> Kit<T> {
         Self { target, material, differs: BTreeMap::new(), only: None }
     }
 
-    /// The connector's own keys, as they stand in `[sinks.<name>.target]` beside the connection, in TOML; `[table]` and `[tables."topic"]` too where it reads
-    /// them. Nothing by default.
+    /// Sets the connector's own options as TOML, as they would appear in `[sinks.<name>.target]` without the
+    /// connection settings. Include `[table]` and `[tables."topic"]` if the connector reads them. The default
+    /// is empty.
     #[must_use]
     pub fn config(mut self, toml: &str) -> Self {
         toml.clone_into(&mut self.material.config);
         self
     }
 
-    /// The schemas that the records name, as [`Schemas::fixed`]: the kit asks no registry.
+    /// Sets the schemas that the records refer to. Build them with [`Schemas::fixed`], because the kit does
+    /// not contact a schema registry.
     #[must_use]
     pub fn schemas(mut self, schemas: Schemas) -> Self {
         self.material.schemas = schemas;
         self
     }
 
-    /// The topic's name; `kit` by default.
+    /// Sets the name of the topic. The default is `kit`.
     #[must_use]
     pub fn topic(mut self, topic: &str) -> Self {
         self.material.topic = topic.into();
@@ -74,31 +79,39 @@ impl<T: Target> Kit<T> {
         self
     }
 
-    /// The `n`th good record. Two of different `n` must be different rows, or change different rows; the same `n` gives the same record. `{"n":0}`, `{"n":1}` and so
-    /// on by default.
+    /// Sets the function that makes the `n`th valid record. Records with different `n` must insert or change
+    /// different rows, and the same `n` must give the same record. The default is `{"n":0}`, `{"n":1}` and so
+    /// on.
     #[must_use]
     pub fn records<M: Into<Message>>(mut self, make: impl Fn(u64) -> M + Send + Sync + 'static) -> Self {
         self.material.make = Some(Box::new(move |n| make(n).into()));
         self
     }
 
-    /// Another record of the same key as the `n`th; the very same record by default.
+    /// Sets the function that makes another record with the same key as the `n`th. By default, the `n`th
+    /// record itself is repeated.
     #[must_use]
     pub fn again<M: Into<Message>>(mut self, make: impl Fn(u64) -> M + Send + Sync + 'static) -> Self {
         self.material.again = Some(Box::new(move |n| make(n).into()));
         self
     }
 
-    /// A record that can never become a row; by default the `n`th record's key with a value that is neither JSON nor UTF-8.
+    /// Sets the function that makes a record that the connector must reject. The default has the key of the
+    /// `n`th record and a value that is neither JSON nor UTF-8.
     #[must_use]
     pub fn bad<M: Into<Message>>(mut self, make: impl Fn(u64) -> M + Send + Sync + 'static) -> Self {
         self.material.bad = Some(Box::new(move |n| make(n).into()));
         self
     }
 
-    /// Records at the ends of what the target holds, each with its row as [`Target::rows`] tells it (on Postgres `row_to_json`; on SQLite and MySQL the values with `, ` between,
-    /// numbers plain, texts as Rust quotes them, other bytes as `x'00ff'`, `NULL`), or none where the record is bad. Beside them the kit stretches the numbers and texts of a record that is a
-    /// JSON object.
+    /// Adds records with values at the limits of what the target can store. Pair each with its expected row
+    /// in the format of [`Target::rows`], or with `None` if it must be rejected.
+    ///
+    /// On Postgres, the format is that of `row_to_json`. On SQLite and MySQL, the values are joined with
+    /// `, `. Numbers are plain, text is quoted as in Rust, binary data looks like `x'00ff'`, and null is
+    /// `NULL`.
+    ///
+    /// If the records are JSON objects, the kit also generates extreme numbers and strings by itself.
     #[must_use]
     pub fn extremes<M: Into<Message>>(
         mut self,
@@ -109,14 +122,16 @@ impl<T: Target> Kit<T> {
         self
     }
 
-    /// Records of the batch at the limit, 70,000 by default: beyond what one statement takes.
+    /// Sets the number of records in the largest batch, which should be too many for one statement. The
+    /// default is 70,000.
     #[must_use]
     pub fn large(mut self, records: usize) -> Self {
         self.material.large = records;
         self
     }
 
-    /// Says that a scenario must differ here, and why. It is run all the same, and must not pass: what needs no declaration must not have one.
+    /// Declares that a scenario is expected to fail for this connector, and why. The scenario still runs. If
+    /// it passes, the unnecessary declaration counts as a failure.
     #[must_use]
     pub fn differs(mut self, scenario: Scenario, why: &str) -> Self {
         self.differs.insert(scenario, why.to_owned());
@@ -126,19 +141,20 @@ impl<T: Target> Kit<T> {
         self
     }
 
-    /// Runs these scenarios only, while a connector is being written; the report says that others were left out.
+    /// Runs only these scenarios, which is useful during development. The report notes that the others were
+    /// left out.
     #[must_use]
     pub fn only(mut self, scenarios: &[Scenario]) -> Self {
         self.only = Some(scenarios.to_vec());
         self
     }
 
-    /// The connector on this target, for the functions of [`conformance`].
+    /// Combines the connector and the target into a [`Subject`] for the functions in [`conformance`].
     pub fn subject<K: Sink<T::Store>>(self) -> Subject<T, K> {
         Subject { target: self.target, material: self.material, sink: PhantomData }
     }
 
-    /// Runs the scenarios, one after the other, and removes what was made. Must run on tokio.
+    /// Runs the scenarios in order, and then removes the temporary targets. Requires a tokio runtime.
     pub async fn run<S: Store, K: Sink<S>>(self) -> Report
     where
         T: Target<Store = S>,
@@ -165,7 +181,7 @@ impl<T: Target> Kit<T> {
     }
 }
 
-/// A scenario that panics or hangs has failed, and the next one runs.
+/// Runs a scenario and turns a panic or a timeout into a failure, so that the next scenario still runs.
 async fn guarded<T: Target, K: Sink<T::Store>>(
     scenario: Scenario,
     subject: &mut Subject<T, K>,
@@ -183,21 +199,22 @@ async fn guarded<T: Target, K: Sink<T::Store>>(
 }
 
 impl<T: SqlTarget> Kit<T> {
-    /// Statements that make the tables that the connector writes to, run in every fresh target.
+    /// Sets the statements that create the connector's tables. They run in every fresh target.
     #[must_use]
     pub fn schema(mut self, sql: &str) -> Self {
         self.target.set_schema(sql);
         self
     }
 
-    /// The query that reads back everything that the connector writes, without columns that differ from run to run.
+    /// Sets the query that reads back everything that the connector writes. Leave out columns whose values
+    /// differ between runs.
     #[must_use]
     pub fn rows(mut self, query: &str) -> Self {
         self.target.set_rows(query);
         self
     }
 
-    /// Where the server is; for SQLite a folder for the files, `sqlite:folder`.
+    /// Sets the URL of the server. For SQLite, give a directory for the database files as `sqlite:folder`.
     #[must_use]
     pub fn url(mut self, url: &str) -> Self {
         self.target.set_url(url);
@@ -207,7 +224,8 @@ impl<T: SqlTarget> Kit<T> {
 
 #[cfg(feature = "mysql")]
 impl Kit<super::MysqlTarget> {
-    /// On MySQL or MariaDB: the server of [`url`](Kit::url), or of the variable `ONCESINK_TEST_MYSQL`, `mysql://user@host`. The account must be allowed to create databases there.
+    /// Creates a kit for MySQL or MariaDB. Set the server with [`url`](Kit::url) or the environment variable
+    /// `ONCESINK_TEST_MYSQL`, as in `mysql://user@host`. The account must be allowed to create databases.
     pub fn mysql() -> Self {
         crate::mysql::know_errors();
         Self::of(super::MysqlTarget::default())
@@ -216,7 +234,9 @@ impl Kit<super::MysqlTarget> {
 
 #[cfg(feature = "postgres")]
 impl Kit<super::PostgresTarget> {
-    /// On Postgres: the server of [`url`](Kit::url), or of the variable `ONCESINK_TEST_POSTGRES`, `postgres://user@host/database`. The role must be allowed to create schemas there.
+    /// Creates a kit for Postgres. Set the server with [`url`](Kit::url) or the environment variable
+    /// `ONCESINK_TEST_POSTGRES`, as in `postgres://user@host/database`. The role must be allowed to create
+    /// schemas.
     pub fn postgres() -> Self {
         crate::postgres::know_errors();
         Self::of(super::PostgresTarget::default())
@@ -225,7 +245,9 @@ impl Kit<super::PostgresTarget> {
 
 #[cfg(feature = "sqlite")]
 impl Kit<super::SqliteTarget> {
-    /// On SQLite: files in the system's folder for temporary ones, unless [`url`](Kit::url) names another. A frozen owner is declared to differ: one process has a file.
+    /// Creates a kit for SQLite. Its files go to the system's temporary directory unless [`url`](Kit::url)
+    /// names another. [`Scenario::FrozenOwner`] is declared to differ, because only one process at a time can
+    /// own a database file.
     pub fn sqlite() -> Self {
         crate::sqlite::know_errors();
         Self::of(super::SqliteTarget::default()).differs(
@@ -236,20 +258,22 @@ impl Kit<super::SqliteTarget> {
 }
 
 impl Kit<super::KafkaTarget> {
-    /// On Kafka: the cluster of [`brokers`](Kit::brokers), or of the variable `ONCESINK_TEST_KAFKA`. The kit creates its topics there and deletes them; the one
-    /// that is read has a name of its own, unless [`topic`](Kit::topic) gives it one.
+    /// Creates a kit for a Kafka target. Set the cluster with [`brokers`](Kit::brokers) or the environment
+    /// variable `ONCESINK_TEST_KAFKA`. The kit creates and deletes its own topics. The input topic gets a
+    /// unique name unless [`topic`](Kit::topic) sets one.
     pub fn kafka() -> Self {
         Self::of(super::KafkaTarget::new()).topic(&super::target::unique())
     }
 
-    /// Where the cluster is: `host:port`.
+    /// Sets the bootstrap servers, as `host:port`.
     #[must_use]
     pub fn brokers(mut self, brokers: &str) -> Self {
         self.target.brokers = Some(brokers.to_owned());
         self
     }
 
-    /// A topic that the connector writes to, which must not exist; `${topic}` stands for the one that is read.
+    /// Adds a topic that the connector writes to. It must not exist yet. `${topic}` is replaced by the name
+    /// of the input topic.
     #[must_use]
     pub fn output(mut self, topic: &str) -> Self {
         self.target.outputs.push(topic.to_owned());

@@ -1,8 +1,8 @@
-//! A record as the author of a connector makes it for the kit: what a producer would send.
+//! The test records that a connector author passes to the kit.
 
-/// Key, value, headers and timestamp of a record; topic, partition and offset are the kit's.
+/// The key, value, headers and timestamp of a test record. The kit assigns the topic, partition and offset.
 ///
-/// Whatever is text or bytes is a value: `"{\"id\":1}".into()`, `format!(..).into()`.
+/// A string or a byte vector converts into a record with that value, as in `"{\"id\":1}".into()`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Message {
     pub(crate) key: Option<Vec<u8>>,
@@ -12,38 +12,38 @@ pub struct Message {
 }
 
 impl Message {
-    /// A record with this value and no key.
+    /// Creates a record with this value and no key.
     pub fn value(value: impl Into<Vec<u8>>) -> Self {
         Self { value: Some(value.into()), ..Self::default() }
     }
 
-    /// A record with this key and no value.
+    /// Creates a record with this key and no value.
     pub fn tombstone(key: impl Into<Vec<u8>>) -> Self {
         Self { key: Some(key.into()), ..Self::default() }
     }
 
-    /// The same record with this key.
+    /// Sets the key.
     #[must_use]
     pub fn key(mut self, key: impl Into<Vec<u8>>) -> Self {
         self.key = Some(key.into());
         self
     }
 
-    /// The same record with one header more.
+    /// Adds a header.
     #[must_use]
     pub fn header(mut self, name: &str, value: impl Into<Vec<u8>>) -> Self {
         self.headers.push((name.to_owned(), Some(value.into())));
         self
     }
 
-    /// The same record with this timestamp, milliseconds since the epoch. Without it the kit gives each record one of its own.
+    /// Sets the timestamp in milliseconds since the Unix epoch. By default, the kit assigns one.
     #[must_use]
     pub fn timestamp(mut self, milliseconds: i64) -> Self {
         self.timestamp = Some(milliseconds);
         self
     }
 
-    /// The same key without a value.
+    /// Returns a tombstone with the same key.
     pub(crate) fn without_value(&self) -> Self {
         Self { value: None, ..self.clone() }
     }

@@ -1,4 +1,4 @@
-//! The conformance kit: one test that says whether a connector keeps the promise on its own target.
+//! The conformance kit, which tests that a connector writes each record to its target exactly once.
 //!
 //! ```no_run
 //! use oncesink::sqlite::{Sqlite, Tx};
@@ -49,13 +49,16 @@
 //! # tokio::runtime::Builder::new_multi_thread().enable_all().build().unwrap().block_on(test());
 //! ```
 //!
-//! It stands behind the feature `testing`, for `[dev-dependencies]`: `oncesink = { version = "0.1", features = ["testing"] }`.
+//! The kit requires the feature `testing`. Add `oncesink = { version = "0.1", features = ["testing"]
+//! }` to `[dev-dependencies]`.
 //!
-//! The kit makes a target of its own for every scenario, a schema, a database or a file, and removes it. No Kafka is needed unless it is the target: records are made in memory, and written by the same code
-//! that a writer runs in production. Each scenario has a name and a reason, [`Scenario`], and stands as a function in [`conformance`].
+//! The kit creates a temporary schema, database or file for every scenario, and removes it afterwards. It
+//! needs Kafka only if Kafka is the target. Records are built in memory and written by the same code that a
+//! writer runs in production. [`Scenario`] lists the scenarios, and [`conformance`] has a function for each.
 //!
-//! A difference that is right for a connector is declared, with a reason: `.differs(Scenario::OneBadRecord, "any bytes are a row here")`. Nothing is skipped in silence, and a
-//! declaration that is not needed fails.
+//! If a scenario does not apply to your connector, declare that with a reason, as in
+//! `.differs(Scenario::OneBadRecord, "any bytes are a row here")`. The scenario still runs, and an
+//! unnecessary declaration counts as a failure.
 
 pub mod conformance;
 

@@ -1,6 +1,7 @@
-//! An owner of partitions as a process has it: a store, a connection with its sink, and what it believes to be stored. Its transactions are those of a writer.
+//! Simulates a process that owns partitions. It has a store, a connection with its sink, and the fences and
+//! offsets that it last saw.
 //!
-//! Must not: write but by [`Attempt`], which is what a writer runs.
+//! Invariant: it writes only through [`Attempt`], the same code that a production writer runs.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::pin::Pin;
@@ -17,9 +18,9 @@ use super::probe::{Moment, Probe, Script, Scripted, Through};
 use super::report::Finding;
 use super::subject::topic;
 
-/// Of one call; a connector that needs longer for the kit's batches hangs.
+/// The timeout for a single call. A connector that takes longer on the kit's batches is considered to hang.
 const CALL_MAX: Duration = Duration::from_secs(40);
-/// How long a claim or a transaction is tried again.
+/// How long a claim or a transaction is retried.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(50);
 
@@ -37,7 +38,7 @@ pub(crate) struct Owner<S: Store, K: Sink<S>> {
     held: BTreeMap<i32, (Fence, i64)>,
     reread: bool,
     flights: u64,
-    /// What becomes of bad records.
+    /// The policy for bad records.
     pub(crate) policy: OnBadRecord,
 }
 
@@ -63,7 +64,7 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
         Wanted { place: TopicPartition::new(Arc::clone(&self.topic), partition), topic: topic(&self.topic) }
     }
 
-    /// Claims a partition, as long as it is held by another; answers the stored offset.
+    /// Claims a partition, retrying while another session locks it. Returns the stored offset.
     pub(crate) async fn claim(&mut self, partition: i32) -> Result<i64, Finding> {
         self.claim_within(partition, PATIENCE).await
     }
@@ -92,7 +93,8 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
         Err(Finding::new(format!("partition {partition} to be claimed within {patience:?}"), last))
     }
 
-    /// One attempt: first what is free, then waiting; with `end_frozen`, a session of our own group in the way is ended.
+    /// Tries a claim once without waiting and, if the row is locked, once with waiting. With `end_frozen`, a
+    /// blocking session of the same consumer group is terminated.
     pub(crate) async fn try_claim(&self, partition: i32, end_frozen: bool) -> Result<Claim, Failure> {
         let wanted = self.wanted(partition);
         let claims = self.store.claim(&self.identity, std::slice::from_ref(&wanted)).await?;
@@ -102,12 +104,12 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
         }
     }
 
-    /// The fence that the last claim or settle of a partition wrote.
+    /// Returns the fence written by the last claim or settlement of a partition.
     pub(crate) fn fence(&self, partition: i32) -> Option<Fence> {
         self.held.get(&partition).map(|(fence, _)| *fence)
     }
 
-    /// The steps of these parts, as this owner sees itself.
+    /// Returns the offset steps for these parts, with the fences that this owner believes it holds.
     pub(crate) fn steps(&self, parts: &[Part]) -> Vec<Step> {
         let nobody = Fence { epoch: 0, token: Uuid::nil() };
         let mut steps: Vec<Step> = parts
@@ -122,7 +124,7 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
         steps
     }
 
-    /// A transaction, not yet begun: exactly what a writer would run for these parts.
+    /// Builds the future of the transaction that a writer would run for these parts, without starting it.
     pub(crate) fn flight(&mut self, parts: Vec<Part>) -> Flying<S, K> {
         self.flights += 1;
         let (config, script) = (Arc::clone(&self.config), Arc::clone(&self.script));
@@ -143,7 +145,7 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
         Box::pin(flight.run(self.connection.take()))
     }
 
-    /// Keeps the connection that a transaction gave back, and says how it ended.
+    /// Takes back the connection from a finished transaction, and returns the outcome.
     pub(crate) fn landed(&mut self, (attempt, connection, outcome): Landing<S, K>) -> Outcome {
         self.connection = connection;
         if matches!(outcome, Outcome::Committed(_)) {
@@ -152,13 +154,14 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
         outcome
     }
 
-    /// One transaction, whatever comes of it.
+    /// Runs one transaction without retrying, and returns its outcome.
     pub(crate) async fn fly(&mut self, parts: Vec<Part>) -> Outcome {
         let landed = self.flight(parts).await;
         self.landed(landed)
     }
 
-    /// Runs a transaction up to where the script stops it; none when it ended before.
+    /// Runs a transaction until it pauses at the given breakpoint. Returns the outcome as an error if the
+    /// transaction ends before that.
     pub(crate) async fn fly_to(&mut self, parts: Vec<Part>, moment: Moment) -> Result<Flying<S, K>, Outcome> {
         self.script.stop_at([moment]);
         let script = Arc::clone(&self.script);
@@ -183,7 +186,8 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
         }
     }
 
-    /// Writes these parts until they are stored, as a writer does: bad records are looked for and set aside, what is in doubt is settled, what passes is tried again.
+    /// Writes these parts until they are committed, as a writer does. It isolates bad records, settles
+    /// commits in doubt and retries transient failures.
     pub(crate) async fn write(&mut self, parts: Vec<Part>) -> Result<(), Finding> {
         let began = Instant::now();
         let mut todo = VecDeque::from([parts]);
@@ -219,7 +223,7 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
         Ok(())
     }
 
-    /// Settles what is in doubt; answers whether it was done.
+    /// Settles a commit in doubt, and returns whether it committed.
     pub(crate) async fn settle(&mut self, parts: &[Part]) -> Result<bool, Finding> {
         let steps = self.steps(parts);
         let settled = self.settled(&steps).await?;
@@ -254,7 +258,7 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
         }
     }
 
-    /// What the store says of these steps, on a new session; asked again while the old one may be in the way.
+    /// Calls `Store::settle` on a new session, and retries while the old session may be blocking it.
     pub(crate) async fn settled(&self, steps: &[Step]) -> Result<Vec<Settled>, Finding> {
         let (began, token) = (Instant::now(), Uuid::new_v4());
         loop {
@@ -275,12 +279,12 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
     }
 }
 
-/// Whether what is of this class passes by itself.
+/// Returns whether a failure of this class is worth retrying.
 pub(crate) fn waits(class: Class) -> bool {
     !matches!(class, Class::Fatal | Class::BadRecord)
 }
 
-/// An outcome for people.
+/// Describes an outcome for the report.
 pub(crate) fn told(outcome: &Outcome) -> String {
     match outcome {
         Outcome::Committed(_) => "committed".to_owned(),
@@ -301,7 +305,7 @@ pub(crate) fn told(outcome: &Outcome) -> String {
     }
 }
 
-/// The same parts without the records that were called bad.
+/// Returns the same parts with the given bad records set aside.
 fn set_aside(mut parts: Vec<Part>, bad: Vec<BadRecord>) -> Result<Vec<Part>, Finding> {
     let named = bad.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
     let mut news = false;
@@ -319,7 +323,8 @@ fn set_aside(mut parts: Vec<Part>, bad: Vec<BadRecord>) -> Result<Vec<Part>, Fin
     ))
 }
 
-/// What to try next after data was refused without a word on the record: partition by partition, then halves, then the record by itself is bad.
+/// Returns the smaller batches to try after a data error that did not identify the record. It splits by
+/// partition and then in halves. A single remaining record is marked as bad.
 fn narrowed(mut parts: Vec<Part>, failure: &Failure) -> Result<Vec<Vec<Part>>, Finding> {
     if parts.len() > 1 {
         return Ok(parts.into_iter().map(|part| vec![part]).collect());

@@ -1,6 +1,8 @@
-//! A store and a sink with a hand on them: the calls go through unchanged, and stop where the script says so.
+//! Wrappers for the store and the sink under test. They forward every call, and pause or inject a fault where
+//! the script asks for it.
 //!
-//! Invariant: nothing but a pause, or a COMMIT whose answer is kept back, is added; what runs is the store and the connector themselves.
+//! Invariant: the wrappers add only pauses and a connection that is lost around COMMIT. All other behaviour
+//! comes from the real store and connector.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -17,7 +19,7 @@ use serde::{Deserialize, Deserializer};
 use tokio::sync::Notify;
 use uuid::Uuid;
 
-/// A call of the protocol, in the order in which a transaction makes them.
+/// A call of the store or the sink, in the order in which a transaction makes them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Point {
     Begin,
@@ -28,17 +30,17 @@ pub(crate) enum Point {
     Commit,
 }
 
-/// Before or after a call.
+/// Whether a breakpoint is before or after its call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum When {
     Before,
     After,
 }
 
-/// A moment between two calls.
+/// A point before or after a call at which a transaction can be paused.
 pub(crate) type Moment = (When, Point);
 
-/// All moments of a transaction, in order.
+/// All breakpoints of a transaction, in order.
 pub(crate) const MOMENTS: [Moment; 12] = [
     (When::Before, Point::Begin),
     (When::After, Point::Begin),
@@ -54,7 +56,7 @@ pub(crate) const MOMENTS: [Moment; 12] = [
     (When::After, Point::Commit),
 ];
 
-/// How a moment is called in a report.
+/// Describes a breakpoint for the report.
 pub(crate) fn named((when, point): Moment) -> String {
     let when = if when == When::Before { "before" } else { "after" };
     let point = match point {
@@ -68,16 +70,16 @@ pub(crate) fn named((when, point): Moment) -> String {
     format!("{when} {point}")
 }
 
-/// Which side of COMMIT the connection is lost on.
+/// The side of COMMIT on which the simulated loss of the connection happens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Doubt {
-    /// It was done; the answer is lost.
+    /// The transaction committed, but the reply was lost.
     Done,
-    /// It never arrived.
+    /// The COMMIT never reached the server.
     NotDone,
 }
 
-/// What is to happen to the next transactions.
+/// The pauses and faults to inject into the next transactions.
 #[derive(Default)]
 pub(crate) struct Script {
     stops: Mutex<BTreeSet<Moment>>,
@@ -92,17 +94,17 @@ fn locked<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
 }
 
 impl Script {
-    /// Stops at these moments, whenever one comes.
+    /// Makes transactions pause whenever they reach one of these breakpoints.
     pub(crate) fn stop_at(&self, moments: impl IntoIterator<Item = Moment>) {
         *locked(&self.stops) = moments.into_iter().collect();
     }
 
-    /// Loses the answer to the next COMMIT.
+    /// Makes the next COMMIT end in doubt.
     pub(crate) fn doubt_next(&self, doubt: Doubt) {
         *locked(&self.doubt) = Some(doubt);
     }
 
-    /// Waits until a transaction stands still, and says where.
+    /// Waits until a transaction pauses, and returns the breakpoint.
     pub(crate) async fn reached(&self) -> Moment {
         loop {
             self.reached.notified().await;
@@ -112,7 +114,7 @@ impl Script {
         }
     }
 
-    /// Lets it go on.
+    /// Resumes the paused transaction.
     pub(crate) fn go_on(&self) {
         self.on.notify_one();
     }
@@ -128,7 +130,7 @@ impl Script {
     }
 }
 
-/// The store under test.
+/// Wraps the store under test, and injects the pauses and faults of the script.
 pub(crate) struct Probe<S> {
     pub(crate) inner: S,
     pub(crate) script: Arc<Script>,
@@ -273,7 +275,7 @@ impl<S: Store> Store for Probe<S> {
     }
 }
 
-/// A connector's own keys, and the script that its sink follows.
+/// The connector's own options, together with the script for its sink.
 pub(crate) struct Scripted<C> {
     pub(crate) config: C,
     pub(crate) script: Arc<Script>,
@@ -285,7 +287,7 @@ impl<'de, C: Deserialize<'de>> Deserialize<'de> for Scripted<C> {
     }
 }
 
-/// The connector under test.
+/// Wraps the connector under test, and injects the pauses of the script around `write`.
 pub(crate) struct Through<K> {
     sink: K,
     script: Arc<Script>,

@@ -1,4 +1,4 @@
-//! What the kit found: one line a scenario, for people.
+//! The results of a run of the kit, with one readable line for each scenario.
 
 use std::fmt;
 use std::time::Duration;
@@ -7,17 +7,17 @@ use oncesink_engine::Failure;
 
 use super::scenario::Scenario;
 
-/// Why a scenario failed: what it expects, and what it saw instead.
+/// The reason why a scenario failed: what it expected, and what it saw instead.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
-    /// What is right.
+    /// The expected behaviour.
     pub expected: String,
-    /// What was there.
+    /// The observed behaviour.
     pub seen: String,
 }
 
 impl Finding {
-    /// What was expected, and what was seen.
+    /// Creates a finding from the expected and the observed behaviour.
     pub fn new(expected: impl Into<String>, seen: impl Into<String>) -> Self {
         Self { expected: expected.into(), seen: seen.into() }
     }
@@ -36,7 +36,7 @@ impl From<Failure> for Finding {
     }
 }
 
-/// Fails a scenario unless something is so.
+/// Returns a [`Finding`] if the condition is false.
 pub(crate) fn ensure(
     is: bool,
     expected: impl Into<String>,
@@ -45,40 +45,40 @@ pub(crate) fn ensure(
     if is { Ok(()) } else { Err(Finding::new(expected, seen())) }
 }
 
-/// How a scenario ended.
+/// The result of one conformance scenario.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// As it must be.
+    /// The scenario passed.
     Passed,
-    /// Not as it must be.
+    /// The scenario failed.
     Failed(Finding),
-    /// Not as it must be, and the author says why that is right here.
+    /// The scenario failed, and the author had declared that with `Kit::differs`.
     Declared {
-        /// The author's word.
+        /// The reason that the author gave.
         why: String,
-        /// What was found all the same.
+        /// The check that failed.
         finding: Finding,
     },
-    /// The author declared a difference, and there is none.
+    /// The scenario passed although the author had declared that it differs. This counts as a failure.
     Needless {
-        /// The author's word.
+        /// The reason that the author gave.
         why: String,
     },
 }
 
-/// A scenario and how it ended.
+/// One line of a [`Report`]: a scenario and its result.
 #[derive(Clone, Debug)]
 pub struct Line {
-    /// Which.
+    /// The scenario that ran.
     pub scenario: Scenario,
-    /// How.
+    /// The result of the scenario.
     pub verdict: Verdict,
-    /// How long it took.
+    /// How long the scenario took.
     pub took: Duration,
 }
 
 impl Line {
-    /// Whether it is as it must be, or declared.
+    /// Returns whether the scenario passed, or failed as declared.
     pub fn is_right(&self) -> bool {
         matches!(self.verdict, Verdict::Passed | Verdict::Declared { .. })
     }
@@ -114,34 +114,35 @@ impl fmt::Display for Line {
     }
 }
 
-/// One line a scenario.
+/// The results of a run of the conformance kit, with one line for each scenario.
 #[derive(Clone, Debug)]
 #[must_use = "a report that nobody looks at fails nothing: .assert_all_passed()"]
 pub struct Report {
-    /// The connector, by its kind.
+    /// The `Sink::KIND` of the connector under test.
     pub kind: &'static str,
-    /// Why no scenario was run: no server, no grant, a schema that the server refuses.
+    /// The setup error that prevented all scenarios from running, such as an unreachable server, a missing
+    /// privilege or invalid DDL.
     pub not_begun: Option<String>,
-    /// In the order in which they ran.
+    /// The results, in the order in which the scenarios ran.
     pub lines: Vec<Line>,
-    /// Scenarios that [`Kit::only`](super::Kit::only) left out.
+    /// The number of scenarios that [`Kit::only`](super::Kit::only) left out.
     pub left_out: usize,
-    /// What could not be removed afterwards.
+    /// The error from removing the temporary targets, if that failed.
     pub left_behind: Option<String>,
 }
 
 impl Report {
-    /// Whether every scenario was run, and passed or was declared to differ and does.
+    /// Returns whether every scenario ran, and either passed or failed as declared.
     pub fn all_passed(&self) -> bool {
         self.left_out == 0 && !self.lines.is_empty() && self.lines.iter().all(Line::is_right)
     }
 
-    /// How a scenario ended; none when it was not run.
+    /// Returns the result of a scenario, or `None` if it did not run.
     pub fn of(&self, scenario: Scenario) -> Option<&Verdict> {
         self.lines.iter().find(|line| line.scenario == scenario).map(|line| &line.verdict)
     }
 
-    /// The scenarios that failed, with what was found.
+    /// Returns the failed scenarios with their findings.
     pub fn failed(&self) -> Vec<(Scenario, &Finding)> {
         self.lines
             .iter()
@@ -152,10 +153,11 @@ impl Report {
             .collect()
     }
 
-    /// Prints the report when everything is as it must be or declared to differ; `cargo test -- --show-output` shows it.
+    /// Asserts that every scenario passed or failed as declared, and prints the report. Use
+    /// `cargo test -- --show-output` to see it.
     ///
     /// # Panics
-    /// With the report when it is not.
+    /// Panics with the report if a scenario failed or did not run.
     #[track_caller]
     pub fn assert_all_passed(&self) {
         assert!(self.not_begun.is_none(), "{self}");

@@ -1,45 +1,49 @@
-//! The scenarios of the kit by name, each with the reason why it is asked.
+//! The list of conformance scenarios, with the reason why each one matters.
 
 use std::fmt;
 
-/// What is asked of a connector and its store.
+/// A property that the conformance kit checks for a connector and its store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Scenario {
-    /// Rows and offsets become visible in one moment, and every record leaves a trace.
+    /// Rows and offsets become visible together, and every record changes the stored data.
     RowsAndOffsetsTogether,
-    /// A transaction that is dropped or rolled back leaves nothing.
+    /// A transaction that is dropped or rolled back leaves no changes.
     DroppedTransaction,
-    /// A step that was done, or does not begin at the stored offset, is refused.
+    /// A batch that was already committed, or that does not begin at the stored offset, is rejected.
     SameStepTwice,
-    /// Of two owners of a partition one writes.
+    /// If two consumers both believe that they own a partition, only one can commit.
     TwoOwners,
-    /// An owner that freezes within its transaction is taken over, and writes nothing afterwards.
+    /// The partition of an owner that freezes during a transaction is taken over, and that owner cannot
+    /// commit afterwards.
     FrozenOwner,
-    /// A COMMIT without an answer is judged by what is stored.
+    /// If the reply to COMMIT is lost, the stored offset decides whether the transaction committed.
     InDoubt,
-    /// Eight partitions written at once lose nothing.
+    /// No record is lost when eight partitions are written concurrently.
     EightPartitions,
-    /// A stored offset that went back is noticed before anything is written on top of it.
+    /// A rewound offset is detected before any more rows are written.
     OffsetGoesBack,
-    /// A first claim begins by policy, a new partition at its beginning, and a missing row stops.
+    /// The first claim follows the start policy, a new partition starts at its beginning, and a missing
+    /// offset row stops the partition.
     FirstClaim,
-    /// Offsets of another cluster, topic or sink are not claimed.
+    /// Offsets that were stored for another cluster, topic or sink cannot be claimed.
     AnotherIdentity,
-    /// Failures come in the class that says what is to be done about them.
+    /// Each failure has the class that leads to the correct handling.
     ErrorClasses,
-    /// One bad record among good ones is found, kept, and costs no other.
+    /// A bad record is found and stored as a dead letter, and the other records of its batch are written.
     OneBadRecord,
-    /// Two records of one key in a batch come to what they come to one by one.
+    /// Two records with the same key give the same result in one batch as in separate batches.
     SameKeyTwice,
-    /// A delete and an insert of one key in a batch come to what they come to one by one.
+    /// A delete and an insert of the same key give the same result in one batch as in separate batches.
     DeleteThenInsert,
-    /// Values at the ends of their ranges come to the same in every cut; those that the author gives with their rows are stored as these say, or are bad.
+    /// Extreme values give the same result for every batch size. The records from `Kit::extremes` produce the
+    /// given rows, or are rejected where no row is given.
     Extremes,
-    /// A batch beyond every limit of parameters loses nothing.
+    /// No record is lost from a batch that exceeds the parameter limit of a statement.
     BatchAtLimit,
-    /// A transaction cancelled at any await point leaves nothing or all.
+    /// A transaction that is cancelled at any await point commits either completely or not at all.
     Cancelled,
-    /// A process that dies between any two calls of the protocol is continued exactly.
+    /// After a process dies between any two calls of the protocol, the next owner resumes without losing or
+    /// duplicating a record.
     Killed,
 }
 
@@ -66,7 +70,8 @@ impl Scenario {
         Self::Killed,
     ];
 
-    /// The name in reports: that of its function in [`conformance`](super::conformance).
+    /// Returns the name used in reports, which is also that of its function in
+    /// [`conformance`](super::conformance).
     pub const fn name(self) -> &'static str {
         match self {
             Self::RowsAndOffsetsTogether => "rows_and_offsets_together",
@@ -90,7 +95,7 @@ impl Scenario {
         }
     }
 
-    /// Why it is asked: what is lost or doubled where it fails.
+    /// Explains why the scenario matters, by saying what would be lost or duplicated if it failed.
     pub const fn reason(self) -> &'static str {
         match self {
             Self::RowsAndOffsetsTogether => {

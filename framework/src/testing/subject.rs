@@ -1,4 +1,4 @@
-//! What is under test, and what it is fed with.
+//! The connector and target under test, and the records that the scenarios write.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
@@ -16,14 +16,14 @@ use super::owner::Owner;
 use super::report::{Finding, ensure};
 use super::target::Target;
 
-/// The group that the kit writes in.
+/// The consumer group that the kit uses.
 pub(crate) const GROUP: &str = "oncesink-kit";
-/// Timestamps of records that have none of their own begin here, in milliseconds since the epoch.
+/// The base for the timestamps of records that have none, in milliseconds since the Unix epoch.
 const TIME: i64 = 1_700_000_000_000;
 
 type Make = Box<dyn Fn(u64) -> Message + Send + Sync>;
 
-/// What the author gives beside the connector.
+/// The options and record generators that the author passed to the kit.
 pub(crate) struct Material {
     pub(crate) topic: Arc<str>,
     pub(crate) config: String,
@@ -37,24 +37,25 @@ pub(crate) struct Material {
     pub(crate) taken_over: Duration,
 }
 
-/// A connector on a target, with the records that it is fed with: what every function of [`conformance`](super::conformance) takes. Made by
-/// [`Kit::subject`](super::Kit::subject).
+/// A connector under test, with its target and test records. Every function in
+/// [`conformance`](super::conformance) takes one. Create it with [`Kit::subject`](super::Kit::subject).
 pub struct Subject<T: Target, K: Sink<T::Store>> {
     pub(crate) target: T,
     pub(crate) material: Material,
     pub(crate) sink: PhantomData<fn() -> K>,
 }
 
-/// The records of some partitions, from offset 0 on.
+/// An in-memory topic: the records of some partitions, starting at offset 0.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Log {
     pub(crate) messages: BTreeMap<i32, Vec<Message>>,
-    /// Records that count as bad before the connector sees them, so that dead letters are kept whatever the connector takes.
+    /// The partition and offset of each record that is marked as bad before the connector sees it. This
+    /// produces dead letters even with a connector that accepts everything.
     pub(crate) aside: BTreeSet<(i32, i64)>,
 }
 
 impl Log {
-    /// Records of a partition.
+    /// Returns the number of records in a partition.
     pub(crate) fn len(&self, partition: i32) -> i64 {
         self.messages.get(&partition).map_or(0, |messages| messages.len() as i64)
     }
@@ -65,14 +66,15 @@ impl Log {
 }
 
 impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
-    /// Looks, before anything is asked of the connector, whether there is a target to ask it on: what is wrong here would fail every scenario alike.
+    /// Checks the options and the target before any scenario runs, since a problem with them would fail every
+    /// scenario.
     pub(crate) async fn ready(&mut self) -> Result<(), Failure> {
         read_config::<K::Config>(&self.material.config)?;
         self.target.fresh().await?;
         self.target.rows().await.map(drop)
     }
 
-    /// A fresh target with the topic registered: this many partitions, all from offset 0.
+    /// Resets the target, and registers the topic with this many partitions at offset 0.
     pub(crate) async fn fresh(&mut self, partitions: i32) -> Result<(), Finding> {
         self.empty().await?;
         let store = self.target.store(GROUP).await?;
@@ -82,12 +84,12 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
         Ok(())
     }
 
-    /// A fresh target.
+    /// Resets the target without registering the topic.
     pub(crate) async fn empty(&mut self) -> Result<(), Finding> {
         Ok(self.target.fresh().await.map_err(|failure| failure.context("making a fresh target"))?)
     }
 
-    /// Another owner: a store of its own, nothing claimed.
+    /// Creates an owner that has its own store and no claims.
     pub(crate) async fn owner(&self, name: &str) -> Result<Owner<T::Store, K>, Finding> {
         let store = self.target.store(GROUP).await?;
         store.take_possession().await?;
@@ -96,12 +98,12 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
         Ok(Owner::new(store, identity(name), Arc::clone(&self.material.topic), config))
     }
 
-    /// The connector's own keys.
+    /// Parses the connector's own options.
     pub(crate) fn config(&self) -> Result<K::Config, Finding> {
         Ok(read_config::<K::Config>(&self.material.config)?)
     }
 
-    /// Another owner that has claimed these partitions.
+    /// Creates an owner that has claimed these partitions.
     pub(crate) async fn claimed(
         &self,
         name: &str,
@@ -114,14 +116,14 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
         Ok(owner)
     }
 
-    /// What is stored, sorted.
+    /// Returns the stored rows in sorted order.
     pub(crate) async fn rows(&self) -> Result<Vec<String>, Finding> {
         let mut rows = self.target.rows().await?;
         rows.sort_unstable();
         Ok(rows)
     }
 
-    /// The stored offset of a partition, looked at from outside.
+    /// Reads the stored offset of a partition through a separate store.
     pub(crate) async fn offset(&self, partition: i32) -> Result<i64, Finding> {
         let store = self.target.store(GROUP).await?;
         let rows = store.rows(&[self.place(partition)]).await?;
@@ -130,12 +132,12 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
         })
     }
 
-    /// The `n`th record of the author.
+    /// Returns the `n`th record from the author's generator.
     pub(crate) fn message(&self, n: u64) -> Message {
         self.material.make.as_ref().map_or_else(|| Message::value(format!("{{\"n\":{n}}}")), |make| make(n))
     }
 
-    /// So many records for each of so many partitions, all different.
+    /// Builds a topic with `records` distinct records in each partition.
     pub(crate) fn log(&self, partitions: i32, records: i64) -> Log {
         let of = |partition: i32| {
             let number = |offset: i64| (offset * i64::from(partitions) + i64::from(partition)) as u64;
@@ -151,7 +153,7 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
         TopicPartition::new(Arc::clone(&self.material.topic), partition)
     }
 
-    /// The records of a log from one offset to another, as the writer would hand them over.
+    /// Returns the records from `from` up to `to`, as the writer would pass them to the sink.
     pub(crate) fn part(&self, log: &Log, partition: i32, from: i64, to: i64) -> Part {
         let mut slice = SliceBuilder::new(self.place(partition), from);
         let messages = log.messages.get(&partition).map_or(&[][..], Vec::as_slice);
@@ -174,13 +176,14 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
         for (_, offset) in
             log.aside.iter().filter(|(of, offset)| *of == partition && (from..to).contains(offset))
         {
-            // Answers only whether it was one of the part's.
+            // The result only says whether the record belongs to the part.
             let _ = part.set_aside(bad(self.place(partition), *offset));
         }
         part
     }
 
-    /// What an undisturbed run leaves behind: a fresh target, one owner, batches of `each` records, one partition after the other. The target is left as it is.
+    /// Returns the rows of an uninterrupted run. One owner writes to a fresh target in batches of `each`
+    /// records, one partition after another. The rows stay in the target.
     pub(crate) async fn oracle(&mut self, log: &Log, each: i64) -> Result<Vec<String>, Finding> {
         self.fresh(log.partitions().len() as i32).await?;
         let mut owner = self.claimed("oracle", &log.partitions()).await?;
@@ -195,13 +198,14 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
         self.rows().await
     }
 
-    /// Fails unless all that is stored is this: rows, offsets at the ends of the log, and dead letters of what was set aside.
+    /// Checks that the stored rows equal `oracle`, that the offsets are at the end of the log, and that
+    /// exactly the records that were set aside are dead letters.
     pub(crate) async fn expect(&self, log: &Log, oracle: &[String], after: &str) -> Result<(), Finding> {
         self.expect_offsets(log, after).await?;
         same_rows(oracle, &self.rows().await?, after)
     }
 
-    /// The same without the rows.
+    /// Checks the stored offsets and dead letters, but not the rows.
     pub(crate) async fn expect_offsets(&self, log: &Log, after: &str) -> Result<(), Finding> {
         for partition in log.partitions() {
             let (offset, end) = (self.offset(partition).await?, log.len(partition));
@@ -263,12 +267,12 @@ fn bad(place: TopicPartition, offset: i64) -> BadRecord {
     }
 }
 
-/// The connector's own keys.
+/// Parses the connector's own options.
 fn read_config<C: DeserializeOwned>(text: &str) -> Result<C, Failure> {
     toml::from_str(text).map_err(|error| Failure::fatal(format!(".config(..): {error}")))
 }
 
-/// Fails unless both hold the same rows, as often; both sorted.
+/// Checks that two sorted lists contain the same rows, counting duplicates.
 pub(crate) fn same_rows(expected: &[String], seen: &[String], after: &str) -> Result<(), Finding> {
     let missing = beyond(expected, seen);
     let surplus = beyond(seen, expected);
@@ -291,7 +295,7 @@ pub(crate) fn same_rows(expected: &[String], seen: &[String], after: &str) -> Re
     )
 }
 
-/// What of `all` is not in `taken`, each as often as it is missing there; both sorted.
+/// Returns the multiset difference of `all` and `taken`. Both must be sorted.
 fn beyond<'r>(all: &'r [String], taken: &[String]) -> Vec<&'r String> {
     let mut taken = taken.iter().peekable();
     let mut beyond = Vec::new();

@@ -1,4 +1,4 @@
-//! What the kit must know of a target: a store in it, a way to make it fresh, a way to read back what was written.
+//! The traits through which the kit resets a target, opens a store in it, and reads back what was written.
 
 use async_trait::async_trait;
 use oncesink_engine::store::Store;
@@ -19,64 +19,69 @@ mod sqlite;
 #[cfg(feature = "sqlite")]
 pub use sqlite::SqliteTarget;
 
-/// A target as the kit uses it. For a store of one's own; the bundled stores have theirs: `Kit::postgres()`, `Kit::mysql()`, `Kit::sqlite()`, `Kit::kafka()`.
+/// A system that the kit can test a connector against. Implement this for a custom store. For the built-in
+/// stores, use `Kit::postgres()`, `Kit::mysql()`, `Kit::sqlite()` or `Kit::kafka()`.
 ///
-/// The kit writes through the store and the connector only. What it learns, it reads by these methods, which must go another way than the transaction that is being
-/// looked at: on a connection, or by file handles, of their own.
+/// The kit writes only through the store and the connector, and reads the results through these methods. They
+/// must use their own connection or file handles, not the transaction under test.
 ///
 /// # Errors
-/// Any [`Failure`] ends the scenario as failed.
+/// Any [`Failure`] makes the current scenario fail.
 #[async_trait]
 pub trait Target: Send + Sync {
     /// The store under test.
     type Store: Store;
 
-    /// Told of another name than `kit` for the topic that is read.
+    /// Sets the name of the input topic. It is called if that name is not the default, `kit`.
     fn set_topic(&mut self, topic: &str) {
         let _ = topic;
     }
 
-    /// Makes a target in which nothing was ever written: tables, files or whatever rows go to, and the store's own, empty. Called before every scenario and
-    /// also in the middle of some. Sessions of an earlier one may still be open: a new schema, database or folder each time is best.
+    /// Creates an empty target, with both the connector's tables or files and those of the store. It is
+    /// called before every scenario, and also during some. Sessions on the previous target may still be open,
+    /// so it is best to create a new schema, database or directory each time.
     async fn fresh(&mut self) -> Result<(), Failure>;
 
-    /// The same without what the connector writes to, so that it cannot be opened; false where there is nothing that could be missing.
+    /// Creates an empty target without the connector's tables, so that opening the connector must fail.
+    /// Returns `false` if the target has nothing that could be missing.
     async fn without_tables(&mut self) -> Result<bool, Failure> {
         Ok(false)
     }
 
-    /// A store of this group in the target, as a process of its own would open it. Called once for each owner.
+    /// Opens a store for this consumer group, as a separate process would. It is called once for each owner.
     async fn store(&self, group: &str) -> Result<Self::Store, Failure>;
 
-    /// Everything that is stored, one text a row, in any order: equal texts are equal rows. Of what is committed only.
+    /// Returns all committed rows in any order, with one string for each row. Equal strings must mean equal
+    /// rows.
     async fn rows(&self) -> Result<Vec<String>, Failure>;
 
-    /// The bad records that are kept in this group: partition and offset.
+    /// Returns the partition and offset of each dead letter of this consumer group.
     async fn dead_letters(&self, group: &str) -> Result<Vec<(TopicPartition, i64)>, Failure>;
 
-    /// Does behind the store's back what a restore, a failover or a careless hand does: sets the stored offset of a partition, or with none removes what is stored
-    /// of it. Everything else, owner and recorded partition count above all, stays as it is.
+    /// Changes the stored offset of a partition without going through the store, as a restore, a failover or
+    /// a manual edit would. `None` deletes the partition's state. Everything else must stay unchanged,
+    /// especially the owner and the recorded partition count.
     async fn tamper(&self, group: &str, place: &TopicPartition, offset: Option<i64>) -> Result<(), Failure>;
 
-    /// Removes what [`fresh`](Target::fresh) made. Called at the end.
+    /// Removes everything that [`fresh`](Target::fresh) created. It is called after the last scenario.
     async fn remove(&mut self) -> Result<(), Failure> {
         Ok(())
     }
 }
 
-/// A target whose rows are read by a query.
+/// A target whose rows are read with a SQL query.
 pub trait SqlTarget: Target {
-    /// Statements that make the author's tables, run in every fresh target.
+    /// Sets the statements that create the connector's tables. They run in every fresh target.
     fn set_schema(&mut self, sql: &str);
 
-    /// The query that reads back everything that the connector writes.
+    /// Sets the query that reads back everything that the connector writes.
     fn set_rows(&mut self, query: &str);
 
-    /// Where the server or the file's folder is.
+    /// Sets the URL of the server, or of the directory for the database files.
     fn set_url(&mut self, url: &str);
 }
 
-/// A name that nobody else has: lower case, needs no quotes.
+/// Returns a unique lower-case name that needs no quoting.
 pub(crate) fn unique() -> String {
     format!("oncesink_kit_{}", uuid::Uuid::new_v4().simple())
 }

@@ -1,7 +1,10 @@
-//! The times behind the view `oncesink_complete_until`.
+//! Maintains the times that the view `oncesink_complete_until` shows.
 //!
-//! Invariant: a time is written only after the offsets that bear it out were seen committed, under the lock of its row; whatever starts a topic over takes the
-//! time back under the same lock. So a snapshot that has the time has the rows. Must not: lock a row of the offsets, for which writers would wait.
+//! Invariant: a topic's time is written under its row lock, and only after the offsets that justify it were
+//! seen committed. Anything that restarts a topic clears the time under the same lock. A snapshot that
+//! contains the time therefore contains the rows.
+//!
+//! This module must not lock rows of the offsets table, because writers would wait for them.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -28,7 +31,7 @@ pub async fn note_complete(store: &impl SqlStore, marks: &[Mark]) -> Result<(), 
     store.finish(transaction).await
 }
 
-/// Nothing is known of a topic that begins, or whose offsets a person sets.
+/// Clears the completeness time of a topic that is being started, or whose offsets an operator has reset.
 pub(super) async fn take_back<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
@@ -42,7 +45,8 @@ pub(super) async fn take_back<S: SqlStore>(
     Ok(())
 }
 
-/// Whether the tables are of a version that has the view. Asked each time: `migrate` may run beside a sink.
+/// Returns whether the schema version has the completeness table. The result is not cached, because `migrate`
+/// may run while a sink is running.
 async fn is_kept<T: SqlTransaction>(transaction: &mut T) -> Result<bool, Failure> {
     let names = transaction.names();
     let question =
@@ -52,7 +56,8 @@ async fn is_kept<T: SqlTransaction>(transaction: &mut T) -> Result<bool, Failure
     Ok(!found.is_empty())
 }
 
-/// The topics whose marks are reached, by time. The offset of a partition that is stuck or refused may belong to another log.
+/// Returns the topics whose marks have been reached, grouped by time. Stuck and refused partitions do not
+/// count, because their offsets may belong to another log.
 async fn reached<'m>(
     transaction: &mut impl SqlTransaction,
     topics: &Topics<'_>,
@@ -81,7 +86,7 @@ async fn reached<'m>(
     Ok(reached)
 }
 
-/// A group and some of its topics, as the values of statements.
+/// A consumer group and some of its topics, as statement parameters.
 struct Topics<'v>(Vec<Value<'v>>);
 
 impl<'v> Topics<'v> {
@@ -97,7 +102,7 @@ impl<'v> Topics<'v> {
         format!("consumer_group = $1 AND topic IN ({})", self.each(|nth| format!("${nth}")))
     }
 
-    /// Locks their rows, which are there afterwards.
+    /// Locks the completeness rows of the topics, after inserting any that are missing.
     async fn lock<T: SqlTransaction>(&self, transaction: &mut T) -> Result<(), Failure> {
         let insert = format!(
             "INSERT INTO @completeness@ (consumer_group, topic) VALUES {} {}",

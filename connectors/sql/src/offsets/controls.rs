@@ -11,7 +11,7 @@ use oncesink_engine::{Failure, TopicPartition};
 
 use super::{SqlStore, SqlTransaction, operator, pause, recent_events};
 
-/// The controls of such a store.
+/// Implements the pause, resume and event operations for a store with SQL tables.
 pub struct SqlControls<'s, S>(pub &'s S);
 
 #[async_trait]

@@ -1,6 +1,6 @@
-//! Lines of `oncesink_events`, written in the transaction that they describe, and listed for operators.
+//! Writes and lists the rows of the audit log, `oncesink_events`.
 //!
-//! An event must not be written after the fact, and is never changed.
+//! Invariant: an event is written in the transaction that it describes, and is never changed.
 
 use oncesink_engine::Failure;
 use oncesink_engine::store::EventRow;

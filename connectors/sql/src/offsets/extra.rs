@@ -1,31 +1,33 @@
-//! Tables beside the offsets that only some files need. They are no version: nobody else is asked for them, and older releases run beside them.
+//! Optional tables that only some configurations need. They have no schema version, so other users need not
+//! create them, and older releases can run on a database that has them.
 
 use oncesink_engine::Failure;
 
 use super::migrate::PATIENCE;
 use super::{Dialect, Names, SqlStore, SqlTransaction};
 
-/// One such table.
+/// One of oncesink's tables that is created only if the configuration needs it.
 #[derive(Clone, Copy, Debug)]
 pub struct Extra {
-    /// Its bare name.
+    /// The unqualified name of the table.
     pub table: &'static str,
-    /// Makes `@table@` where it is not there.
+    /// The SQL that creates `@table@` if it does not exist.
     pub template: &'static str,
 }
 
 impl Extra {
-    /// Its name for a statement.
+    /// Returns the qualified and quoted name of the table.
     pub fn qualified(&self, dialect: &Dialect, names: &Names) -> String {
         dialect.qualified(&names.schema, self.table)
     }
 
-    /// The statements that make it.
+    /// Returns the statements that create the table.
     pub fn text(&self, dialect: &Dialect, names: &Names) -> String {
         self.template.replace("@table@", &self.qualified(dialect, names))
     }
 
-    /// Makes it where it is not there, and then says so. Safe to call from several processes at once.
+    /// Creates the table if it is missing, and returns a message if it did. Several processes may call this
+    /// at once.
     pub async fn make<S: SqlStore>(&self, store: &S) -> Result<Option<String>, Failure> {
         let mut transaction = store.migrating(PATIENCE).await?;
         transaction.lock_migrations().await?;

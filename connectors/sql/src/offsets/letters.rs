@@ -1,6 +1,7 @@
-//! The table of dead letters, for people's verbs: see [`oncesink_engine::letters`].
+//! The SQL for the `dead-letters` commands. See [`oncesink_engine::letters`].
 //!
-//! Invariant: a status changes only from `new`, and with an event. Must not: touch `last_seen` or `attempts`, which say when a sink passed over the record.
+//! Invariant: a status changes only from `new`, and always together with an event. This module must not
+//! change `last_seen` or `attempts`, which record when a sink rejected the record.
 
 use async_trait::async_trait;
 use oncesink_engine::letters::{
@@ -16,10 +17,11 @@ use super::operator::PATIENCE;
 use super::rows::list;
 use super::{Row, SqlStore, SqlTransaction, Value};
 
-/// The rows of a partition, in any of our tables.
+/// The condition that selects one partition in any of oncesink's tables.
 const PARTITION: &str = "consumer_group = $1 AND topic = $2 AND partition_id = $3";
 
-/// A store that runs statements on our tables in a transaction of rows, as [`SqlTransaction`] does in its own.
+/// A store that can run statements on oncesink's tables inside the transaction that writes a sink's rows.
+/// [`SqlTransaction`] does the same in a separate transaction.
 #[async_trait]
 pub trait BesideRows: Store + SqlStore {
     /// See [`SqlTransaction::execute`].
@@ -29,11 +31,11 @@ pub trait BesideRows: Store + SqlStore {
     async fn fetch(tx: &mut Self::Tx, statement: &str, values: &[Value<'_>]) -> Result<Vec<Row>, Failure>;
 }
 
-/// The dead letters of such a store.
+/// Implements the dead letter operations for a store with SQL tables.
 pub struct SqlLetters<'s, S>(pub &'s S);
 
 impl<S: SqlStore> SqlLetters<'_, S> {
-    /// The values of [`PARTITION`].
+    /// Returns the parameters of [`PARTITION`].
     fn partition<'v>(&'v self, place: &'v TopicPartition) -> Vec<Value<'v>> {
         vec![self.0.group().into(), (&*place.topic).into(), place.partition.into()]
     }
@@ -45,7 +47,7 @@ impl<S: SqlStore> SqlLetters<'_, S> {
         Ok(rows)
     }
 
-    /// For the row of the offset, and for the events; see [`history`].
+    /// Returns the queries for a partition's offset row and for its events, whose results [`history`] takes.
     fn questions() -> [String; 2] {
         let at = (S::Transaction::DIALECT.milliseconds)("e.at");
         [
@@ -162,7 +164,8 @@ impl<S: SqlStore> Letters for SqlLetters<'_, S> {
 
     async fn history(&self, place: &TopicPartition) -> Result<Option<History>, Failure> {
         let ([row, events], values) = (Self::questions(), self.partition(place));
-        // Events first: a reset in between is then news under the lock.
+        // Read the events first. A reset between the two queries then shows up as a change when the history
+        // is read again under the lock.
         let events = self.ask(&events, &values).await?;
         history(&self.ask(&row, &values).await?, &events)
     }
@@ -224,7 +227,7 @@ fn history(row: &[Row], events: &[Row]) -> Result<Option<History>, Failure> {
         if event.text(0)? == REPLAYED {
             replays += 1;
         } else {
-            // A partition that a reset took away begins at its beginning when it comes again.
+            // A partition that a reset removed starts at its beginning when it is created again.
             resets.push((event.int(1)?, event.maybe_int(2)?.unwrap_or(0)));
         }
     }
@@ -237,7 +240,7 @@ fn history(row: &[Row], events: &[Row]) -> Result<Option<History>, Failure> {
     }))
 }
 
-/// Conditions that each begin with AND; their values go behind those that are there.
+/// Returns the conditions of a selection, each starting with AND, and appends their parameters to `values`.
 fn conditions<'v>(selection: &'v Selection, values: &mut Vec<Value<'v>>) -> String {
     let mut equal = |columns: [(&str, Option<Value<'v>>); 3]| -> Vec<String> {
         let given = columns.into_iter().filter_map(|(column, value)| {

@@ -1,4 +1,5 @@
-//! Statements that make and extend the tables of a sink, and the events that say which of these tables are in use.
+//! Runs the statements that create and extend a sink's tables, and records in events which of these tables
+//! are in use.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,17 +12,18 @@ use oncesink_engine::{Failure, TopicPartition};
 use super::events::write_event;
 use super::{SqlStore, SqlTransaction, table_owners};
 
-/// Short, since everybody else who wants the table queues behind an ALTER that waits.
+/// The lock timeout for DDL. It is short, because all other users of the table queue up behind a waiting
+/// ALTER TABLE.
 const LOCK_MAX: Duration = Duration::from_secs(2);
 
-/// Kinds of events; their reason is the table's name.
+/// The kinds of the events that track which tables are in use. Their reason is the name of the table.
 const USED: &str = "table_used";
 const DROPPED: &str = "table_dropped";
 
-/// What a database has of its own for that.
+/// A transaction with the database-specific operations for creating, altering and identifying tables.
 #[async_trait]
 pub trait Alters: SqlTransaction {
-    /// Shuts out others who ask for this name, until the transaction ends, or its session.
+    /// Takes an exclusive lock on a table name, which is held until the transaction or its session ends.
     async fn lock_name(&mut self, table: &str) -> Result<(), Failure>;
 
     /// See [`Tables::forbids`].
@@ -45,7 +47,7 @@ pub trait Alters: SqlTransaction {
     }
 }
 
-/// The [`Tables`] of a store.
+/// Implements [`Tables`] for a store with SQL tables.
 pub struct SqlTables<'s, S>(pub &'s S);
 
 impl<S: SqlStore> SqlTables<'_, S> {
@@ -109,7 +111,7 @@ impl<S: SqlStore<Transaction: Alters>> Tables for SqlTables<'_, S> {
         let mut transaction = self.0.writing().await?;
         for Managed { topic, table, exists, .. } in tables {
             let event = EventRow {
-                // It is of the whole topic, which has this partition in any case.
+                // The event concerns the whole topic, and every topic has partition 0.
                 place: TopicPartition::new(topic.as_str(), 0),
                 kind: if *exists { USED } else { DROPPED },
                 old_offset: None,

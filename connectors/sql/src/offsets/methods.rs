@@ -1,26 +1,30 @@
-//! What programs call on a store of SQL tables, without a trait in scope.
+//! Inherent methods for the SQL stores, which programs can call without importing a trait.
 
-/// Gives a store its methods for people's orders, status and migrations. `$migrations` are the store's own.
+/// Adds the methods for operator commands, status and migrations to a store. `$migrations` are the store's
+/// migration scripts.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! operator_methods {
     ($store:ty, $migrations:expr) => {
         impl $store {
-            /// Versions still to be applied. Tables that were lost since are made again by `apply` without being counted here.
+            /// Returns the versions that have not been applied yet. It does not report dropped tables,
+            /// although `apply` recreates them.
             ///
             /// # Errors
-            /// As the driver's, by class.
+            /// Returns the classified database error.
             pub async fn pending(&self) -> Result<Vec<i32>, oncesink_engine::Failure> {
                 $crate::offsets::pending(self, $migrations).await
             }
 
-            /// Applies what is pending and makes again what was lost, and says what it did, a line each. Safe to call from several processes at once, and again, also
-            /// after it was cut off.
+            /// Applies the pending migrations and recreates dropped tables. Returns one line for each action.
+            /// Several processes may call this at once, and it is safe to repeat after an interruption.
             ///
-            /// A table of the old recipe is taken over only when `adopt` says what its offsets mean; its rows then belong to this store's group.
+            /// A three-column offsets table of another consumer is adopted only if `adopt` says what its
+            /// offsets mean. Its rows then belong to this store's consumer group.
             ///
             /// # Errors
-            /// `Fatal` when a table of another kind has the name, when a table of the old recipe is there and `adopt` is not given, and the other way round.
+            /// Returns a `Fatal` failure if an unrelated table has the name, if a three-column offsets table
+            /// exists and `adopt` is `None`, or if `adopt` is given and there is no such table.
             pub async fn apply(
                 &self,
                 adopt: Option<oncesink_engine::store::operator_rules::Meaning>,
@@ -28,10 +32,11 @@ macro_rules! operator_methods {
                 $crate::offsets::apply(self, $migrations, adopt).await
             }
 
-            /// All rows of a group, or of all groups in the table, in order.
+            /// Returns the stored state of every partition of one consumer group, or of all groups. The rows
+            /// are sorted by group, topic and partition.
             ///
             /// # Errors
-            /// As the driver's, by class.
+            /// Returns the classified database error.
             pub async fn status(
                 &self,
                 group: Option<&str>,
@@ -40,10 +45,10 @@ macro_rules! operator_methods {
                 $crate::offsets::status(self, group).await
             }
 
-            /// Leaves out the record at `expect`, at which the partition stands.
+            /// Skips the record at offset `expect`, which must be the stored offset of the partition.
             ///
             /// # Errors
-            /// Refused when the partition stands elsewhere or has no row.
+            /// Refuses if the partition has a different offset or no row.
             pub async fn skip(
                 &self,
                 place: &oncesink_engine::TopicPartition,
@@ -56,10 +61,10 @@ macro_rules! operator_methods {
                 $crate::offsets::skip(self, place, expect, reason).await
             }
 
-            /// Ends a stop or a pause: the partition is tried again from where it stands.
+            /// Resumes a stopped or paused partition at its stored offset.
             ///
             /// # Errors
-            /// Refused when the partition is neither stopped nor paused, or has no row.
+            /// Refuses if the partition is neither stopped nor paused, or has no row.
             pub async fn resume(
                 &self,
                 place: &oncesink_engine::TopicPartition,
@@ -71,10 +76,11 @@ macro_rules! operator_methods {
                 $crate::offsets::resume(self, place, reason).await
             }
 
-            /// Moves stored offsets to where the caller says, and takes over the identity.
+            /// Sets the stored offsets, and records the current cluster, topic id and target with them.
             ///
             /// # Errors
-            /// Refused when the expected offset differs, or when one partition is named of a topic that has no record here or does not cover it.
+            /// Refuses if the stored offset is not the expected one. A reset of a single partition is also
+            /// refused if the topic is not recorded, or if the partition is beyond its recorded count.
             pub async fn reset(
                 &self,
                 reset: &oncesink_engine::store::operator_rules::Reset<'_>,
@@ -85,10 +91,12 @@ macro_rules! operator_methods {
                 $crate::offsets::reset(self, reset).await
             }
 
-            /// Keeps the stored offsets of a topic where they are, and takes over the identity: what goes on after the sink or its table was renamed.
+            /// Keeps the stored offsets of a topic, but records the current sink and target with them. This
+            /// lets a sink continue after it or its table was renamed.
             ///
             /// # Errors
-            /// Refused when there is none, or when they belong to another cluster or to a topic that was deleted.
+            /// Refuses if the topic has no stored offsets, or if they belong to another cluster or to a
+            /// deleted topic.
             pub async fn take_over(
                 &self,
                 topic: &oncesink_engine::store::TopicIdentity,

@@ -1,8 +1,10 @@
-//! Our tables in the user's database: numbered migrations under our own bookkeeping table and a lock, the same text for a DBA, and taking over a table of the
-//! three-column recipe (topic, partition, offset).
+//! Creates and upgrades oncesink's tables. Numbered migrations run under a lock and are recorded in
+//! `oncesink_migrations`. This module also prints them for a DBA, and adopts another consumer's three-column
+//! offsets table.
 //!
-//! Invariant: a table that is not ours is never overwritten, and whether an old offset is the next to read or the last processed is asked, not guessed. What is
-//! done is done as a whole; where the database commits each statement that makes a table, every part can be run again, and nothing starts on a part.
+//! Invariants: a table that oncesink did not create is never overwritten. The operator must say whether an
+//! adopted offset is the next to read or the last processed. A migration is atomic if the database has
+//! transactional DDL. Otherwise every step can be repeated, and no sink starts on an unfinished migration.
 
 use std::fmt::Write;
 use std::time::Duration;
@@ -13,13 +15,14 @@ use oncesink_engine::{Class, Failure};
 use super::{Names, SqlStore, SqlTransaction, Value};
 use crate::bookkeeping::{self, Migrations, Present};
 
-/// Another migration, or a writer that ends its transaction, is waited for this long.
+/// How long a migration waits for the locks of another migration or of a writer.
 pub(super) const PATIENCE: Duration = Duration::from_secs(15);
 
-/// In place of a version: an old table is being taken over, and its rows are not copied yet.
+/// A pseudo-version that marks an adoption whose rows have not been copied yet.
 const ADOPTING: i32 = 0;
 
-/// Versions still to be applied. Tables that were lost since are made again by [`apply`] without being counted here.
+/// Returns the versions that have not been applied yet. It does not report dropped tables, although [`apply`]
+/// recreates them.
 pub async fn pending(store: &impl SqlStore, migrations: &Migrations) -> Result<Vec<i32>, Failure> {
     let mut transaction = store.reading().await?;
     let applied = versions(&mut transaction).await?;
@@ -27,8 +30,8 @@ pub async fn pending(store: &impl SqlStore, migrations: &Migrations) -> Result<V
     Ok(migrations.versions.iter().map(|(version, _)| *version).filter(|v| !applied.contains(v)).collect())
 }
 
-/// Applies what is pending, makes again what was lost, and says what it did, a line each. Safe to call from several processes at once, and again, also after it was
-/// cut off.
+/// Applies the pending migrations and recreates dropped tables. Returns one line for each action. Several
+/// processes may call this at once, and it is safe to repeat after an interruption.
 pub async fn apply<S: SqlStore>(
     store: &S,
     migrations: &Migrations,
@@ -62,7 +65,7 @@ async fn apply_within<S: SqlStore>(
     let mut done = Vec::new();
     let applied = versions(transaction).await?;
     let adopting = make_room(transaction, migrations, adopt, &applied, &mut done).await?;
-    // Taking over an old table is a first start, whatever was noted before.
+    // An adoption starts from scratch, whatever versions were recorded before.
     let applied = if adopting.is_some() { Vec::new() } else { applied };
     let stood = exists(transaction, &names.table).await?;
     let mut lost = Vec::new();
@@ -93,7 +96,8 @@ async fn apply_within<S: SqlStore>(
     Ok(done)
 }
 
-/// Sees to it that the name is free or ours. Answers the new name of an old table whose rows are to be copied.
+/// Makes sure that the name of the offsets table is free or belongs to oncesink. For an adoption, returns the
+/// meaning of the offsets and the new name of the table to copy them from.
 async fn make_room<T: SqlTransaction>(
     transaction: &mut T,
     migrations: &Migrations,
@@ -121,7 +125,7 @@ async fn make_room<T: SqlTransaction>(
         if exists(transaction, &old).await? {
             return Err(bookkeeping::in_the_way(&names.shown(&old)));
         }
-        // The mark first: whatever comes between, it is known that rows are to be copied.
+        // Record the marker first, so that after any interruption it is known that rows must be copied.
         transaction.script(&names.fill(migrations.bookkeeping)).await?;
         note_version(transaction, ADOPTING).await?;
         transaction.rename_offsets(&old).await?;
@@ -130,7 +134,8 @@ async fn make_room<T: SqlTransaction>(
     Ok(Some((meaning, old)))
 }
 
-/// Copies the rows of an old table, with an event each, and takes the mark away. Answers how many.
+/// Copies the rows of an adopted table with an event for each, and removes the adoption marker. Returns the
+/// number of rows.
 async fn copy<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
@@ -161,7 +166,7 @@ async fn copy<S: SqlStore>(
     Ok(copied)
 }
 
-/// What a person is told whose taking over of an old table was cut off, by the versions noted.
+/// Returns an error message if the recorded versions show that an adoption was interrupted.
 pub fn cut_off(names: &Names, applied: &[i32]) -> Option<String> {
     applied.contains(&ADOPTING).then(|| {
         format!(
@@ -173,7 +178,7 @@ pub fn cut_off(names: &Names, applied: &[i32]) -> Option<String> {
     })
 }
 
-/// Notes a version as applied, also where that was noted before.
+/// Records a version as applied, unless it is already recorded.
 async fn note_version<T: SqlTransaction>(transaction: &mut T, version: i32) -> Result<(), Failure> {
     let names = transaction.names();
     let statement = format!(
@@ -184,7 +189,7 @@ async fn note_version<T: SqlTransaction>(transaction: &mut T, version: i32) -> R
     transaction.checkpoint().await
 }
 
-/// All statements, for a DBA who applies them by hand.
+/// Returns all migrations as one script that a DBA can apply.
 pub fn migration_text<T: SqlTransaction>(names: &Names, migrations: &Migrations) -> String {
     let mut text = names.fill(migrations.bookkeeping);
     let table = (T::DIALECT.text)(&names.table);
@@ -200,7 +205,7 @@ pub fn migration_text<T: SqlTransaction>(names: &Names, migrations: &Migrations)
     text
 }
 
-/// Versions applied, by our bookkeeping, and the mark of an adoption that is under way.
+/// Returns the recorded versions, including the marker of an unfinished adoption.
 pub async fn versions<T: SqlTransaction>(transaction: &mut T) -> Result<Vec<i32>, Failure> {
     if !exists(transaction, bookkeeping::VERSIONS).await? {
         return Ok(Vec::new());
@@ -216,7 +221,7 @@ async fn exists<T: SqlTransaction>(transaction: &mut T, table: &str) -> Result<b
     Ok(!transaction.columns(table).await?.is_empty())
 }
 
-/// What stands where the offsets should, by its columns.
+/// Classifies the table that has the name of the offsets table by its columns.
 pub async fn present<T: SqlTransaction>(transaction: &mut T) -> Result<Present, Failure> {
     let names = transaction.names();
     let columns = transaction.columns(&names.table).await?;

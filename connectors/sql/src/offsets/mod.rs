@@ -1,8 +1,9 @@
-//! Our tables beside the user's, for what is no sink's transaction: looks, notes, registering, a person's orders, migrations. Written once, for every
-//! database.
+//! The statements on oncesink's own tables that are the same for every database: queries, state updates,
+//! topic registration, operator commands and migrations.
 //!
-//! A database brings transactions that run statements ([`SqlTransaction`]) and the few words that are its own ([`Dialect`]). What holds rows of a sink or
-//! decides who owns a partition (claims, settles, the steps of a transaction) each has for itself, since there the locks of the databases differ.
+//! A connector provides a [`SqlTransaction`] to run them and a [`Dialect`] for differences in syntax. Each
+//! connector implements claims, settlements and offset advances itself, because they depend on how its
+//! database locks rows.
 
 mod statement;
 pub use statement::{Cell, Dialect, Names, Row, Value, fill};
@@ -51,75 +52,79 @@ pub(crate) use self::topics::STARTED;
 pub use self::topics::{recorded, register};
 pub(crate) use self::undo::ROWS_DELETED;
 
-/// Partitions or topics in one statement, at most.
+/// The maximum number of partitions or topics in one statement.
 const CHUNK: usize = 200;
 
-/// A store whose offsets stand in SQL tables.
+/// A store that keeps its offsets in SQL tables.
 #[async_trait]
 pub trait SqlStore: Send + Sync {
-    /// Its transactions on our tables.
+    /// The type of a transaction on oncesink's own tables.
     type Transaction: SqlTransaction;
 
-    /// Whose rows these are.
+    /// Returns the consumer group of the store.
     fn group(&self) -> &str;
 
-    /// Who acts, for the events.
+    /// Returns the name that is recorded as the author of events.
     fn who(&self) -> &str;
 
-    /// Begins one that reads.
+    /// Begins a transaction for reading.
     async fn reading(&self) -> Result<Self::Transaction, Failure>;
 
-    /// Begins one that writes.
+    /// Begins a transaction for writing.
     async fn writing(&self) -> Result<Self::Transaction, Failure>;
 
-    /// Begins one that writes and waits this long for locks.
+    /// Begins a transaction for writing, with `lock` as its lock timeout.
     async fn patient(&self, lock: Duration) -> Result<Self::Transaction, Failure>;
 
-    /// Begins the same for migrations, which may make the whole database.
+    /// Begins a transaction for migrations, with `lock` as its lock timeout. It may create the database.
     async fn migrating(&self, lock: Duration) -> Result<Self::Transaction, Failure> {
         self.patient(lock).await
     }
 
-    /// A row of the status, with what the database itself does not tell of it.
+    /// Completes a status row with information that is stored outside the database.
     fn seen(&self, row: StatusRow) -> StatusRow {
         row
     }
 
-    /// Commits. Whoever calls this may begin again when it fails: everything done here can be done twice.
+    /// Commits. These transactions are idempotent, so the caller may start again after any failure.
     async fn finish(&self, transaction: Self::Transaction) -> Result<(), Failure>;
 }
 
-/// An open transaction on our tables. Dropping it rolls back.
+/// An open transaction on oncesink's own tables. Dropping it rolls it back.
 #[async_trait]
 pub trait SqlTransaction: Sized + Send {
-    /// What the database says in its own way.
+    /// The SQL dialect of the database.
     const DIALECT: Dialect;
 
-    /// Our tables.
+    /// Returns the names of oncesink's tables.
     fn names(&self) -> Arc<Names>;
 
-    /// Runs a statement with placeholders, see [`fill`]. Answers how many rows it concerned, changed or not.
+    /// Runs a statement with the placeholders of [`fill`]. Returns the number of rows that it matched,
+    /// whether or not their values changed.
     async fn execute(&mut self, statement: &str, values: &[Value<'_>]) -> Result<u64, Failure>;
 
-    /// The same for a question.
+    /// Runs a query with the placeholders of [`fill`], and returns its rows.
     async fn fetch(&mut self, statement: &str, values: &[Value<'_>]) -> Result<Vec<Row>, Failure>;
 
-    /// Runs statements without values, as they are.
+    /// Runs statements verbatim, without placeholders or parameters.
     async fn script(&mut self, text: &str) -> Result<(), Failure>;
 
-    /// The columns of a table beside the offsets, in lower case where the database makes no difference; none when there is no such table.
+    /// Returns the column names of a table in the schema of the offsets table, or none if it does not exist.
+    /// The names are in lower case if the database ignores case.
     async fn columns(&mut self, table: &str) -> Result<Vec<String>, Failure>;
 
-    /// Gives the table of the offsets another name.
+    /// Renames the offsets table.
     async fn rename_offsets(&mut self, to: &str) -> Result<(), Failure> {
         let rename = format!("ALTER TABLE {} RENAME TO {}", self.names().offsets, (Self::DIALECT.quote)(to));
         self.script(&rename).await
     }
 
-    /// Shuts other migrations of the same tables out until this transaction ends, or its session.
+    /// Takes the lock that excludes other migrations of the same tables. It is held until the transaction or
+    /// its session ends.
     async fn lock_migrations(&mut self) -> Result<(), Failure>;
 
-    /// Commits what was done so far where the database commits statements that make tables, whatever is asked. Elsewhere all is committed at the end.
+    /// Commits the work so far, on a database where DDL commits implicitly. Other databases commit only at
+    /// the end.
     async fn checkpoint(&mut self) -> Result<(), Failure> {
         Ok(())
     }

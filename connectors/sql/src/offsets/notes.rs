@@ -1,8 +1,10 @@
-//! What a sink notes beside its offsets for people, and the one move that is no row's: away from an expired offset.
+//! Records a partition's state, leader epoch and events, and moves a partition past an expired offset.
 //!
-//! Must not: write into a row that is somebody else's by now, or move `last_offset` without an event.
+//! Invariants: a row is changed only if it still has the caller's fence, and `last_offset` never moves
+//! without an event.
 //!
-//! Assignments stand so that none reads what one before it has changed: MySQL carries them out from left to right.
+//! MySQL evaluates the assignments of an UPDATE from left to right. They are ordered so that none reads a
+//! column that an earlier one has changed.
 
 use oncesink_engine::store::{EventRow, Fence, Row as Stored};
 use oncesink_engine::{Failure, TopicPartition};
@@ -10,11 +12,11 @@ use oncesink_engine::{Failure, TopicPartition};
 use super::events::write_event;
 use super::{SqlStore, SqlTransaction, Value};
 
-/// A row that is still the one of this fence.
+/// The condition that selects a partition's row only if it still has the given fence.
 const MINE: &str =
     "consumer_group = $1 AND topic = $2 AND partition_id = $3 AND owner_epoch = $4 AND owner_token = $5";
 
-/// The values of [`MINE`].
+/// Returns the parameters of [`MINE`].
 fn mine<'v>(store: &'v impl SqlStore, place: &'v TopicPartition, fence: Fence) -> [Value<'v>; 5] {
     [
         store.group().into(),
@@ -101,7 +103,8 @@ pub async fn note_epoch(store: &impl SqlStore, seen: &Stored, leader_epoch: i32)
     store.finish(transaction).await
 }
 
-/// See [`oncesink_engine::store::Store::let_go`]. A row a statement: MySQL may wait for rows that are not in a list.
+/// See [`oncesink_engine::store::Store::let_go`]. Each row gets its own statement, because with a list MySQL
+/// may wait for locks on rows that are not in it.
 pub async fn let_go(
     store: &impl SqlStore,
     held: &[(TopicPartition, Fence)],

@@ -1,9 +1,11 @@
-//! What people order: skip, resume, reset. Each is a transaction of its own that holds the rows it changes, notes an event, and raises the fence.
+//! The operator commands `skip`, `resume` and `reset`. Each runs in its own transaction, which locks the
+//! affected rows, records an event and raises the fence.
 //!
-//! Invariant: a row gets a new offset only together with a new epoch and token, and an event; what may be done at all is decided in
-//! [`oncesink_engine::store::operator_rules`].
+//! Invariant: a row gets a new offset only together with a new epoch, a new token and an event.
+//! [`oncesink_engine::store::operator_rules`] decides which changes are allowed.
 //!
-//! Assignments stand so that none reads what one before it has changed: MySQL carries them out from left to right.
+//! MySQL evaluates the assignments of an UPDATE from left to right. They are ordered so that none reads a
+//! column that an earlier one has changed.
 
 use std::fmt::Write;
 use std::time::Duration;
@@ -26,7 +28,7 @@ use super::rows::list;
 use super::topics::insert_rows;
 use super::{CHUNK, SqlStore, SqlTransaction, Value};
 
-/// A transaction under way is waited for this long.
+/// How long an operator command waits for the locks of a running transaction.
 pub(super) const PATIENCE: Duration = Duration::from_secs(10);
 
 /// A reset does not end a pause. In every other state, the row waits for its next claim.
@@ -39,7 +41,7 @@ const WAITING_UNLESS_PAUSED: &str = "
 /// Selects the row of one partition.
 const ROW: &str = "consumer_group = $1 AND topic = $2 AND partition_id = $3";
 
-/// Leaves out the record at `expect`, at which the partition stands.
+/// Skips the record at offset `expect`, which must be the stored offset of the partition.
 pub async fn skip(
     store: &impl SqlStore,
     place: &TopicPartition,
@@ -55,7 +57,7 @@ pub async fn skip(
     let state_reason = found.first().map(|row| row.maybe_text(0)).transpose()?.flatten();
     let moved = skipped_record(place, expect, &row, state_reason.as_deref())?;
     if waits_at_record(&row, state_reason.as_deref()) {
-        // The stored leader epoch is that of the record before, and may have ended there.
+        // The stored leader epoch is that of the previous record, and may have ended with that record.
         transaction.execute(&format!("UPDATE @offsets@ SET leader_epoch = NULL WHERE {ROW}"), &key).await?;
     }
     write_moves(store, &mut transaction, "skipped", reason, std::slice::from_ref(&moved)).await?;
@@ -64,7 +66,7 @@ pub async fn skip(
     Ok(moved)
 }
 
-/// Ends a stop or a pause: the partition is tried again from where it stands.
+/// Resumes a stopped or paused partition at its stored offset.
 pub async fn resume(
     store: &impl SqlStore,
     place: &TopicPartition,
@@ -95,7 +97,8 @@ pub(super) async fn resume_with(
     Ok(moved)
 }
 
-/// Moves stored offsets to where the caller says, and takes over the identity: under the topic's row, then the rows in order, with an event each.
+/// Sets the stored offsets, and records the current cluster, topic id and target with them. It locks the
+/// topic's row and then the partitions in order, and writes an event for each partition.
 pub async fn reset(store: &impl SqlStore, reset: &Reset<'_>) -> Result<Vec<Moved>, VerbError> {
     let mut transaction = store.patient(PATIENCE).await?;
     let moves = reset_within(store, &mut transaction, reset).await?;
@@ -142,7 +145,8 @@ pub(super) async fn reset_within<S: SqlStore>(
     Ok(moves)
 }
 
-/// Takes over the identity where all partitions of a topic stand, as after the sink or its table was renamed.
+/// Keeps the stored offsets of a topic, but records the current sink and target with them. This lets a sink
+/// continue after it or its table was renamed.
 pub async fn take_over(
     store: &impl SqlStore,
     topic: &TopicIdentity,
@@ -170,8 +174,9 @@ pub async fn take_over(
     Ok(moves)
 }
 
-/// A replay takes a dead letter that is younger than a reset for one that was bad again behind it. Where the present time is that of a transaction's beginning, one
-/// that was kept while the reset waited for its rows would seem so.
+/// Limits `last_seen` of the topic's dead letters to the time of the reset. A replay assumes that a dead
+/// letter newer than a reset was rejected again after it. If `@now@` is the start time of the transaction, a
+/// dead letter that was stored while the reset waited for its locks would wrongly look newer.
 async fn date_letters_back<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
@@ -182,7 +187,7 @@ async fn date_letters_back<S: SqlStore>(
     transaction.execute(statement, &[store.group().into(), topic.into()]).await.map(drop)
 }
 
-/// Locks a row if there is one.
+/// Locks a partition's row, and returns its offset and state if it exists.
 async fn lock<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
@@ -200,7 +205,7 @@ async fn lock<S: SqlStore>(
     found.first().map(|row| Ok(Standing { offset: row.int(0)?, state: row.maybe_text(1)? })).transpose()
 }
 
-/// Locks all rows of a topic, in order: partition and offset.
+/// Locks all rows of a topic in partition order, and returns each partition with its offset.
 async fn lock_topic<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
@@ -219,7 +224,7 @@ async fn lock_topic<S: SqlStore>(
     found.iter().map(|row| Ok((row.small(0)?, row.int(1)?))).collect()
 }
 
-/// Ends a stop or a pause: the row waits at `to` for whoever claims it next. The leader epoch stays beside the offset.
+/// Sets a partition to `waiting` at offset `to`, and raises its fence. The leader epoch is kept.
 async fn go_on<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
@@ -249,7 +254,7 @@ async fn go_on<S: SqlStore>(
     Ok(())
 }
 
-/// The topic's row takes over the id, also that there is none. Answers its recorded count.
+/// Stores the current topic id, or NULL, in the topic's row. Returns the recorded partition count.
 async fn retake_topic<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
@@ -262,7 +267,7 @@ async fn retake_topic<S: SqlStore>(
     transaction.fetch(question, &key).await?.first().map(|row| row.small(0)).transpose()
 }
 
-/// The topic's row takes over id, count and policy; there is one afterwards.
+/// Inserts or updates the topic's row with this topic id, partition count and start policy.
 async fn replace_topic<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
@@ -289,8 +294,8 @@ async fn replace_topic<S: SqlStore>(
     Ok(())
 }
 
-/// The rows of a topic take over the identity where they stand; leader epochs stay. Leaves out those of another cluster, or of another topic of this name.
-/// Answers how many it were.
+/// Stores the current cluster, topic id and target in a topic's rows, and keeps their offsets and leader
+/// epochs. Rows of another cluster or topic id are left out. Returns the number of updated rows.
 async fn retake_rows<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
@@ -320,7 +325,8 @@ async fn retake_rows<S: SqlStore>(
     transaction.execute(&statement, &values).await
 }
 
-/// Rows stand at these offsets afterwards, by partition, whether there were any or not, and have taken over the identity.
+/// Inserts or updates the rows of these partitions with their new offsets, and with the current cluster,
+/// topic id and target.
 async fn move_rows<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,

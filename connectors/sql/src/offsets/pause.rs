@@ -20,7 +20,8 @@ use super::operator::PATIENCE;
 use super::rows::list;
 use super::{CHUNK, SqlStore, SqlTransaction, Value};
 
-/// How often a pause is tried. It can lose a deadlock against a writer that has several of its partitions.
+/// The maximum number of attempts at a pause. It can lose a deadlock against a writer that has several of its
+/// partitions.
 const ATTEMPTS: usize = 5;
 
 /// See [`Controls::pause`](oncesink_engine::store::controls::Controls::pause).
@@ -45,7 +46,7 @@ pub(super) async fn pause<S: SqlStore>(
     }
 }
 
-/// Returns all partitions of the scopes that have a row. Doing this twice changes nothing the second time.
+/// Pauses the scopes, and returns all their partitions that have a row. It is idempotent.
 async fn pause_once<S: SqlStore>(store: &S, scopes: &[Scope], reason: &str) -> Result<Vec<Moved>, Failure> {
     let mut transaction = store.patient(PATIENCE).await?;
     let state_reason = stored_reason(store.who(), reason);

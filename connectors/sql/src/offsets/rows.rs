@@ -1,4 +1,4 @@
-//! Looks at stored offsets, without a lock.
+//! Reads stored offsets without locking them.
 
 use std::collections::BTreeMap;
 
@@ -48,7 +48,7 @@ pub async fn rows(store: &impl SqlStore, wanted: &[TopicPartition]) -> Result<Ve
     Ok(found)
 }
 
-/// Numbers as a list.
+/// Formats numbers as a comma-separated SQL list.
 pub(super) fn list<N: Copy + Into<i64>>(numbers: &[N]) -> String {
     numbers.iter().map(|number| (*number).into().to_string()).collect::<Vec<_>>().join(", ")
 }

@@ -1,6 +1,8 @@
-//! The table of event ids: see [`oncesink_engine::inbox`].
+//! The inbox table, which stores the ids of the events that were already written. See
+//! [`oncesink_engine::inbox`].
 //!
-//! Invariant: the primary key alone decides between two writers of an id. Must not: delete an id of another group, which has a window of its own.
+//! Invariant: only the primary key decides between two writers of the same id. This module must not delete
+//! the ids of another consumer group, which has its own retention window.
 
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
@@ -17,14 +19,14 @@ use super::rows::list;
 use super::{BesideRows, Row, SqlTransaction, Value};
 use crate::bookkeeping;
 
-/// The bare name of the table.
+/// The unqualified name of the inbox table.
 pub const TABLE: &str = "oncesink_seen";
-/// Those that an INSERT names.
+/// The columns that an INSERT into the inbox table sets.
 pub const COLUMNS: &str = "seen, consumer_group, topic_id, partition_id, record_offset";
-/// What a sink needs on it.
+/// The privileges that a sink needs on the inbox table.
 pub const PRIVILEGES: &[&str] = &["SELECT", "INSERT", "DELETE"];
 
-/// Ids in one question: of 1,000 and more MariaDB makes a temporary table.
+/// The maximum number of ids in one query. MariaDB builds a temporary table for a list of 1,000 or more.
 const ASKED_MAX: usize = 999;
 
 /// The kind of the rows in `oncesink_events` whose reason is the list of `dedupe` paths, as JSON.
@@ -34,35 +36,38 @@ const DELETED_MAX: i64 = 10_000;
 /// The start of the year 3000 in milliseconds. Every stored id is older.
 const FAR_FUTURE: i64 = 32_503_680_000_000;
 
-/// What a database does in its own way.
+/// The database-specific SQL for the inbox table, `oncesink_seen`.
 #[async_trait]
 pub trait SeenTable: BesideRows {
-    /// Makes the table.
+    /// The definition of the inbox table.
     const SEEN: Extra;
-    /// The column `seen` as hexadecimal text.
+    /// An expression that returns the column `seen` as hexadecimal text.
     const HEX: &'static str;
-    /// What stands before such a text in quotes to make a value of that column.
+    /// The prefix that turns a quoted hexadecimal string into a literal for the column `seen`.
     const LITERAL: &'static str;
-    /// Asks for the columns of the primary key of table `$2` in schema `$1`.
+    /// A query for the primary key columns of table `$2` in schema `$1`.
     const KEY: &'static str;
-    /// Deletes at most `$3` ids of group `$1` from before `$2`, in milliseconds since the epoch.
+    /// A statement that deletes at most `$3` ids of group `$1` that are older than `$2`, in milliseconds
+    /// since the Unix epoch.
     const FORGET: &'static str;
 
-    /// A plain INSERT of records with the ids of their topics, in this order. Answers how many rows it made.
+    /// Inserts these event ids in order, each with its topic id. A duplicate must fail the statement. Returns
+    /// the number of inserted rows.
     async fn insert(&self, tx: &mut Self::Tx, rows: &[(&Sighting, &str)]) -> Result<u64, Failure>;
 
-    /// A privilege that is missing, or a storage that does not commit with the offsets.
+    /// Returns a message if a privilege is missing, or if the table's storage does not commit atomically with
+    /// the offsets.
     async fn unfit(transaction: &mut Self::Transaction) -> Result<Option<String>, Failure>;
 
-    /// The table and its grant, for a DBA.
+    /// Returns the SQL with which a DBA creates the table and grants access to it.
     async fn text(&self) -> Result<String, Failure>;
 }
 
-/// The event ids of such a store.
+/// Implements the inbox's storage of event ids for a store with SQL tables.
 pub struct SqlSeen<'s, S>(pub &'s S);
 
 impl<S: SeenTable> SqlSeen<'_, S> {
-    /// The topic ids beside the stored offsets of these records, where the brokers told any.
+    /// Returns the topic ids that are stored with the offsets of these records, if the brokers reported any.
     async fn topic_ids(&self, tx: &mut S::Tx, records: &[Sighting]) -> Result<TopicIds, Failure> {
         let (mut topics, mut partitions) = (BTreeSet::new(), BTreeSet::new());
         for Sighting { place, .. } in records {
@@ -88,7 +93,8 @@ impl<S: SeenTable> SqlSeen<'_, S> {
         Ok(rows.into_iter().next())
     }
 
-    /// Until when all these topics are complete; no later than now, whatever the clock of a sink said.
+    /// Returns the time up to which all these topics are complete. It is limited to the database's current
+    /// time, in case a sink's clock is ahead.
     async fn complete_until(
         &self,
         transaction: &mut S::Transaction,
@@ -102,7 +108,7 @@ impl<S: SeenTable> SqlSeen<'_, S> {
         for row in transaction.fetch(&question, &[self.0.group().into()]).await? {
             times.insert(row.text(0)?, row.int(1)?.min(row.int(2)?));
         }
-        // None is the least of all.
+        // `None` is the least value, so one topic without a time makes the result `None`.
         Ok(topics.iter().map(|topic| times.get(*topic).copied()).min().flatten())
     }
 }
@@ -110,7 +116,7 @@ impl<S: SeenTable> SqlSeen<'_, S> {
 struct TopicIds(HashMap<TopicPartition, String>);
 
 impl TopicIds {
-    /// The name stands in for an id that is not known.
+    /// Returns the topic id of a partition, or the topic name if the id is unknown.
     fn of<'t>(&'t self, place: &'t TopicPartition) -> &'t str {
         self.0.get(place).map_or(&place.topic, String::as_str)
     }
@@ -251,7 +257,8 @@ impl<S: SeenTable> IdPaths for SqlSeen<'_, S> {
     }
 }
 
-/// Without its key the table would take every duplicate in silence.
+/// Returns a message if the inbox table is missing, or lacks a column or its primary key. Without the key, it
+/// would silently accept every duplicate.
 async fn not_ours<S: SeenTable>(transaction: &mut S::Transaction) -> Result<Option<String>, Failure> {
     let names = transaction.names();
     let (shown, columns) = (names.shown(TABLE), transaction.columns(TABLE).await?);

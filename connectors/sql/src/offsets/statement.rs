@@ -1,63 +1,67 @@
-//! Statements as they are written once: templates with our tables' names, a few words of the database, and numbered values.
+//! Templates for statements that work on every database. They have placeholders for oncesink's table names,
+//! for dialect-specific syntax and for numbered parameters.
 //!
-//! Must not: let a text of anybody's into a statement but as a value.
+//! Invariant: external text enters a statement only as a parameter.
 
 use oncesink_engine::{Class, Failure, TopicPartition};
 use uuid::Uuid;
 
 use crate::bookkeeping;
 
-/// What databases say in different ways.
+/// The SQL syntax and error checks that differ between databases.
 #[derive(Debug)]
 pub struct Dialect {
     /// Quotes an identifier.
     pub quote: fn(&str) -> String,
-    /// Writes a text as a literal.
+    /// Quotes a string literal.
     pub text: fn(&str) -> String,
-    /// Whether the database takes a table's name as it is, neither cut nor refused.
+    /// Returns whether the database accepts a table name without truncating it.
     pub fits: fn(&str) -> bool,
-    /// Whether there is one schema only, which people do not name.
+    /// Whether the database has a single schema, which is left out of displayed names.
     pub one_schema: bool,
-    /// How a table is named in the configuration.
+    /// The syntax of a table name in the configuration file, for error messages.
     pub form: &'static str,
-    /// The present time, as it stands in columns.
+    /// An expression for the current time, in the form that the time columns store.
     pub now: &'static str,
-    /// Behind a question whose rows are about to be changed; empty where the transaction shuts everybody out.
+    /// The clause that makes a SELECT lock its rows. It is empty if a write transaction locks the whole
+    /// database.
     pub lock: &'static str,
-    /// Behind an INSERT: a row that is there stays as it is. Given any of the table's columns.
+    /// Returns the clause that makes an INSERT keep an existing row. The argument is any column of the table.
     pub or_keep: fn(&str) -> String,
-    /// A column with a time, in milliseconds since the epoch.
+    /// Returns an expression that converts a time column to milliseconds since the Unix epoch.
     pub milliseconds: fn(&str) -> String,
-    /// Whether the column `offsets_table` names the table `$1`.
+    /// The condition that the column `offsets_table` names the table `$1`.
     pub same_table: &'static str,
-    /// Topic, partition and offset of a table of the three-column recipe, as columns of ours.
+    /// The select list that converts the topic, partition and offset of a plain offsets table to oncesink's
+    /// column types.
     pub recipe: &'static str,
-    /// Whether a failure is a row that another transaction has just written, or a lock that got into the way of another: the same again may do.
+    /// Returns whether a failure is a conflict with a concurrent transaction, such as a duplicate key or a
+    /// deadlock, so that a retry may succeed.
     pub lost_race: fn(&Failure) -> bool,
-    /// Whether a failure says that the account may not make tables.
+    /// Returns whether a failure means that the account may not create tables.
     pub may_not_create: fn(&Failure) -> bool,
 }
 
-/// Our tables, as statements name them and as people do.
+/// The names of oncesink's own tables, both for SQL statements and for messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Names {
-    /// The schema or database that they stand in.
+    /// The schema or database that contains the tables.
     pub schema: String,
-    /// The bare name of the offsets table.
+    /// The unqualified name of the offsets table.
     pub table: String,
-    /// These are qualified and quoted.
+    /// The offsets table, qualified and quoted.
     pub offsets: String,
-    /// How many partitions of a topic have rows.
+    /// The table `oncesink_topics`, qualified and quoted.
     pub topics: String,
-    /// What moved or stopped a partition.
+    /// The table `oncesink_events`, qualified and quoted.
     pub events: String,
-    /// Bad records.
+    /// The table `oncesink_dead_letters`, qualified and quoted.
     pub dead_letters: String,
-    /// Versions applied.
+    /// The table `oncesink_migrations`, qualified and quoted.
     pub migrations: String,
-    /// What the offsets table of the old recipe is renamed to; none when the database does not take the name.
+    /// The name to which an adopted offsets table is renamed, or `None` if it would be too long.
     pub(super) before: Option<String>,
-    /// The same table, qualified and quoted.
+    /// The renamed adopted table, qualified and quoted.
     adopted: String,
     completeness: String,
     complete_until: String,
@@ -66,7 +70,7 @@ pub struct Names {
 }
 
 impl Names {
-    /// Of names that the database takes.
+    /// Builds the names from a schema and a table name that are valid in the database.
     pub fn new(dialect: &Dialect, schema: &str, table: &str) -> Self {
         let qualified = |table: &str| dialect.qualified(schema, table);
         let before = format!("{table}_before_oncesink");
@@ -87,12 +91,12 @@ impl Names {
         }
     }
 
-    /// A table of ours for people, with its schema.
+    /// Returns the name of one of oncesink's tables for messages, with its schema if there can be several.
     pub fn shown(&self, table: &str) -> String {
         if self.is_shown { format!("{}.{table}", self.schema) } else { table.to_owned() }
     }
 
-    /// The offsets table for people.
+    /// Returns the name of the offsets table for messages.
     pub fn display(&self) -> String {
         self.shown(&self.table)
     }
@@ -112,20 +116,22 @@ impl Names {
         })
     }
 
-    /// Fills the tables' placeholders of a migration: `@offsets@`, `@topics@`, `@events@`, `@dead_letters@`, `@completeness@`, `@complete_until@`, `@migrations@`.
+    /// Replaces the table placeholders in a migration: `@offsets@`, `@topics@`, `@events@`, `@dead_letters@`,
+    /// `@completeness@`, `@complete_until@` and `@migrations@`.
     pub fn fill(&self, template: &str) -> String {
         placeholders(template, |word| self.of(word), str::to_owned)
     }
 }
 
 impl Dialect {
-    /// A table's name for a statement.
+    /// Returns the qualified and quoted name of a table.
     pub fn qualified(&self, schema: &str, table: &str) -> String {
         format!("{}.{}", (self.quote)(schema), (self.quote)(table))
     }
 }
 
-/// Fills a statement: the tables' placeholders, `@now@`, `@lock@`, and the values `$1`, `$2`, .. by what `value` makes of their numbers.
+/// Replaces the placeholders in a statement: the table names, `@now@` and `@lock@`. Each parameter `$1`, `$2`
+/// and so on is replaced by what `value` returns for its number.
 pub fn fill(template: &str, names: &Names, dialect: &Dialect, value: impl Fn(usize) -> String) -> String {
     let word = |word: &str| match word {
         "now" => Some(dialect.now),
@@ -152,7 +158,8 @@ pub(super) fn verbatim(identifier: &str) -> String {
     identifier.replace('@', "@at@").replace('$', "@dollar@")
 }
 
-/// Every other piece between `@` is a placeholder. What is put in is not looked at again: a table may have such signs in its name.
+/// Replaces each `@word@` in a template. A replacement is not scanned again, because a table name may itself
+/// contain `@` or `$`.
 fn placeholders<'w>(
     template: &str,
     word: impl Fn(&str) -> Option<&'w str>,
@@ -168,19 +175,19 @@ fn placeholders<'w>(
         .collect()
 }
 
-/// A value of a statement.
+/// A parameter of a statement on oncesink's own tables.
 #[derive(Clone, Copy, Debug)]
 pub enum Value<'v> {
-    /// Text, compared byte by byte.
+    /// A string or NULL. Strings are compared byte by byte.
     Text(Option<&'v str>),
-    /// A number.
+    /// An integer or NULL.
     Int(Option<i64>),
-    /// The random half of a fence.
+    /// The random token of a fence.
     Token(Uuid),
 }
 
 impl<'v> Value<'v> {
-    /// Text, or NULL for none.
+    /// Returns a text parameter that is NULL if the string is empty.
     pub(super) fn filled(text: &'v str) -> Self {
         Self::Text(Some(text).filter(|text| !text.is_empty()))
     }
@@ -210,20 +217,20 @@ impl From<Uuid> for Value<'_> {
     }
 }
 
-/// A field of an answer.
+/// One value in the result of a query.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Cell {
-    /// NULL.
+    /// SQL NULL.
     Null,
-    /// A whole number.
+    /// An integer.
     Int(i64),
-    /// Bytes that need not be text.
+    /// Binary data.
     Bytes(Vec<u8>),
-    /// Anything else, as text.
+    /// A value of any other type, as text.
     Text(String),
 }
 
-/// A row of an answer.
+/// One row in the result of a query.
 #[derive(Clone, Debug)]
 pub struct Row(pub Vec<Cell>);
 
@@ -240,7 +247,7 @@ impl Row {
         self.maybe_int(column)?.ok_or_else(|| unexpected(column, "a number", None))
     }
 
-    /// A number of a partition, or of partitions, or a leader epoch.
+    /// Reads a nullable 32-bit integer, such as a partition number or a leader epoch.
     pub(super) fn maybe_small(&self, column: usize) -> Result<Option<i32>, Failure> {
         let number = self.maybe_int(column)?;
         number
@@ -275,13 +282,14 @@ impl Row {
         self.text(column)?.parse().map_err(|_| unexpected(column, "a token", None))
     }
 
-    /// Topic and partition, in two columns.
+    /// Reads a topic and a partition from two adjacent columns.
     pub(super) fn partition(&self, column: usize) -> Result<TopicPartition, Failure> {
         Ok(TopicPartition::new(self.text(column)?, self.small(column + 1)?))
     }
 }
 
-/// Somebody changed our tables. The content is not told.
+/// Returns the error for a column of an unexpected type, which means that oncesink's tables were altered. The
+/// message does not include the value.
 fn unexpected(column: usize, wanted: &str, found: Option<&Cell>) -> Failure {
     let found = match found {
         Some(Cell::Int(_)) => "a number",

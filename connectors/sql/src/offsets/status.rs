@@ -1,4 +1,4 @@
-//! The rows as people see them.
+//! The query for `oncesink status`.
 
 use oncesink_engine::Failure;
 use oncesink_engine::store::UNCLAIMED;
@@ -6,7 +6,8 @@ use oncesink_engine::store::operator_rules::StatusRow;
 
 use super::{SqlStore, SqlTransaction, Value};
 
-/// All rows of a group, or of all groups in the table, in order.
+/// Returns the stored state of every partition of one consumer group, or of all groups. The rows are sorted
+/// by group, topic and partition.
 pub async fn status<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Vec<StatusRow>, Failure> {
     let mut transaction = store.reading().await?;
     let [since, record, updated] =
@@ -46,7 +47,7 @@ pub async fn status<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Vec<S
                 updated_at: row.int(12)?,
                 new_dead_letters: row.int(13)?,
             };
-            // Its row itself could not be written to since.
+            // A newer `unclaimed` event replaces the state, because the row itself could not be updated.
             Ok(store.seen(stored.unclaimed(row.maybe_text(14)?)))
         })
         .collect()

@@ -138,7 +138,7 @@ pub(super) async fn record<S: SqlStore>(store: &S, tables: &[FilledTable]) -> Re
     store.finish(transaction).await
 }
 
-/// Builds the identity of a table from what its catalog calls it and from the names of its columns. The names
+/// Builds the identity of a table from its id in the catalog and from the names of its columns. The names
 /// make it unlikely that a restore, which renumbers the tables, gives one table the identity of another.
 pub fn table_id(catalog_id: &str, column_names: &str) -> String {
     // This is 32-bit FNV-1a. The result is stored, so the function must never change.

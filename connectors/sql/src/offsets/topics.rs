@@ -1,7 +1,8 @@
-//! First rows: written once for all partitions of a topic, under its row in `oncesink_topics`.
+//! Registers topics. The first offset rows of all partitions are inserted together, under the lock of the
+//! topic's row in `oncesink_topics`.
 //!
-//! Invariant: a row for a partition is only ever written together with a count that covers it, so that a row missing below the count is an impossible
-//! position and never a fresh start.
+//! Invariant: a partition's row is inserted only together with a partition count that includes it. A missing
+//! row below that count is therefore an error, and never a fresh start.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -19,7 +20,7 @@ use crate::bookkeeping::partition_count;
 /// The kind of the event that records the offset at which a partition started.
 pub(crate) const STARTED: &str = "started";
 
-/// How often a race for the first claim of a topic is run.
+/// The maximum number of attempts to register a topic while other consumers do the same.
 const ATTEMPTS: usize = 5;
 
 /// See [`oncesink_engine::store::Store::recorded`].
@@ -42,7 +43,8 @@ pub async fn recorded(store: &impl SqlStore, topics: &[Arc<str>]) -> Result<Vec<
     Ok(topics.iter().map(|topic| counts.get(&**topic).copied()).collect())
 }
 
-/// See [`oncesink_engine::store::Store::register`]. Of two first claims one loses, and finds the other's rows when it looks again.
+/// See [`oncesink_engine::store::Store::register`]. If two consumers register a topic at once, one of them
+/// fails, retries and finds the rows of the other.
 pub async fn register<S: SqlStore>(store: &S, cluster_id: &str, starts: &Starts) -> Result<(), Failure> {
     for _ in 1..ATTEMPTS {
         match attempt(store, cluster_id, starts).await {
@@ -103,7 +105,8 @@ async fn record_start<S: SqlStore>(
     write_moves(store, transaction, STARTED, "the first start of the sink on this topic", &moves).await
 }
 
-/// Adds rows for partitions beyond the recorded count. A topic with another id than the recorded one, or with none now, is left alone: its claim is refused.
+/// Adds rows for the partitions beyond the recorded count. A topic whose id no longer matches the recorded
+/// one is left unchanged, and its claim is refused.
 async fn grow<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
@@ -134,9 +137,9 @@ async fn grow<S: SqlStore>(
     Ok(())
 }
 
-/// Writes rows by partition and offset, in order; those that exist, from the old recipe perhaps, are never touched.
-/// A row that a pause covers is inserted as paused. The caller must hold the topic's row in
-/// `oncesink_topics`.
+/// Inserts offset rows in order, each given as a partition and an offset. Existing rows, such as adopted
+/// ones, are never changed. A row that a pause covers is inserted as paused. The caller must have locked the
+/// topic's row in `oncesink_topics`.
 pub(super) async fn insert_rows<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,

@@ -16,7 +16,7 @@ use super::{SqlStore, SqlTransaction, Value};
 /// The kind of the event that records a deletion.
 pub(crate) const ROWS_DELETED: &str = "rows_deleted";
 
-/// A table whose rows name the records that they came from.
+/// A table whose rows store the partition and offset of the record that they came from.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct TracedTable {
@@ -78,7 +78,7 @@ pub async fn reset_and_delete<S: SqlStore<Transaction: Alters>>(
 /// Counts the rows that [`reset_and_delete`] would delete with these moves. It takes no locks.
 ///
 /// # Errors
-/// Refuses in the same cases.
+/// Refuses if the rows cannot be identified.
 pub async fn count_rows<S: SqlStore<Transaction: Alters>>(
     store: &S,
     topic: &str,
@@ -126,7 +126,8 @@ async fn checked_ranges(
     Ok(ranges)
 }
 
-/// Partition and offset identify a record only within one topic.
+/// Refuses if another topic writes to one of the tables and no column tells the topics apart. A partition and
+/// an offset identify a record only within one topic.
 async fn refuse_other_topics(
     transaction: &mut impl SqlTransaction,
     topic: &str,
@@ -150,7 +151,8 @@ async fn refuse_other_topics(
     Ok(())
 }
 
-/// Rows that were written before the table stored offsets cannot be found, and would be written again.
+/// Refuses if rows without a partition or offset may belong to the range. They cannot be deleted, and would
+/// be written again.
 async fn refuse_untraced_rows(
     transaction: &mut impl SqlTransaction,
     topic: &str,

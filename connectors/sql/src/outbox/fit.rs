@@ -1,35 +1,36 @@
-//! Whether a table can be an outbox, and the statements that make it one.
+//! Checks that a table can serve as an outbox, and suggests the statements that would make it one.
 //!
-//! Pure. Must not: take a column for another that the file does not name.
+//! This module does no I/O. It must never use a column other than the one that the configuration names.
 
 use oncesink_engine::relay::OutboxKeys;
 
 use super::tables::Tables;
 use super::{Column, Described, OutboxStore, TriggerCopy, dialect};
 
-/// An outbox that fits.
+/// An outbox table that has passed the checks, with the SQL expressions for reading it.
 #[derive(Clone, Debug)]
 pub struct Table {
-    /// Qualified and quoted.
+    /// The name of the table, qualified and quoted.
     pub name: String,
-    /// The column of positions, quoted.
+    /// The quoted name of the position column, which orders the events.
     pub position: String,
-    /// Its index, quoted.
+    /// The quoted name of the index on the position column.
     pub index: String,
     /// An expression for the event's id as text.
     pub id: String,
-    /// Expressions for the fields of an event, in their order.
+    /// The select list for the fields of an event.
     pub(super) fields: String,
     /// The quoted columns that an event fills, each with an expression for its value in a row of dead events.
     pub(super) from_dead: Vec<(String, String)>,
     pub(super) age: Option<String>,
-    /// Columns that go nowhere.
+    /// The columns that are not published.
     pub(super) others: Vec<Column>,
 }
 
 impl Table {
-    /// The next events; `hint` stands behind the table. Whoever wrote the later event of an aggregate had waited for the commit of the earlier one, so a snapshot
-    /// that has the one has the other, at a lower position.
+    /// Returns the query for the next events above `floor`, with the index hint `hint`. The writer of an
+    /// aggregate's later event has waited for the earlier event to commit. A snapshot that contains the later
+    /// event therefore contains the earlier one, at a lower position.
     pub fn look(&self, hint: &str, floor: i64, limit: usize) -> String {
         let Self { name, position, fields, .. } = self;
         format!(
@@ -38,7 +39,7 @@ impl Table {
     }
 
     /// # Errors
-    /// All that is wrong.
+    /// Returns a message that lists every problem with the table.
     pub(super) fn of<S: OutboxStore>(
         keys: &OutboxKeys,
         tables: &Tables,
@@ -98,7 +99,7 @@ struct Fit<'c> {
     all: &'c [Column],
     relay: &'c str,
     used: Vec<&'c str>,
-    /// Each goes on from the table's name.
+    /// The problems found so far. Each continues a sentence that starts with the name of the table.
     problems: Vec<String>,
 }
 
@@ -114,7 +115,8 @@ impl<'c> Fit<'c> {
         format!("set columns.{key} = {name:?} in [relays.{}]", self.relay)
     }
 
-    /// `usual` are other names of such a column.
+    /// Finds a configured column, or records a problem. `usual` lists common names for it, to suggest
+    /// instead.
     fn column(&mut self, key: &str, name: &str, usual: &[&str]) -> Option<&'c Column> {
         let found = self.find(name);
         if found.is_none() && !name.is_empty() {
@@ -202,7 +204,8 @@ impl<'c> Fit<'c> {
         None
     }
 
-    /// The copy has the column types of the original, so that the trigger can neither fail nor change a value.
+    /// Returns the advice to let a trigger copy the events into a second table. The copy has the column types
+    /// of the original, so that the trigger can neither fail nor change a value.
     fn trigger_advice<S: OutboxStore>(&self, tables: &Tables, position: &str, id: &Column) -> String {
         let ([schema, original], dialect) = (&tables.place, dialect::<S>());
         let name = format!("{original}_for_relay");
@@ -230,7 +233,9 @@ impl<'c> Fit<'c> {
     }
 }
 
-/// Below 0, where the counter never comes. Does nothing once a relay has the table: its ledger may name the rows by their old positions.
+/// Returns the advice to renumber existing rows by time. The new positions are negative, so they cannot
+/// collide with the counter. The statement does nothing once a relay uses the table, because its ledger may
+/// refer to the old positions.
 fn renumber<S: OutboxStore>(tables: &Tables, position: &str, time: &Column) -> String {
     let (Tables { outbox, relays, .. }, dialect) = (tables, dialect::<S>());
     let numbers = format!(

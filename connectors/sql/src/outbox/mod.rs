@@ -1,4 +1,5 @@
-//! An outbox in a SQL table. A database brings its catalog and the statements whose plans and locks matter ([`OutboxStore`]); the rest is written once.
+//! The outbox relay's access to a SQL table. Each connector implements [`OutboxStore`], which reads the
+//! catalog and runs the statements whose plans and locks matter. The rest is shared.
 
 pub mod dead_events;
 mod fit;
@@ -17,43 +18,43 @@ pub use self::published::Published;
 pub use self::tables::{migrate, migration_text};
 use crate::offsets::{Names, Row, SqlStore};
 
-/// A column as the catalog has it.
+/// A column of an outbox table, as read from the catalog.
 #[derive(Clone, Debug)]
 pub struct Column {
-    /// Its name.
+    /// The name of the column.
     pub name: String,
-    /// An expression for its value as UTF-8.
+    /// An expression for the column's value as UTF-8 text.
     pub text: String,
-    /// An expression for its bytes, or those of its text.
+    /// An expression for the bytes of the value, or of its text.
     pub bytes: String,
-    /// The reverse of `text`: an expression for its value, in which `@value@` stands for the text.
+    /// The reverse of `text`: an expression that converts the text `@value@` to the column's type.
     pub from_text: String,
-    /// The reverse of `bytes`, in the same form.
+    /// The reverse of `bytes`: an expression that converts the bytes `@value@` to the column's type.
     pub from_bytes: String,
-    /// An expression for the milliseconds since its time, where that has a known zone.
+    /// An expression for the age of the value in milliseconds, if it is a time with a known time zone.
     pub age: Option<String>,
-    /// Whether it may hold NULL.
+    /// Whether the column allows NULL.
     pub is_nullable: bool,
-    /// Whether the database counts it up.
+    /// Whether the column is auto-incrementing.
     pub is_counter: bool,
-    /// An index by which single rows are found.
+    /// The name of an index that finds single rows by this column.
     pub index: Option<String>,
-    /// Why a relay cannot use it, and what helps.
+    /// The reason why a relay cannot use the column, with the fix.
     pub flaw: Option<String>,
 }
 
-/// A table as the catalog has it.
+/// What the catalog says about a table that is to serve as an outbox.
 #[derive(Clone, Debug)]
 pub struct Described {
-    /// None where there is no such table.
+    /// The columns, which are empty if the table does not exist.
     pub columns: Vec<Column>,
-    /// Why it cannot be an outbox, and what helps.
+    /// The reason why the table cannot be an outbox, with the fix.
     pub flaw: Option<String>,
-    /// A table with a foreign key to it.
+    /// The name of a table that has a foreign key to this one.
     pub referrer: Option<String>,
-    /// Why the transactions that write to it cannot be seen, and what helps.
+    /// The reason why the relay cannot see which transactions are writing to the table, with the fix.
     pub blind: Option<String>,
-    /// Whether it is partitioned. Every unique index must then contain the partition key.
+    /// Whether the table is partitioned. Every unique index must then contain the partition key.
     pub is_partitioned: bool,
 }
 
@@ -76,42 +77,44 @@ pub struct TriggerCopy {
     pub insert: String,
 }
 
-/// What a database says in its own way.
+/// The database-specific SQL for creating and preparing an outbox.
 #[derive(Debug)]
 pub struct Words {
-    /// The `kind` of its source.
+    /// The value of `kind` in the relay's source.
     pub kind: &'static str,
-    /// Templates of the table of relays, of that of dead events, and of the outbox.
+    /// The templates that create the relays table, the dead events table and the outbox, in that order.
     pub templates: [&'static str; 3],
-    /// Adds the column `@position@` to `@table@`.
+    /// A statement that adds the column `@position@` to `@table@`.
     pub position: &'static str,
-    /// The same for a partitioned table.
+    /// A statement that adds the column `@position@` to a partitioned `@table@`.
     pub partitioned_position: &'static str,
-    /// Adds a column of event ids to `@table@`.
+    /// A statement that adds an event id column to `@table@`.
     pub event_id: &'static str,
-    /// Sets `@position@` of `@table@` AS o to `n.new`, where it is `n.old` of `@numbers@`.
+    /// A statement that joins `@table@ AS o` with `@numbers@ AS n`, and changes `@position@` from `n.old` to
+    /// `n.new`.
     pub renumber: &'static str,
 }
 
 /// A database that can have an outbox.
 #[async_trait]
 pub trait OutboxStore: Store + SqlStore {
-    /// Its words.
+    /// The database-specific SQL for an outbox.
     const WORDS: Words;
 
-    /// Our tables.
+    /// Returns the names of oncesink's tables.
     fn names(tx: &Self::Tx) -> Arc<Names>;
 
-    /// Runs a statement as it is.
+    /// Runs SQL verbatim and returns its rows.
     async fn ask(tx: &mut Self::Tx, sql: &str) -> Result<Vec<Row>, Failure>;
 
-    /// Who we are, as GRANT takes it.
+    /// Returns the current account in the form that GRANT expects.
     async fn account(tx: &mut Self::Tx) -> Result<String, Failure>;
 
-    /// Reads the catalog.
+    /// Reads the description of a table from the catalog.
     async fn describe(tx: &mut Self::Tx, schema: &str, table: &str) -> Result<Described, Failure>;
 
-    /// Returns a cheap query whose result changes whenever a column of the table is added, dropped or altered.
+    /// Returns a cheap query whose result changes whenever a column of the table is added, dropped or
+    /// altered.
     fn definition(schema: &str, table: &str) -> String;
 
     /// Returns how many rows any session has deleted from the table, if the database counts them.
@@ -120,17 +123,18 @@ pub trait OutboxStore: Store + SqlStore {
     /// Returns the statements that create the copy and the trigger that fills it.
     fn copy_statements(copy: &TriggerCopy) -> String;
 
-    /// Fills a page with the answer to [`Table::look`], and leaves off when it overflows.
+    /// Fills a page with the result of [`Table::look`], and stops reading when the page is full.
     async fn read(tx: &mut Self::Tx, table: &Table, floor: i64, page: &mut Page) -> Result<(), Failure>;
 
-    /// Deletes the rows that have both the position and the id of an entry, and waits for no other row; answers how many.
+    /// Deletes the rows that match both the position and the id of an entry, without waiting for locks on
+    /// other rows. Returns the number of deleted rows.
     async fn delete(tx: &mut Self::Tx, table: &Table, entries: &[Entry<'_>]) -> Result<u64, Failure>;
 
     /// See [`oncesink_engine::relay::Outbox::writers`].
     async fn writers(tx: &mut Self::Tx, table: &Table) -> Result<Option<Vec<String>>, Failure>;
 }
 
-/// What a person mends in the database, and a relay waits for.
+/// Returns a failure that an operator must fix in the database. The relay retries until then.
 fn unfit(message: String) -> Failure {
     Failure::new(oncesink_engine::Class::SickObject, message)
 }

@@ -1,4 +1,5 @@
-//! The sink of a relay's ledger, which deletes what is published, and the relay's other questions to its database.
+//! The sink that consumes a relay's ledger and deletes the published events. It also runs the relay's other
+//! queries.
 
 use std::collections::HashSet;
 use std::marker::PhantomData;
@@ -12,14 +13,14 @@ use super::tables::{RELAYS, Tables};
 use super::{OutboxStore, Table, dialect, unfit};
 use crate::offsets::Cell;
 
-/// How columns begin by which other relays mark what they have published.
+/// The prefixes of column names with which other relays commonly mark published rows.
 const MARKS: [&str; 7] = ["published", "processed", "sent", "dispatched", "delivered", "status", "state"];
-/// What such a column says of a row that waits, beside NULL.
+/// The values of a marker column, other than NULL, that mean that a row is not yet published.
 const UNMARKED: &str = "'', '0', '00', 'false', 'n', 'no', 'new', 'pending'";
 
-/// An outbox in the database `S`.
+/// An outbox table in the database `S`. As a sink of the relay's ledger, it deletes the published events.
 pub struct Published<S> {
-    /// The relay's name, as a literal.
+    /// The name of the relay, as a SQL literal.
     pub(super) relay: String,
     pub(super) tables: Tables,
     pub(super) table: Table,
@@ -82,7 +83,8 @@ impl<S: OutboxStore> Sink<S> for Published<S> {
     async fn write(&self, tx: &mut S::Tx, batch: &Batch) -> Result<Written, SinkError> {
         for record in batch.records() {
             let applied = self.apply(tx, &Ledger::of(&record, self.source)?.entries).await;
-            // A foreign key or a trigger that keeps a row makes no bad record: who skipped it would publish its events again.
+            // A foreign key or trigger that prevents the delete must not make the ledger record a bad record.
+            // Skipping that record would publish its events again.
             applied.map_err(Failure::without_suspicion).map_err(|failure| {
                 match failure.class {
                     Class::BadRecord => Failure { class: Class::SickObject, data: None, ..failure },
@@ -99,7 +101,7 @@ impl<S: OutboxStore> Published<S> {
     /// Counts the events in an outbox. Unlike opening it, this needs no privilege other than SELECT.
     ///
     /// # Errors
-    /// The database fails, or the table cannot be an outbox.
+    /// Fails on a database error, or if the table cannot be an outbox.
     #[doc(hidden)]
     pub async fn count_events(store: &S, keys: &OutboxKeys) -> Result<Backlog, Failure> {
         let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
@@ -127,7 +129,8 @@ impl<S: OutboxStore> Published<S> {
         (dialect::<S>().text)(text)
     }
 
-    /// The first statement locks the table, so the definition holds until the transaction ends.
+    /// Reads the definition of the outbox table. The first statement locks the table, so the definition holds
+    /// until the transaction ends.
     async fn definition(tx: &mut S::Tx, tables: &Tables) -> Result<Vec<Vec<Cell>>, Failure> {
         let [schema, name] = &tables.place;
         let query = format!("SELECT 1 FROM {} WHERE 1 = 0; {}", tables.outbox, S::definition(schema, name));
@@ -152,7 +155,8 @@ impl<S: OutboxStore> Published<S> {
         )
     }
 
-    /// The source. Two relays of one outbox would each publish its events.
+    /// Returns the source id of the relay if it is registered. Fails if the outbox belongs to another relay,
+    /// because both would publish its events, or if this relay belongs to another outbox.
     async fn enlisted(&self, tx: &mut S::Tx, name: &str) -> Result<Option<Uuid>, Failure> {
         let (Self { relay, tables: Tables { relays, .. }, .. }, shown) = (self, self.tables.shown());
         let outbox = Self::literal(&shown);
@@ -170,7 +174,8 @@ impl<S: OutboxStore> Published<S> {
         }
     }
 
-    /// At the first start: a relay whose offsets are in another schema has its row there.
+    /// Fails if a relay with its tables in another schema already uses this outbox. It runs at the first
+    /// start.
     async fn refuse_taken(&self, tx: &mut S::Tx) -> Result<(), Failure> {
         let schemas = format!(
             "SELECT concat(table_schema, '') FROM information_schema.tables WHERE table_name = '{RELAYS}' AND table_schema <> {}",
@@ -197,7 +202,9 @@ impl<S: OutboxStore> Published<S> {
         ))
     }
 
-    /// At the first start: to us every row is an event that waits. What a value means is only guessed, so no DELETE is advised.
+    /// Fails if some rows seem to be marked as published, because the relay publishes every row. It runs at
+    /// the first start. The meaning of the marker is only a guess, so the message suggests no DELETE
+    /// statement.
     async fn refuse_marked(&self, tx: &mut S::Tx) -> Result<(), Failure> {
         let is_mark = |name: &str| {
             MARKS.iter().any(|mark| name.to_lowercase().trim_start_matches("is_").starts_with(mark))
@@ -222,7 +229,7 @@ impl<S: OutboxStore> Published<S> {
     async fn apply(&self, tx: &mut S::Tx, entries: &[Entry<'_>]) -> Result<(), Failure> {
         self.own_deletes.add(entries.len());
         self.keep_dead(tx, entries).await?;
-        // Fewer are no fault: the ledger may be read again, or a failover may have taken rows.
+        // It is normal to delete fewer rows if the ledger is read again, or if a failover has lost rows.
         if S::delete(tx, &self.table, entries).await? < entries.len() as u64
             && !self.present(tx, entries).await?.is_empty()
         {
@@ -235,7 +242,7 @@ impl<S: OutboxStore> Published<S> {
         Ok(())
     }
 
-    /// The positions of those that are there.
+    /// Returns the positions of the entries that are still in the outbox.
     async fn present(&self, tx: &mut S::Tx, entries: &[Entry<'_>]) -> Result<Vec<i64>, Failure> {
         // The callers conclude from the result that a row is gone, or copy its values.
         self.require_unaltered(tx).await?;
@@ -282,7 +289,7 @@ impl<S: OutboxStore> Published<S> {
     }
 }
 
-/// For `IN`, which takes no empty list.
+/// Formats positions for `IN (...)`. An empty list is not valid there, so it becomes NULL.
 pub(super) fn list(positions: impl IntoIterator<Item = i64>) -> String {
     let positions: Vec<String> = positions.into_iter().map(|position| position.to_string()).collect();
     if positions.is_empty() { "NULL".to_owned() } else { positions.join(", ") }

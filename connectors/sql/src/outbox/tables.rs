@@ -1,4 +1,4 @@
-//! The tables of a relay: their names, how they are made, and what we must be allowed on them.
+//! The names, creation and required privileges of a relay's tables.
 
 use oncesink_engine::relay::{OUTBOX, OutboxKeys};
 use oncesink_engine::{Failure, Statements};
@@ -11,11 +11,11 @@ use crate::offsets::extra::Extra;
 pub(super) const RELAYS: &str = "oncesink_relays";
 const DEAD_EVENTS: &str = "oncesink_dead_events";
 
-/// Their names.
+/// The names of the tables that a relay uses.
 pub(super) struct Tables {
-    /// Schema and bare name of the outbox.
+    /// The schema and the unqualified name of the outbox.
     pub(super) place: [String; 2],
-    /// These are qualified and quoted.
+    /// The name of the outbox. It and the following names are qualified and quoted.
     pub(super) outbox: String,
     pub(super) relays: String,
     pub(super) dead: String,
@@ -31,12 +31,13 @@ impl Tables {
         Self { place: [schema, table].map(str::to_owned), outbox, relays, dead, offsets }
     }
 
-    /// The outbox for people, and in the table of relays.
+    /// Returns the name of the outbox as it appears in messages and in `oncesink_relays`.
     pub(super) fn shown(&self) -> String {
         self.place.join(".")
     }
 
-    /// `dead-letters replay` is the only command that inserts into the outbox and deletes dead events.
+    /// Returns the GRANT statements for a relay. Only `dead-letters replay` needs to insert into the outbox
+    /// and to delete dead events.
     pub(super) fn grants(&self, account: &str) -> [String; 3] {
         [
             ("SELECT, INSERT, UPDATE", &self.relays),
@@ -46,7 +47,8 @@ impl Tables {
         .map(|(privileges, table)| format!("GRANT {privileges} ON {table} TO {account};"))
     }
 
-    /// Asks by statements that touch no row, since privileges come by many ways.
+    /// Checks the privileges by running statements that affect no rows. Privileges can be granted in too many
+    /// ways to read them from the catalog.
     pub(super) async fn probe<S: OutboxStore>(&self, tx: &mut S::Tx) -> Result<(), Failure> {
         let (account, names) = (S::account(tx).await?, S::names(tx));
         let Self { outbox, relays, dead, .. } = self;
@@ -69,7 +71,7 @@ impl Tables {
                 (Some("42501" | "42000"), _) => {
                     format!("{}. Run: {}", failure.message, self.grants(&account).join(" "))
                 }
-                // Allowed, and refused for the columns without a default.
+                // MySQL allowed the INSERT, and then rejected it because some columns have no default.
                 _ if failure.has_cause(oncesink_engine::FailureCause::ErrorNumber(1364)) => continue,
                 _ => return Err(failure),
             }));
@@ -78,14 +80,15 @@ impl Tables {
     }
 }
 
-/// An outbox of another name is the application's: a slip in that name must not make an empty one.
+/// Returns the tables that `migrate` creates. An outbox with a custom name belongs to the application and is
+/// left out, so that a typo does not create an empty outbox.
 fn extras<S: OutboxStore>(keys: &OutboxKeys) -> Vec<Extra> {
     let all = [RELAYS, DEAD_EVENTS, OUTBOX].into_iter().zip(S::WORDS.templates);
     let ours = all.filter(|(table, _)| *table != OUTBOX || keys.table == OUTBOX);
     ours.map(|(table, template)| Extra { table, template }).collect()
 }
 
-/// Makes those that are not there; a line for each.
+/// Creates the missing tables of a relay, and returns one line for each.
 pub async fn migrate<S: OutboxStore>(store: &S, keys: &OutboxKeys) -> Result<Vec<String>, Failure> {
     let mut done = Vec::new();
     for extra in extras::<S>(keys) {
@@ -94,7 +97,7 @@ pub async fn migrate<S: OutboxStore>(store: &S, keys: &OutboxKeys) -> Result<Vec
     Ok(done)
 }
 
-/// The same for a DBA, with the grants.
+/// Returns the SQL with which a DBA creates the tables of a relay and grants access to them.
 pub async fn migration_text<S: OutboxStore>(store: &S, keys: &OutboxKeys) -> Result<String, Failure> {
     let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
     let (account, names) = (S::account(&mut tx).await?, S::names(&tx));

@@ -69,7 +69,7 @@ pub(super) fn number<N: FromStr>(text: Option<&[u8]>) -> Option<N> {
 
 #[derive(Clone, Debug)]
 pub(super) struct Column {
-    /// Its position in the table.
+    /// The position of the column in the table.
     pub(super) index: usize,
     pub(super) name: String,
     pub(super) rule: Rule,
@@ -82,20 +82,20 @@ pub(super) struct Layout {
     pub(super) columns: Vec<Column>,
     /// The number of leading columns by which rows are grouped.
     pub(super) identity: usize,
-    /// Whether these columns are a key. If not, they are the content of the row.
+    /// Whether the grouping columns are a key. If not, they are the content of the row.
     pub(super) has_key: bool,
     /// Further columns that help to find a stored row of a table without such a key.
     pub(super) labels: Vec<Column>,
     /// The positions in the table of the columns that store the topic, the partition and the offset.
     pub(super) record_columns: [Option<usize>; 3],
-    /// Rows that no record touches belong to somebody else.
+    /// Whether to ignore rows that no record touches, because they belong to another writer.
     pub(super) ignores_extra_rows: bool,
     pub(super) has_deletes: bool,
 }
 
 type Values = Vec<Option<Vec<u8>>>;
 
-/// Rows with the same values.
+/// A set of rows that have the same values.
 #[derive(Debug)]
 struct Copies {
     count: u64,

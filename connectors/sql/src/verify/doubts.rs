@@ -20,7 +20,7 @@ const LISTED_MAX: usize = 5;
 #[derive(Debug)]
 pub(super) struct Doubt {
     pub(super) limit: Limit,
-    /// Whether it is reported even if all rows match, because some records could not be compared.
+    /// Whether to report the cause even if all rows match, because some records could not be compared.
     pub(super) is_always_reported: bool,
     pub(super) covers: Coverage,
 }
@@ -47,7 +47,7 @@ pub(super) enum Different {
     #[default]
     None,
     Columns(BTreeSet<usize>),
-    /// These columns, if NULL is expected.
+    /// Differences in these columns, but only where NULL is expected.
     Nulls(BTreeSet<usize>),
     All,
 }
@@ -102,7 +102,7 @@ impl<T: Table> Evidence<'_, T> {
         self.sink.on_bad_record == OnBadRecord::Skip
     }
 
-    /// Returns what records can have caused that were written before the replayed ones.
+    /// Returns the differences that records written before the replayed ones can have caused.
     fn earlier_records(&self) -> Coverage {
         let Destination { ignores_conflicts, has_version, only_inserts, sums, table, .. } = self.destination;
         let first_wins = *ignores_conflicts || (self.skips_bad_records() && !table.primary_key().is_empty());
@@ -116,7 +116,7 @@ impl<T: Table> Evidence<'_, T> {
         Coverage { missing: *ignores_conflicts, extra: Extra::OfUnavailableRecords, different }
     }
 
-    /// Returns what records can have caused that were written at any time and were not replayed.
+    /// Returns the differences that records written at any time, but not replayed, can have caused.
     fn other_records(&self) -> Coverage {
         if self.destination.only_inserts {
             Coverage { extra: Extra::All, ..Coverage::default() }

@@ -13,10 +13,10 @@ use crate::offsets::{BesideRows, ROWS_DELETED, Row, STARTED, SqlTransaction, Val
 /// An event that moved the stored offset of a partition without reading records.
 #[derive(Clone, Copy, Debug)]
 struct Move {
-    /// `None` if the partition had no stored offset of ours before.
+    /// The previous offset, or `None` if the partition had no stored offset of ours.
     from: Option<i64>,
     to: i64,
-    /// In milliseconds since the epoch.
+    /// The time of the event, in milliseconds since the Unix epoch.
     at: i64,
     /// Whether the rows of the records from `to` on were deleted.
     deletes_rows: bool,
@@ -37,7 +37,7 @@ pub(super) struct Letter {
     last_seen: i64,
 }
 
-/// What the sink has done with a partition.
+/// The offsets of one partition that the sink has read, as reconstructed from its events.
 #[derive(Debug, Default)]
 pub(super) struct History {
     pub(super) stored: i64,
@@ -48,7 +48,7 @@ pub(super) struct History {
     pub(super) has_recorded_start: bool,
     /// Whether `reset` has moved the partition, which can replace the recorded start policy.
     pub(super) was_reset: bool,
-    /// Whether its first offset came from another consumer or from a `reset`, and not from the start policy.
+    /// Whether the first offset came from another consumer or from a `reset`, and not from the start policy.
     pub(super) was_taken_over: bool,
     pub(super) has_letters: bool,
     /// The range that contains all replayed dead letters.
@@ -75,7 +75,7 @@ impl History {
         self.passes.push(Pass { range: Interval { from, to: self.stored }, began_at });
     }
 
-    /// Returns the lowest offset at which the sink has stood.
+    /// Returns the lowest offset that the partition has had.
     pub(super) fn start(&self) -> i64 {
         self.passes.iter().map(|pass| pass.range.from).min().unwrap_or(0).min(self.stored)
     }

@@ -30,9 +30,9 @@ use crate::plan::Column;
 
 /// What to verify, and how much to show.
 pub struct Request<'r> {
-    /// The brokers.
+    /// The Kafka connection settings.
     pub kafka: &'r KafkaSection,
-    /// The sink.
+    /// The configuration of the sink to verify.
     pub sink: &'r SinkSection,
     /// The maximum number of examples for each table and each kind of difference.
     pub examples: usize,
@@ -48,10 +48,10 @@ pub type RowVisitor<'v> = dyn FnMut(&[Option<&[u8]>]) + Send + 'v;
 /// A database whose tables can be verified.
 ///
 /// # Errors
-/// Those of the database.
+/// The methods return the classified database error.
 #[async_trait]
 pub trait Verifiable: Database {
-    /// The store of its offsets.
+    /// The offset store for this database.
     type Store: BesideRows + Store<Tx = Self::Tx>;
 
     /// A statement after which only temporary tables can be written, until the enclosing savepoint ends.
@@ -93,11 +93,11 @@ pub trait Verifiable: Database {
     fn order(columns: &[String]) -> String;
 }
 
-/// What a scratch table needs.
+/// The options for creating a scratch table.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct ScratchOptions {
-    /// Its name, which needs no quoting.
+    /// The name of the scratch table, which needs no quoting.
     pub name: String,
     /// The number of columns that the real table has.
     pub real_columns: usize,
@@ -107,9 +107,9 @@ pub struct ScratchOptions {
     pub indexes: Vec<Vec<usize>>,
     /// Whether to copy all unique indexes of the real table.
     pub copies_unique_indexes: bool,
-    /// Whether to copy its check constraints.
+    /// Whether to copy the check constraints of the real table.
     pub copies_checks: bool,
-    /// Whether its rows hold only the columns that records update. It then has no defaults.
+    /// Whether the scratch table holds only the columns that records update. It then has no defaults.
     pub is_partial: bool,
 }
 
@@ -128,12 +128,13 @@ impl ScratchOptions {
 pub struct TableFacts {
     /// The columns whose default is not a constant, such as a sequence or the current time.
     pub generated_defaults: Vec<usize>,
-    /// It has a unique index that was not copied.
+    /// Whether the table has a unique index that was not copied.
     pub has_other_unique_indexes: bool,
-    /// It has another way to refuse a row that was not copied, such as a foreign key or a trigger.
+    /// Whether the table has another way to reject a row that was not copied, such as a foreign key or a
+    /// trigger.
     pub has_other_constraints: bool,
-    /// The display names of the tables whose deletes change or delete its rows.
+    /// The display names of the tables whose deletes cascade to this table.
     pub cascades_from: Vec<String>,
-    /// Row-level security may hide some of its rows.
+    /// Whether row-level security may hide some of the table's rows.
     pub hides_rows: bool,
 }

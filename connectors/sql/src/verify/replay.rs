@@ -205,7 +205,7 @@ fn leave_out(part: &mut Part, mut is_left_out: impl FnMut(i64) -> bool) {
     let left_out = part.records().filter(|record| is_left_out(record.offset()));
     let left_out: Vec<BadRecord> = left_out.map(|record| record.bad_record(Reason::Rejected, "")).collect();
     for record in left_out {
-        // Each of them was just taken from the part.
+        // The result can be ignored, because each record was just taken from this part.
         let _ = part.set_aside(record);
     }
 }

@@ -82,7 +82,7 @@ pub struct Limit {
     pub code: &'static str,
     /// The cause and its consequence.
     pub message: String,
-    /// The number of unverified rows that it accounts for.
+    /// The number of unverified rows that this cause accounts for.
     pub rows: u64,
 }
 
@@ -111,7 +111,7 @@ type Values = BTreeMap<String, Option<String>>;
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct Example {
-    /// How it differs.
+    /// How the row differs.
     pub kind: Kind,
     /// The number of identical rows that differ in this way.
     pub rows: u64,
@@ -135,9 +135,9 @@ pub struct Example {
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct TableReport {
-    /// Its name.
+    /// The name of the table.
     pub table: String,
-    /// The verdict.
+    /// The result of the comparison.
     pub result: Verdict,
     /// The number of rows in the snapshot.
     pub rows: u64,
@@ -158,16 +158,16 @@ pub struct TableReport {
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct Report {
-    /// Its name.
+    /// The name of the sink.
     pub sink: String,
     /// The most severe verdict of the sink and its tables.
     pub result: Verdict,
-    /// The totals of its tables.
+    /// The sum of the counts of all tables.
     #[serde(flatten)]
     pub counts: Counts,
-    /// What happened to its records.
+    /// What happened to the sink's records.
     pub records: Records,
-    /// Its tables, sorted by name.
+    /// The results for the sink's tables, sorted by name.
     pub tables: Vec<TableReport>,
     /// What could not be compared, apart from the limits of single tables.
     pub not_verified: Vec<Limit>,

@@ -26,7 +26,7 @@ const END_OF_READING: &str = "ROLLBACK TO SAVEPOINT oncesink_reading; RELEASE SA
 /// Compares the tables of a sink with its topics.
 ///
 /// # Errors
-/// Kafka, the database or the schema registry failed, or the sink cannot be opened.
+/// Fails if Kafka, the database or the schema registry fails, or if the sink cannot be opened.
 pub async fn verify<D: Verifiable>(store: &D::Store, request: &Request<'_>) -> Result<Report, Failure> {
     let logs = Logs::new(&SinkSettings::for_store(request.kafka, request.sink))?;
     let cluster = logs.monitor().cluster_id().await.map_err(|error| logs.failure(&error))?;
@@ -251,8 +251,8 @@ impl<'r, D: Verifiable> Run<'r, D> {
         tx: &mut D::Tx,
         destination: &Destination<D::Table>,
     ) -> Result<(D::Table, TableFacts), Failure> {
-        // Records that a constraint refused are dead letters. Only if they were skipped must the scratch table
-        // refuse them again.
+        // Records that a constraint refused are dead letters. Only if they were skipped must the scratch
+        // table refuse them again.
         let refuses = self.request.sink.on_bad_record == OnBadRecord::Skip && !destination.only_updates;
         let mut options = ScratchOptions {
             name: self.next_name(),

@@ -54,9 +54,9 @@ pub(super) struct Findings {
     pub(super) compaction: Option<Compaction>,
     /// The number of records that were rejected although the sink must have written them.
     pub(super) rejected: u64,
-    /// The first of these, with its reason code.
+    /// The first rejected record, with its reason code.
     pub(super) first_rejected: String,
-    /// Whether any of these was rejected for another reason than a missing row.
+    /// Whether any record was rejected for a reason other than a missing row.
     pub(super) rejected_values: bool,
     /// The number of duplicates whose event IDs are not stored.
     pub(super) unrecorded_duplicates: u64,

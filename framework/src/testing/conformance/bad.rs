@@ -1,4 +1,4 @@
-//! Records that cannot become rows, and failures by class.
+//! Scenarios for bad records and for the classification of failures.
 
 use oncesink_engine::attempt::{Outcome, open_on};
 use oncesink_engine::config::OnBadRecord;
@@ -12,10 +12,10 @@ use super::super::report::{Finding, ensure};
 use super::super::subject::{GROUP, Subject, same_rows};
 use super::super::target::Target;
 
-/// No JSON, no UTF-8: what is bad unless the author says otherwise.
+/// The default value of a bad record, which is neither JSON nor UTF-8.
 const GARBAGE: &[u8] = b"\xff\xfe no record \x00";
 
-/// What is said of a bad record that was committed.
+/// The message for a record that should have been rejected but was committed.
 const TAKEN: &str = "committed: the record was counted as written. Is it bad at all? If the connector takes any record, declare it; else give one: .bad(make)";
 
 fn bad_message<T: Target, K: Sink<T::Store>>(subject: &Subject<T, K>, n: u64) -> Message {
@@ -25,18 +25,19 @@ fn bad_message<T: Target, K: Sink<T::Store>>(subject: &Subject<T, K>, n: u64) ->
     }
 }
 
-/// [`Scenario::OneBadRecord`](crate::testing::Scenario::OneBadRecord): wherever it stands in its batch it is found, kept among the dead letters of that very transaction, and costs no other record; under the policy
-/// `stop` nothing is passed over.
+/// Runs [`Scenario::OneBadRecord`](crate::testing::Scenario::OneBadRecord). A bad record must be found at any
+/// position in its batch. It must be stored as a dead letter in the same transaction, and all other records
+/// must be written. Under the `stop` policy, no offset may advance.
 ///
 /// # Errors
-/// What was found.
+/// Returns a [`Finding`] that describes the first failed check.
 pub async fn one_bad_record<T: Target, K: Sink<T::Store>>(
     subject: &mut Subject<T, K>,
 ) -> Result<(), Finding> {
     const RECORDS: i64 = 12;
     for at in [0, 5, RECORDS - 1] {
         let mut log = subject.log(2, RECORDS);
-        // The same offsets without that record, whatever the connector would make of it.
+        // The expected rows come from the same log with that record set aside before the connector sees it.
         let mut good = log.clone();
         good.aside.insert((0, at));
         let oracle = subject.oracle(&good, RECORDS).await?;
@@ -73,17 +74,19 @@ pub async fn one_bad_record<T: Target, K: Sink<T::Store>>(
     Ok(())
 }
 
-/// [`Scenario::ErrorClasses`](crate::testing::Scenario::ErrorClasses): a lost connection, a row that another session holds, a topic that is not known: each comes as what it is, and leaves nothing.
+/// Runs [`Scenario::ErrorClasses`](crate::testing::Scenario::ErrorClasses). A lost connection, a row locked
+/// by another session and an unknown topic must each be reported as such, and must leave no data.
 ///
 /// # Errors
-/// What was found.
+/// Returns a [`Finding`] that describes the first failed check.
 pub async fn error_classes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
     let log = subject.log(1, 8);
     let oracle = subject.oracle(&log, 8).await?;
     subject.fresh(1).await?;
     let mut owner = subject.claimed("a", &[0]).await?;
 
-    // Ended in the middle of a transaction: what comes next, if it fails, must call for another attempt; and the session may be gone already.
+    // End the session in the middle of a transaction. If the next call fails, the failure must be retryable.
+    // Ending a session that is already gone must succeed.
     let session = owner.store.connect().await?;
     let mut tx = owner.store.begin(session, K::STATEMENTS).await?;
     let steps = owner.steps(&[subject.part(&log, 0, 0, 2)]);
@@ -102,7 +105,7 @@ pub async fn error_classes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T
     same_rows(&[], &subject.rows().await?, "after a session was ended")?;
     owner.write(vec![subject.part(&log, 0, 0, 2)]).await?;
 
-    // The row held by a transaction that goes on: nobody's record is at fault, and nobody is fenced.
+    // While another transaction locks the offset row, no record may be blamed and no owner fenced.
     let holds = match owner.fly_to(vec![subject.part(&log, 0, 2, 4)], (When::After, Point::Write)).await {
         Ok(flying) => flying,
         Err(outcome) => return Err(Finding::new("a transaction up to its guard", told(&outcome))),
@@ -112,13 +115,13 @@ pub async fn error_classes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T
         tokio::time::timeout(std::time::Duration::from_secs(3), owner.fly(vec![subject.part(&log, 0, 2, 4)]));
     let second = second.await;
     let (right, overtaken) = match &second {
-        // Still waiting for the row: dropped, as by a timer of the framework.
+        // The attempt was still waiting for the lock and was dropped, as after a timeout in the framework.
         Err(_) => (true, false),
         Ok(Outcome::Contended(places)) => (places.is_empty() || *places == [subject.place(0)], false),
         Ok(Outcome::RolledBack(failure)) => {
             (matches!(failure.class, Class::Transient | Class::Timeout | Class::SickObject), false)
         }
-        // A store in which nobody waits: then the one that began first has lost.
+        // In a store without locks, the second transaction wins and the first must fail.
         Ok(outcome) => (matches!(outcome, Outcome::Committed(_)), true),
     };
     ensure(
@@ -136,7 +139,7 @@ pub async fn error_classes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T
         || told(&outcome),
     )?;
 
-    // A step of a topic that nobody registered: not mine, no failure.
+    // Advancing the offset of an unregistered topic must report a mismatch, not a failure.
     let mut stranger = steps;
     for step in &mut stranger {
         step.place = crate::TopicPartition::new("oncesink_kit_unknown", 0);
@@ -152,7 +155,8 @@ pub async fn error_classes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T
     nothing_to_write_to(subject).await
 }
 
-/// Without its tables a connector does not open: a person must know, and waiting, or blaming a record, mends nothing.
+/// Checks that a connector fails to open when its tables are missing. An operator must fix this, so the
+/// failure must not be transient or blame a record.
 async fn nothing_to_write_to<T: Target, K: Sink<T::Store>>(
     subject: &mut Subject<T, K>,
 ) -> Result<(), Finding> {

@@ -1,4 +1,4 @@
-//! Transactions that are cut off: at any await point, and between any two calls.
+//! Scenarios that interrupt a transaction at every await point, and between any two calls.
 
 use std::pin::pin;
 use std::task::Poll;
@@ -13,16 +13,17 @@ use super::super::report::{Finding, ensure};
 use super::super::subject::{Log, Subject, same_rows};
 use super::super::target::Target;
 
-/// How often a transaction is polled at most before the kit gives up counting.
+/// The number of polls within which a transaction must complete.
 const POLLS: usize = 2_000;
-/// Records of each partition in a transaction that is cut.
+/// The number of records from each partition in an interrupted transaction.
 const EACH: i64 = 2;
 
-/// [`Scenario::Cancelled`](crate::testing::Scenario::Cancelled): a transaction is dropped after its first poll, the next one after its second, until one completes; a settle tells each time what is stored, and what was
-/// not is written again.
+/// Runs [`Scenario::Cancelled`](crate::testing::Scenario::Cancelled). The first transaction is dropped after
+/// one poll, the next after two, and so on until one completes. Each time, `Store::settle` must report what
+/// was stored, and records that were not stored are written again.
 ///
 /// # Errors
-/// What was found.
+/// Returns a [`Finding`] that describes the first failed check.
 pub async fn cancelled<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
     subject.fresh(2).await?;
     let mut owner = subject.claimed("a", &[0, 1]).await?;
@@ -97,15 +98,17 @@ pub async fn cancelled<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>
     let after = "after a transaction was cancelled at each await point";
     subject.expect_offsets(&log, after).await?;
     let disturbed = subject.rows().await?;
-    // The same records without a disturbance come to the same.
+    // An uninterrupted run over the same records must produce the same rows.
     let undisturbed = subject.oracle(&log, 50).await?;
     same_rows(&undisturbed, &disturbed, after)
 }
 
-/// [`Scenario::Killed`](crate::testing::Scenario::Killed): a process dies before and after each call of the protocol, with a dead letter in its batch; a new owner goes on from what is stored, and the rows are those of an undisturbed run.
+/// Runs [`Scenario::Killed`](crate::testing::Scenario::Killed). An owner with a dead letter in its batch is
+/// killed before and after each call of the protocol. A new owner resumes at the stored offsets, and must end
+/// with the rows of an uninterrupted run.
 ///
 /// # Errors
-/// What was found.
+/// Returns a [`Finding`] that describes the first failed check.
 pub async fn killed<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
     let mut log = subject.log(3, 6);
     log.aside.insert((1, 3));

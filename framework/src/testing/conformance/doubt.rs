@@ -1,4 +1,5 @@
-//! The answer to COMMIT is lost: what is stored decides, whichever side of it the connection was lost on.
+//! The scenario in which the reply to COMMIT is lost. The stored offset decides whether the transaction
+//! committed.
 
 use oncesink_engine::Sink;
 use oncesink_engine::attempt::Outcome;
@@ -10,10 +11,11 @@ use super::super::report::{Finding, ensure};
 use super::super::subject::Subject;
 use super::super::target::Target;
 
-/// [`Scenario::InDoubt`](crate::testing::Scenario::InDoubt): a settle tells what was done from what was not, raises the fence, and can be asked again.
+/// Runs [`Scenario::InDoubt`](crate::testing::Scenario::InDoubt). `Store::settle` must report whether the
+/// transaction committed, must raise the fence, and must be safe to repeat.
 ///
 /// # Errors
-/// What was found.
+/// Returns a [`Finding`] that describes the first failed check.
 pub async fn in_doubt<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
     let log = subject.log(2, 6);
     let oracle = subject.oracle(&log, 1).await?;
@@ -32,13 +34,13 @@ pub async fn in_doubt<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>)
         let stands = if doubt == Doubt::Done { to } else { from };
         let said = if doubt == Doubt::Done { "a COMMIT that was done" } else { "a COMMIT that was not done" };
 
-        // Asked twice with one token, as after a failure: the answer is the same.
+        // Repeating the call with the same token, as a retry does, must give the same result.
         let (steps, token) = (owner.steps(&parts), uuid::Uuid::new_v4());
         for again in ["", ", asked again"] {
             let settled = oncesink_engine::store::Store::settle(&*owner.store, &steps, token).await;
             let settled = match settled {
                 Ok(settled) => settled,
-                // The old session may still be in the way; then it is asked until it is not.
+                // The old session may still hold its locks, so retry until it is gone.
                 Err(_) => owner.settled(&steps).await?,
             };
             let right = settled.len() == 2
@@ -55,7 +57,7 @@ pub async fn in_doubt<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>)
             owner.write(parts).await?;
         }
     }
-    // What a writer makes of it.
+    // Now let the writer's own retry logic handle both cases.
     for (doubt, from, to) in [(Doubt::NotDone, 4, 5), (Doubt::Done, 5, 6)] {
         owner.script.doubt_next(doubt);
         owner.write(vec![subject.part(&log, 0, from, to), subject.part(&log, 1, from, to)]).await?;

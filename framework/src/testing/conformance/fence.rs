@@ -1,4 +1,4 @@
-//! Who may move an offset: whose row it is, and where it stands.
+//! Scenarios for fencing: only the current owner may advance an offset, and only from its stored value.
 
 use oncesink_engine::Sink;
 use oncesink_engine::attempt::Outcome;
@@ -11,7 +11,7 @@ use super::super::report::{Finding, ensure};
 use super::super::subject::{GROUP, Log, Subject};
 use super::super::target::Target;
 
-/// A transaction over these offsets that must be refused by the advance.
+/// Runs a transaction over these offsets, and checks that `Store::advance` rejects it.
 async fn refused<T: Target, K: Sink<T::Store>>(
     subject: &Subject<T, K>,
     owner: &mut Owner<T::Store, K>,
@@ -29,10 +29,11 @@ async fn refused<T: Target, K: Sink<T::Store>>(
     ensure(stands == stood, format!("{why}: the stored offset still at {stood}"), || stands.to_string())
 }
 
-/// [`Scenario::SameStepTwice`](crate::testing::Scenario::SameStepTwice): what does not begin at the stored offset is refused, in whatever way it overlaps or leaves a gap.
+/// Runs [`Scenario::SameStepTwice`](crate::testing::Scenario::SameStepTwice). A batch that does not begin at
+/// the stored offset must be rejected, whether it overlaps or leaves a gap.
 ///
 /// # Errors
-/// What was found.
+/// Returns a [`Finding`] that describes the first failed check.
 pub async fn same_step_twice<T: Target, K: Sink<T::Store>>(
     subject: &mut Subject<T, K>,
 ) -> Result<(), Finding> {
@@ -57,10 +58,11 @@ pub async fn same_step_twice<T: Target, K: Sink<T::Store>>(
     subject.expect(&log, &oracle, "after all repetitions").await
 }
 
-/// [`Scenario::TwoOwners`](crate::testing::Scenario::TwoOwners): the later claim wins, a claim waits for a transaction under way or shuts it out, and of two that write at once one does.
+/// Runs [`Scenario::TwoOwners`](crate::testing::Scenario::TwoOwners). The later claim must win. A claim must
+/// either wait for an open transaction or fence it. If two owners write at once, only one may commit.
 ///
 /// # Errors
-/// What was found.
+/// Returns a [`Finding`] that describes the first failed check.
 pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
     let log = subject.log(1, 16);
     let oracle = subject.oracle(&log, 1).await?;
@@ -87,7 +89,7 @@ pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
     })?;
     new.write(vec![subject.part(&log, 0, 4, 6)]).await?;
 
-    // A claim while a transaction of the owner before is open.
+    // Claim the partition while the previous owner has an open transaction.
     old.claim(0).await?;
     let within = match old.fly_to(vec![subject.part(&log, 0, 6, 8)], (When::Before, Point::Commit)).await {
         Ok(flying) => flying,
@@ -123,7 +125,7 @@ pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
         new.write(vec![subject.part(&log, 0, stood, 8)]).await?;
     }
 
-    // Both at once, again and again: the later claim's records count once.
+    // Let both owners write at once, several times. Only the later claim may commit.
     for from in [8, 10, 12, 14] {
         old.claim(0).await?;
         new.claim(0).await?;
@@ -143,10 +145,12 @@ pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
     subject.expect(&log, &oracle, "after two owners").await
 }
 
-/// [`Scenario::FrozenOwner`](crate::testing::Scenario::FrozenOwner): one stands still in the middle of a transaction with its session open; another takes over, and what the first one does when it wakes up is void.
+/// Runs [`Scenario::FrozenOwner`](crate::testing::Scenario::FrozenOwner). An owner freezes in the middle of a
+/// transaction with its session open. Another must be able to take over, and the first must not commit when
+/// it wakes up.
 ///
 /// # Errors
-/// What was found.
+/// Returns a [`Finding`] that describes the first failed check.
 pub async fn frozen_owner<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
     let log = subject.log(1, 8);
     let oracle = subject.oracle(&log, 1).await?;
@@ -182,10 +186,12 @@ pub async fn frozen_owner<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T,
     Ok(())
 }
 
-/// [`Scenario::OffsetGoesBack`](crate::testing::Scenario::OffsetGoesBack): after the offset went back behind the owner's back nothing is written on top of it; a settle and a claim tell where it stands.
+/// Runs [`Scenario::OffsetGoesBack`](crate::testing::Scenario::OffsetGoesBack). After the stored offset is
+/// rewound from outside, the owner must not write any further. `Store::settle` and the next claim must report
+/// the new state.
 ///
 /// # Errors
-/// What was found.
+/// Returns a [`Finding`] that describes the first failed check.
 pub async fn offset_goes_back<T: Target, K: Sink<T::Store>>(
     subject: &mut Subject<T, K>,
 ) -> Result<(), Finding> {

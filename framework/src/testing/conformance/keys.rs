@@ -1,4 +1,5 @@
-//! What a batch comes to is what its records come to one by one: by key, by order, at the ends of ranges.
+//! Scenarios that check that a batch has the same effect as its records written one at a time. They cover
+//! repeated keys, deletes and extreme values.
 
 use oncesink_engine::Sink;
 
@@ -7,7 +8,7 @@ use super::super::report::{Finding, ensure};
 use super::super::subject::{GROUP, Log, Subject, same_rows};
 use super::super::target::Target;
 
-/// Rows, and which records are kept as bad, after these records in batches of so many.
+/// Writes the records in batches of `each`. Returns the resulting rows and the offsets of the dead letters.
 async fn comes_to<T: Target, K: Sink<T::Store>>(
     subject: &mut Subject<T, K>,
     messages: &[Message],
@@ -23,7 +24,8 @@ async fn comes_to<T: Target, K: Sink<T::Store>>(
     Ok((rows, bad))
 }
 
-/// The same in one batch, and in batches of two, as one by one.
+/// Checks that writing the records in one batch, or in batches of two or three, gives the same result as
+/// writing them one at a time.
 async fn in_every_cut<T: Target, K: Sink<T::Store>>(
     subject: &mut Subject<T, K>,
     messages: &[Message],
@@ -41,10 +43,11 @@ async fn in_every_cut<T: Target, K: Sink<T::Store>>(
     Ok(one_by_one)
 }
 
-/// [`Scenario::SameKeyTwice`](crate::testing::Scenario::SameKeyTwice): with other records between, and next to each other.
+/// Runs [`Scenario::SameKeyTwice`](crate::testing::Scenario::SameKeyTwice). Records with the same key appear
+/// both next to each other and with other records in between.
 ///
 /// # Errors
-/// What was found.
+/// Returns a [`Finding`] that describes the first failed check.
 pub async fn same_key_twice<T: Target, K: Sink<T::Store>>(
     subject: &mut Subject<T, K>,
 ) -> Result<(), Finding> {
@@ -57,10 +60,11 @@ pub async fn same_key_twice<T: Target, K: Sink<T::Store>>(
     in_every_cut(subject, &messages, "records of the same key").await.map(drop)
 }
 
-/// [`Scenario::DeleteThenInsert`](crate::testing::Scenario::DeleteThenInsert): a tombstone before, between and behind records of its key.
+/// Runs [`Scenario::DeleteThenInsert`](crate::testing::Scenario::DeleteThenInsert). Tombstones appear before,
+/// between and after the other records with their key.
 ///
 /// # Errors
-/// What was found.
+/// Returns a [`Finding`] that describes the first failed check.
 pub async fn delete_then_insert<T: Target, K: Sink<T::Store>>(
     subject: &mut Subject<T, K>,
 ) -> Result<(), Finding> {
@@ -69,11 +73,11 @@ pub async fn delete_then_insert<T: Target, K: Sink<T::Store>>(
     let messages = [
         insert(1),
         delete(1),
-        insert(1), // ends as a row
+        insert(1), // Key 1 ends with a row.
         insert(2),
-        delete(2), // ends without
+        delete(2), // Key 2 ends without a row.
         delete(3),
-        insert(3), // deleted before it was there
+        insert(3), // Key 3 is deleted before it exists.
         insert(4),
         delete(4),
         delete(4),
@@ -83,11 +87,13 @@ pub async fn delete_then_insert<T: Target, K: Sink<T::Store>>(
     in_every_cut(subject, &messages, "deletes and inserts of the same key").await.map(drop)
 }
 
-/// [`Scenario::Extremes`](crate::testing::Scenario::Extremes): the author's records become the rows that the author says, or are bad where the author says so; the kit's own, made of the author's by
-/// replacing numbers and texts with those at the ends of ranges, become the same in every cut, and none makes the connector panic or fail.
+/// Runs [`Scenario::Extremes`](crate::testing::Scenario::Extremes). The records from `Kit::extremes` must
+/// produce the given rows, or be rejected where no row is given. The kit also generates records with extreme
+/// numbers and strings. These must give the same result for every batch size, and must not make the connector
+/// panic or fail.
 ///
 /// # Errors
-/// What was found.
+/// Returns a [`Finding`] that describes the first failed check.
 pub async fn extremes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
     let given = std::mem::take(&mut subject.material.extremes);
     let checked = given_extremes(subject, &given).await;
@@ -123,7 +129,7 @@ async fn given_extremes<T: Target, K: Sink<T::Store>>(
     ensure(bad == refused, format!("bad records at {refused:?}"), || format!("at {bad:?}"))
 }
 
-/// Copies of a JSON object, each with one number or text replaced.
+/// Returns copies of a JSON object, each with one number or string replaced by an extreme value.
 fn stretched(message: &Message) -> Vec<Message> {
     let object = message.value.as_deref().and_then(|value| serde_json::from_slice(value).ok());
     let Some(serde_json::Value::Object(object)) = object else { return Vec::new() };
@@ -160,7 +166,7 @@ fn stretched(message: &Message) -> Vec<Message> {
             _ => continue,
         };
         for replacement in replacements {
-            // As text, so that digits beyond every type of ours reach the connector.
+            // Build the JSON as text, so that numbers too large for any Rust type reach the connector intact.
             let fields: Vec<String> = object
                 .iter()
                 .map(|(other, value)| {

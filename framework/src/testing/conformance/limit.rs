@@ -1,4 +1,4 @@
-//! A batch beyond what one statement takes.
+//! The scenario for a batch that is too large for a single statement.
 
 use oncesink_engine::Sink;
 
@@ -6,16 +6,17 @@ use super::super::report::Finding;
 use super::super::subject::Subject;
 use super::super::target::Target;
 
-/// [`Scenario::BatchAtLimit`](crate::testing::Scenario::BatchAtLimit): one batch beyond the parameters, and the rows, that a statement takes comes to what small ones come to.
+/// Runs [`Scenario::BatchAtLimit`](crate::testing::Scenario::BatchAtLimit). A batch that exceeds a
+/// statement's limits on parameters and rows must give the same result as many small batches.
 ///
 /// # Errors
-/// What was found.
+/// Returns a [`Finding`] that describes the first failed check.
 pub async fn batch_at_limit<T: Target, K: Sink<T::Store>>(
     subject: &mut Subject<T, K>,
 ) -> Result<(), Finding> {
     let records = subject.material.large as i64;
     let log = subject.log(1, records);
-    // Not a divisor of anything that a connector would cut by.
+    // 997 is prime, so these batches do not line up with the chunks that a connector is likely to use.
     let oracle = subject.oracle(&log, 997).await?;
     subject.fresh(1).await?;
     let mut owner = subject.claimed("a", &[0]).await?;

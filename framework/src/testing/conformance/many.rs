@@ -1,4 +1,4 @@
-//! Many partitions at once.
+//! The scenario that writes many partitions concurrently.
 
 use futures_util::future::join_all;
 use oncesink_engine::Sink;
@@ -7,10 +7,11 @@ use super::super::report::Finding;
 use super::super::subject::Subject;
 use super::super::target::Target;
 
-/// [`Scenario::EightPartitions`](crate::testing::Scenario::EightPartitions): eight owners write a partition each at the same time, then one writes all eight in each transaction.
+/// Runs [`Scenario::EightPartitions`](crate::testing::Scenario::EightPartitions). Eight owners concurrently
+/// write one partition each. Then a single owner writes all eight in each transaction.
 ///
 /// # Errors
-/// What was found.
+/// Returns a [`Finding`] that describes the first failed check.
 pub async fn eight_partitions<T: Target, K: Sink<T::Store>>(
     subject: &mut Subject<T, K>,
 ) -> Result<(), Finding> {

@@ -1,7 +1,8 @@
-//! The scenarios as functions: each by itself, over any [`Target`] and any connector on its store.
+//! The scenarios as individual functions, which work with any [`Target`] and any connector for its store.
 //!
-//! Every function makes the target fresh, writes through the store and the connector as a writer does, and reads back by the target's own way. It answers with what was
-//! expected and what was seen where the two differ; why it is asked is [`Scenario::reason`].
+//! Each function resets the target, writes through the store and the connector as a writer does, and reads
+//! the result back through the [`Target`]. On a mismatch it returns what it expected and what it saw.
+//! [`Scenario::reason`] explains why each scenario matters.
 
 mod bad;
 mod cut;
@@ -33,7 +34,7 @@ use super::target::Target;
 /// Runs the function of a scenario.
 ///
 /// # Errors
-/// What was found.
+/// Returns a [`Finding`] that describes the first failed check.
 pub async fn run<T: Target, K: Sink<T::Store>>(
     scenario: Scenario,
     subject: &mut Subject<T, K>,

@@ -1,4 +1,4 @@
-//! Where a partition begins, and whose offsets are taken.
+//! Scenarios for the start position of a partition, and for the identity checks of a claim.
 
 use oncesink_engine::Sink;
 use oncesink_engine::store::{Claim, Identity, Starts, Store, TopicIdentity, Wanted};
@@ -7,10 +7,12 @@ use super::super::report::{Finding, ensure};
 use super::super::subject::{GROUP, Subject, identity};
 use super::super::target::Target;
 
-/// [`Scenario::FirstClaim`](crate::testing::Scenario::FirstClaim): by the policy's offsets at first, from the beginning for partitions that come later, and never anew where a row has vanished.
+/// Runs [`Scenario::FirstClaim`](crate::testing::Scenario::FirstClaim). The first claim must follow the start
+/// policy, and partitions added later must start at their beginning. A deleted offset row must not be
+/// recreated.
 ///
 /// # Errors
-/// What was found.
+/// Returns a [`Finding`] that describes the first failed check.
 pub async fn first_claim<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
     subject.empty().await?;
     let mut owner = subject.owner("a").await?;
@@ -26,7 +28,7 @@ pub async fn first_claim<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, 
 
     let starts = |first: Vec<i64>, beginning: Vec<i64>| Starts { first, beginning, ..subject.starts(vec![]) };
     for _ in 0..2 {
-        // Idempotent, as after an answer that was lost.
+        // Registration must be idempotent, because it is repeated after a lost reply.
         owner.store.register(&identity("a"), &starts(vec![5, 7], vec![1, 2])).await?;
     }
     for (partition, at) in [(0, 5), (1, 7)] {
@@ -59,10 +61,11 @@ pub async fn first_claim<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, 
     ensure(offset == 5, "the other partitions to be claimed as before", || offset.to_string())
 }
 
-/// [`Scenario::AnotherIdentity`](crate::testing::Scenario::AnotherIdentity): a claim under another cluster, topic id or target is refused and fences nobody.
+/// Runs [`Scenario::AnotherIdentity`](crate::testing::Scenario::AnotherIdentity). A claim with a different
+/// cluster id, topic id or target must be refused, and must not fence the current owner.
 ///
 /// # Errors
-/// What was found.
+/// Returns a [`Finding`] that describes the first failed check.
 pub async fn another_identity<T: Target, K: Sink<T::Store>>(
     subject: &mut Subject<T, K>,
 ) -> Result<(), Finding> {

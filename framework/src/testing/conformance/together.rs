@@ -1,4 +1,4 @@
-//! Rows and offsets are one thing: they come in one moment, or not at all.
+//! Scenarios for atomicity: rows and offsets become visible together or not at all.
 
 use oncesink_engine::attempt::Outcome;
 use oncesink_engine::store::Store;
@@ -10,11 +10,12 @@ use super::super::report::{Finding, ensure};
 use super::super::subject::{Subject, same_rows};
 use super::super::target::Target;
 
-/// [`Scenario::RowsAndOffsetsTogether`](crate::testing::Scenario::RowsAndOffsetsTogether): between any two calls before COMMIT nothing is seen from outside; after it both are; and each record that
-/// is counted changes what is stored.
+/// Runs [`Scenario::RowsAndOffsetsTogether`](crate::testing::Scenario::RowsAndOffsetsTogether). Other
+/// sessions must see neither rows nor offsets before COMMIT, and both after it. Every record that is counted
+/// as written must change the stored data.
 ///
 /// # Errors
-/// What was found.
+/// Returns a [`Finding`] that describes the first failed check.
 pub async fn rows_and_offsets_together<T: Target, K: Sink<T::Store>>(
     subject: &mut Subject<T, K>,
 ) -> Result<(), Finding> {
@@ -80,10 +81,11 @@ pub async fn rows_and_offsets_together<T: Target, K: Sink<T::Store>>(
     Ok(())
 }
 
-/// [`Scenario::DroppedTransaction`](crate::testing::Scenario::DroppedTransaction): whatever was done before COMMIT is gone when the transaction is dropped, and when it is rolled back.
+/// Runs [`Scenario::DroppedTransaction`](crate::testing::Scenario::DroppedTransaction). A transaction that is
+/// dropped or rolled back before COMMIT must leave no changes.
 ///
 /// # Errors
-/// What was found.
+/// Returns a [`Finding`] that describes the first failed check.
 pub async fn dropped_transaction<T: Target, K: Sink<T::Store>>(
     subject: &mut Subject<T, K>,
 ) -> Result<(), Finding> {
@@ -103,13 +105,13 @@ pub async fn dropped_transaction<T: Target, K: Sink<T::Store>>(
                 return Err(Finding::new(format!("a transaction up to {}", named(moment)), told(&outcome)));
             }
         }
-        // The claim waits for whatever the dropped session still holds.
+        // The claim waits for any locks that the dropped session still holds.
         let offset = owner.claim(0).await?;
         ensure(offset == 2, format!("{when}: the next claim at 2"), || offset.to_string())?;
         same_rows(&before, &subject.rows().await?, &when)?;
     }
 
-    // By word: the session is given back, and nothing is left.
+    // An explicit rollback must return a reusable session and leave no changes.
     let session = owner.store.connect().await?;
     let mut tx = owner.store.begin(session, K::STATEMENTS).await?;
     let steps = owner.steps(&[subject.part(&log, 0, 2, 6)]);

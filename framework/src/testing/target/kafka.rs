@@ -1,4 +1,4 @@
-//! Topics of the kit's own, and a new group for every fresh target.
+//! The kit's Kafka target. It uses its own topics, and a new consumer group for every fresh target.
 
 use async_trait::async_trait;
 use oncesink_engine::kafka::{Kafka, Trial, dead_letter_topic};
@@ -8,7 +8,8 @@ use super::{Target, unique};
 
 const VARIABLE: &str = "ONCESINK_TEST_KAFKA";
 
-/// See [`Kit::kafka`](crate::testing::Kit::kafka). A row is a record's topic, key, value and headers, with `, ` between them; `NULL` is none.
+/// The target of [`Kit::kafka`](crate::testing::Kit::kafka). A row consists of a record's topic, key, value
+/// and headers, joined with `, `. A null is shown as `NULL`.
 pub struct KafkaTarget {
     pub(crate) brokers: Option<String>,
     pub(crate) outputs: Vec<String>,

@@ -1,4 +1,5 @@
-//! A database of its own for every fresh target, on a server that is there; all go at the end.
+//! The kit's MySQL target. It creates a new database on an existing server for every fresh target, and drops
+//! them all at the end.
 
 use std::time::Duration;
 
@@ -10,19 +11,20 @@ use sqlx::{ConnectOptions, Connection, Executor, MySqlConnection, Row, TypeInfo,
 
 use super::{SqlTarget, Target, unique};
 
-/// A debug build on a busy machine encodes the largest batch for longer than the default lets a session rest. Below the time in which a frozen owner's
-/// partition must be free.
+/// The idle timeout of a session. It is above the default, because a debug build on a busy machine needs
+/// longer to encode the largest batch. It must stay below the time allowed for a takeover.
 const IDLE: Duration = Duration::from_secs(25);
-/// The variable that names the server.
+/// The environment variable that holds the URL of the server.
 const VARIABLE: &str = "ONCESINK_TEST_MYSQL";
-/// Said where it does not answer, or refuses us.
+/// The hint that is added to a connection error.
 const NAMED: &str = "which ONCESINK_TEST_MYSQL or .url(..) names";
-/// Said where it refuses a database.
+/// The hint that is added if CREATE DATABASE fails.
 const GRANT: &str =
     r"the kit makes databases of its own, for which the account needs GRANT ALL ON `oncesink\_kit\_%`.*";
 
-/// Databases of a MySQL or MariaDB server whose URL is that of [`Kit::url`](crate::testing::Kit::url) or stands in the variable `ONCESINK_TEST_MYSQL`. The account must be
-/// allowed to create databases, and owns what it created.
+/// A target of temporary databases on a MySQL or MariaDB server. The URL comes from
+/// [`Kit::url`](crate::testing::Kit::url) or the environment variable `ONCESINK_TEST_MYSQL`. The account must
+/// be allowed to create databases, and needs all privileges on them.
 #[derive(Debug, Default)]
 pub struct MysqlTarget {
     url: Option<String>,
@@ -44,7 +46,7 @@ impl MysqlTarget {
         })
     }
 
-    /// The URL whose sessions live in the present database.
+    /// Returns the URL of the current temporary database.
     fn url(&self) -> Result<String, Failure> {
         Ok(within(&self.server()?, self.made.last().map_or("", String::as_str)))
     }
@@ -64,7 +66,7 @@ impl MysqlTarget {
         self.made.push(database);
         connection.close().await?;
         self.store("kit").await?.apply(None).await?;
-        // The server takes no empty text.
+        // The server rejects an empty statement.
         if schema.trim().is_empty() {
             return Ok(());
         }
@@ -76,7 +78,7 @@ impl MysqlTarget {
     }
 }
 
-/// The URL with another database.
+/// Returns the URL with its database replaced.
 fn within(url: &str, database: &str) -> String {
     let (place, parameters) = url.split_once('?').map_or((url, None), |(place, rest)| (place, Some(rest)));
     let begin = place.find("://").map_or(0, |at| at + 3);
@@ -121,7 +123,7 @@ impl Target for MysqlTarget {
         connection.close().await?;
         kept.iter()
             .map(|row| {
-                // Text of a binary collation is bytes to the driver.
+                // The driver reports text with a binary collation as bytes, so skip its type check.
                 let topic = row.try_get_unchecked::<String, _>(0)?;
                 Ok((TopicPartition::new(topic, row.try_get(1)?), row.try_get(2)?))
             })
@@ -175,7 +177,8 @@ impl SqlTarget for MysqlTarget {
     }
 }
 
-/// A row as text. The server writes every value as text when a query is sent as one; what is no number is quoted.
+/// Formats a row for comparison. The text protocol returns every value as text, and all values other than
+/// numbers are quoted here.
 fn text(row: &MySqlRow) -> Result<String, Failure> {
     let mut text = String::new();
     for column in 0..row.len() {

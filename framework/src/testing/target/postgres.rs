@@ -1,4 +1,5 @@
-//! A schema of its own for every fresh target, in a database that is there; all go at the end.
+//! The kit's Postgres target. It creates a new schema in an existing database for every fresh target, and
+//! drops them all at the end.
 
 use crate::postgres::{Postgres, PostgresConfig};
 use async_trait::async_trait;
@@ -8,16 +9,17 @@ use sqlx::{ConnectOptions, Connection, Executor, PgConnection};
 
 use super::{SqlTarget, Target, unique};
 
-/// The variable that names the server.
+/// The environment variable that holds the URL of the server.
 const VARIABLE: &str = "ONCESINK_TEST_POSTGRES";
-/// Said where it does not answer, or refuses us.
+/// The hint that is added to a connection error.
 const NAMED: &str = "which ONCESINK_TEST_POSTGRES or .url(..) names";
-/// Said where it refuses a schema.
+/// The hint that is added if CREATE SCHEMA fails.
 const GRANT: &str =
     "the kit makes schemas of its own, for which the role needs GRANT CREATE ON DATABASE for this one";
 
-/// Schemas of a database whose URL is that of [`Kit::url`](crate::testing::Kit::url) or stands in the variable `ONCESINK_TEST_POSTGRES`. The role must be allowed to
-/// create schemas in it.
+/// A target of temporary schemas in a Postgres database. The URL comes from
+/// [`Kit::url`](crate::testing::Kit::url) or the environment variable `ONCESINK_TEST_POSTGRES`. The role must
+/// be allowed to create schemas.
 #[derive(Debug, Default)]
 pub struct PostgresTarget {
     url: Option<String>,
@@ -39,7 +41,7 @@ impl PostgresTarget {
         })
     }
 
-    /// The URL whose sessions live in the present schema.
+    /// Returns a URL that sets `search_path` to the current temporary schema.
     fn url(&self) -> Result<String, Failure> {
         let url = self.server()?;
         let join = if url.contains('?') { '&' } else { '?' };

@@ -1,4 +1,5 @@
-//! A SQLite file of its own for every fresh target, in a folder that goes at the end.
+//! The kit's SQLite target. It creates a new file for every fresh target, in a directory that is removed at
+//! the end.
 
 use std::path::PathBuf;
 
@@ -10,7 +11,8 @@ use sqlx::{ConnectOptions, Connection, Executor, Row, SqliteConnection, TypeInfo
 
 use super::{SqlTarget, Target, unique};
 
-/// Files in a folder of the system's for temporary ones, or of [`Kit::url`](crate::testing::Kit::url).
+/// A target of temporary SQLite files. They are created under the system's temporary directory, or under the
+/// one that [`Kit::url`](crate::testing::Kit::url) names.
 #[derive(Debug)]
 pub struct SqliteTarget {
     folder: PathBuf,
@@ -127,7 +129,7 @@ impl SqlTarget for SqliteTarget {
     }
 }
 
-/// A row as text: storage classes stay apart.
+/// Formats a row for comparison, so that values of different storage classes look different.
 fn text(row: &SqliteRow) -> Result<String, Failure> {
     let mut text = String::new();
     for column in 0..row.len() {
