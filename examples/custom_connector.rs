@@ -1,8 +1,6 @@
-//! A custom connector that runs against SQLite and an in-process mock Kafka cluster. Start it with
-//! `cargo run --example custom_connector`.
+//! A custom connector that runs on SQLite and an in-process Kafka: `cargo run --example custom_connector`.
 //!
-//! The connector inserts each movement and adds it to the balance of its account. A duplicate would corrupt
-//! the balance.
+//! It inserts each movement and adds it to the balance of its account. A duplicate would corrupt the balance.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -48,8 +46,7 @@ impl Sink<Sqlite> for Ledger {
         "movements".to_owned()
     }
 
-    /// Writes the rows. The framework handles offsets, COMMIT, retries and dead letters, and may call this
-    /// again with all or part of the same batch.
+    /// Writes the rows. The framework handles offsets and COMMIT, and may retry all or part of the batch.
     async fn write(&self, tx: &mut Tx, batch: &Batch) -> Result<Written, SinkError> {
         let mut movements = Vec::new();
         for record in batch.records() {
