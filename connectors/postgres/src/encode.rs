@@ -1,4 +1,4 @@
-//! A batch into statements, before its transaction begins and without the database.
+//! Encodes a batch as statements. This needs no connection, and happens before the transaction begins.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -9,16 +9,17 @@ use oncesink_sql::plan::{Mappings, RecordAt};
 use crate::catalog::Table;
 use crate::statement::{self, Statement};
 
-/// What `write` does for a batch.
+/// A batch that is encoded as Postgres statements, grouped by table.
 #[derive(Debug)]
 pub struct Plan {
     pub(crate) tables: Vec<(Arc<Table>, Vec<Statement>)>,
-    /// Those of them that are in the catalog, each once.
+    /// The distinct tables that are written, not counting custom statements.
     pub(crate) distinct: Vec<Arc<Table>>,
     pub(crate) truncates: Vec<(Arc<Table>, RecordAt)>,
-    /// A COPY with as many rows as the batch has records has them in their order.
+    /// Whether each record gives one row. A COPY with as many rows as the batch has records then has them in
+    /// the order of the records.
     pub(crate) is_one_each: bool,
-    /// The server parses some of the values.
+    /// Whether the server parses some of the values from text.
     pub(crate) has_parsed: bool,
     pub(crate) written: Written,
 }
@@ -26,7 +27,7 @@ pub struct Plan {
 /// Encodes a batch.
 ///
 /// # Errors
-/// All bad records of the batch; `StaleCatalog` for a topic that was not there when the sink was opened.
+/// Returns all bad records of the batch, or `StaleCatalog` for a topic that the sink was not opened for.
 pub(crate) fn encode(batch: &Batch, mappings: &Mappings<Table>) -> Result<Plan, SinkError> {
     let planned = mappings.encode(batch)?;
     let is_one_each = planned.targets.iter().all(|(_, changes)| changes.is_one_each());
@@ -38,7 +39,7 @@ pub(crate) fn encode(batch: &Batch, mappings: &Mappings<Table>) -> Result<Plan, 
         has_parsed: false,
         written: planned.written,
     };
-    // By table: its turns so far that staged rows.
+    // Count for each table how many of its targets have used a staging table so far.
     let mut turns: HashMap<u32, usize> = HashMap::new();
     for (index, changes) in &planned.targets {
         let target = &mappings.targets()[*index];

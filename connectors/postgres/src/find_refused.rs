@@ -1,7 +1,9 @@
-//! A COPY of records among which some were refused before: which ones is found out within the transaction, behind a savepoint.
+//! Finds the bad records in a COPY that the server has rejected before. The search runs inside the
+//! transaction and uses a savepoint.
 //!
-//! Invariant: a record is called bad only when the server refuses its row by itself, on top of the rows of everything before it. The line that the server names
-//! says where to look, and no more: where it leads to nothing the failure is what it would have been, and the framework looks for the record.
+//! Invariant: a record is reported as bad only if the server rejects its row alone, after the good rows
+//! before it were written. The line number in the server's error is only a hint. Without a usable hint the
+//! original failure is returned, and the framework searches for the record.
 
 use std::ops::Range;
 
@@ -12,10 +14,10 @@ use crate::statement::{COPY_HEADER, COPY_TRAILER};
 use crate::store::Tx;
 use crate::write::{Refused, plain, send};
 
-/// Rows of one attempt behind a refusal, at least: more come at once for as long as none is refused.
+/// The minimum number of rows in the next COPY after a rejection. The number doubles after each success.
 const REACH_MIN: usize = 64;
 
-/// Copies all rows, or says which of their records are bad.
+/// Copies all rows, or returns the records whose rows the server rejects.
 pub(crate) async fn copy(
     tx: &mut Tx,
     batch: &Batch,
@@ -26,7 +28,8 @@ pub(crate) async fn copy(
     let rows = rows(bytes);
     let records: Vec<Record<'_>> = batch.records().filter(|record| record.value().is_some()).collect();
     if rows.len() != records.len() {
-        // Rows of several shapes: which record is whose is not known here.
+        // The batch has rows with different sets of columns, so these rows cannot be matched to their
+        // records.
         return send(tx, table, sql, bytes).await.map_err(|refused| refused.error);
     }
     let mut copying = Copying { tx, table, sql, bytes, rows };
@@ -61,7 +64,8 @@ struct Copying<'c> {
 }
 
 impl Copying<'_> {
-    /// Copies some rows. Those of a COPY that was refused for its data are taken back; any other failure ends the search.
+    /// Copies a range of rows. A data error is rolled back and returned as the inner result. Any other
+    /// failure ends the search.
     async fn attempt(&mut self, rows: Range<usize>) -> Result<Result<(), Refused>, SinkError> {
         let ends = self.rows.get(rows).and_then(|rows| Some(rows.first()?.start..rows.last()?.end));
         let tuples = ends.and_then(|ends| self.bytes.get(ends)).unwrap_or_default();
@@ -88,7 +92,7 @@ impl Refused {
     }
 }
 
-/// The server's refusal of a row as its record's fault.
+/// Converts the server's rejection of a row into a bad record.
 fn verdict(record: &Record<'_>, error: SinkError) -> Result<oncesink_engine::BadRecord, SinkError> {
     match error {
         SinkError::Failed(Failure { data: Some(data), message, sql_state, .. }) => {
@@ -99,7 +103,7 @@ fn verdict(record: &Record<'_>, error: SinkError) -> Result<oncesink_engine::Bad
     }
 }
 
-/// Where each row of a binary COPY stands.
+/// Returns the byte range of each row in a binary COPY stream.
 fn rows(bytes: &[u8]) -> Vec<Range<usize>> {
     let mut rows = Vec::new();
     let mut at = COPY_HEADER.len();
@@ -110,7 +114,8 @@ fn rows(bytes: &[u8]) -> Vec<Range<usize>> {
     rows
 }
 
-/// A row is a 16-bit number of cells, each with a 32-bit length in front; -1 cells are the end of all rows, a length of -1 is a null.
+/// Returns the end of the row at `start`. A row is a 16-bit field count, followed by the fields, each with a
+/// 32-bit length. A count of -1 ends the stream, and a length of -1 means NULL.
 fn end_of_row(bytes: &[u8], start: usize) -> Option<usize> {
     let (cells, mut rest) = bytes.get(start..)?.split_first_chunk::<2>()?;
     for _ in 0..u16::try_from(i16::from_be_bytes(*cells)).ok()? {

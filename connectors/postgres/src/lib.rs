@@ -1,8 +1,10 @@
-//! The bundled Postgres sink: JSON records become rows of existing tables, by exact column name, in the transaction that moves the stored offsets.
+//! The built-in Postgres connector. It writes records as table rows in the transaction that advances the
+//! stored offsets.
 //!
-//! Data flows as the modules stand: the file's keys ([`oncesink_sql::plan::Keys`]) and the live catalog give a mapping per topic; [`Sink::encode`] turns a batch into
-//! statements whose values are already in Postgres' binary form; [`Sink::write`] sends them. Nothing from a record ever becomes SQL text, and no value
-//! is altered on its way: what a column cannot hold as it stands is a bad record.
+//! The configuration ([`oncesink_sql::plan::Keys`]) and the catalog give a mapping for each topic.
+//! [`Sink::encode`] turns a batch into statements with values in the Postgres binary format, and
+//! [`Sink::write`] sends them. No part of a record ever becomes SQL text. No value is silently changed: a
+//! value that its column cannot hold makes the record a bad record.
 //!
 //! [`Sink::encode`]: oncesink_engine::Sink::encode
 //! [`Sink::write`]: oncesink_engine::Sink::write

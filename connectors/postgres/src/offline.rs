@@ -1,4 +1,5 @@
-//! A sink onto a table with a column of every type, without a server: for trying what becomes of records. No part of the interface.
+//! Builds a sink for a table with a column of every type, so that tests can encode records without a server.
+//! It is not part of the public API.
 
 use std::sync::Arc;
 
@@ -9,7 +10,7 @@ use crate::Tables;
 use crate::catalog::{BUILT_IN, Currency, Kind, Parsed, Syntax, Table, Type};
 use crate::value;
 
-/// Types with a modifier, as the catalog has it.
+/// The name, OID and modifier of some types that have a modifier.
 const BOUNDED: [(&str, u32, i32); 9] = [
     ("numeric(12,2)", 1700, (12 << 16 | 2) + 4),
     ("numeric(3,-2)", 1700, (3 << 16 | 0x7fe) + 4),
@@ -22,10 +23,11 @@ const BOUNDED: [(&str, u32, i32); 9] = [
     ("varbit(3)", 1562, 3),
 ];
 
-/// Opened for one topic. The columns are named after their types; the key that the configuration names is one.
+/// Returns a sink that is opened for one topic. Each column is named after its type, and the configured key
+/// has a unique index.
 ///
 /// # Errors
-/// As [`Mapping::compile`].
+/// Fails like [`Mapping::compile`].
 #[doc(hidden)]
 pub fn of_every_type(section: impl Into<Section>, topic: &str) -> Result<Tables, String> {
     let mut mappings = Mappings::default();
@@ -48,7 +50,7 @@ fn table(key: &[String]) -> Table {
     for (name, oid, modifier) in BUILT_IN.map(|(name, oid)| (name, oid, -1)).into_iter().chain(BOUNDED) {
         let kind = if name == "citext" { Some(Kind::Citext) } else { Kind::of(oid, modifier) };
         let Some(kind) = kind else { continue };
-        // Which number an array has matters to nobody here, but that there is one.
+        // The OID of the array type does not matter here, as long as it is not 0.
         let one =
             Type { kind, cast: None, element: None, oid, array_oid: 1, sql: format!("pg_catalog.{name}") };
         let array = Type { element: Some(oid), oid: 1, array_oid: 0, ..one.clone() };
@@ -71,7 +73,7 @@ fn add(table: &mut Table, name: String, sort: Type) {
     table.columns.push(Column {
         type_name: name.clone(),
         takes: value::takes(&sort),
-        // Of one, so that this is tried too.
+        // One column is NOT NULL, so that this check is tested too.
         not_null: name == "boolean",
         required: false,
         insert_only: false,

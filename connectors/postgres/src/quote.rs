@@ -1,3 +1,3 @@
-//! Names in SQL: quoted as the standard says, which is how every connector here quotes them.
+//! Quotes identifiers as the SQL standard specifies, using the shared implementation.
 
 pub(crate) use oncesink_sql::plan::quote::{identifier, list};

@@ -1,7 +1,8 @@
-//! A statement of the file, run for many rows in two trips: one binds their values into a setting of the transaction, the other loops over them on the server.
+//! Runs a custom statement for many rows in two round trips. The first stores the values in a
+//! transaction-local setting, and the second loops over them on the server.
 //!
-//! Invariant: values of records are parameters on their way there and variables in the loop, never text of a statement. Nothing stays in the session, and no
-//! grant is needed beside the statement's own.
+//! Invariant: the values of records are only ever parameters or PL/pgSQL variables, never SQL text. Nothing
+//! remains in the session, and no privileges are needed beyond those of the statement.
 
 use oncesink_engine::{Batch, SinkError};
 use oncesink_sql::plan::{self, RecordAt, Takes};
@@ -15,15 +16,16 @@ use crate::store::Tx;
 use crate::value;
 use crate::write::{failed, query};
 
-/// The text that runs a statement for all rows that were handed over, and answers for which of them it had to find a row and found none.
+/// A PL/pgSQL block that runs a custom statement for each loaded row. It returns the indexes of the rows for
+/// which the statement had to match a row and did not.
 #[derive(Clone, Debug)]
 pub(crate) struct Loop(String);
 
-/// Lets the server check the statement and tell the types of its parameters.
+/// Has the server validate a custom statement and report the types of its parameters.
 pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
     let text = statement.text(|index| format!("${}", index + 1));
     let prepared = tx.sql().prepare(&text).await?;
-    // Or the driver would answer by heart when a table was altered.
+    // Otherwise the driver would return a cached description after a table was altered.
     tx.sql().clear_cached_statements().await?;
     let described = prepared.parameters().and_then(Either::left).unwrap_or_default();
     let oids: Vec<Oid> = described.iter().map(|sort| sort.oid().unwrap_or_default()).collect();
@@ -69,7 +71,7 @@ impl Loop {
     }
 }
 
-/// Hands over the rows of this source, of so many columns.
+/// Returns the statement that stores the rows of `from` in the setting that the loop reads.
 pub(crate) fn load(columns: usize, from: &str) -> String {
     let names: Vec<String> = (0..columns.max(1)).map(|nth| format!("c{nth}")).collect();
     format!(
@@ -79,7 +81,7 @@ pub(crate) fn load(columns: usize, from: &str) -> String {
     )
 }
 
-/// Runs the statement for the rows of one [`load`].
+/// Runs the custom statement for the rows of one [`load`] statement.
 pub(crate) async fn run(
     tx: &mut Tx,
     batch: &Batch,

@@ -1,4 +1,4 @@
-//! What Postgres has of its own for the sink of tables, which is the same for every database.
+//! The Postgres-specific part of the shared table sink.
 
 use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
@@ -13,13 +13,13 @@ use crate::encode::{self, Plan};
 use crate::store::Tx;
 use crate::{run, unparsable, write};
 
-/// JSON objects as rows of the tables that their topics name; opened with a [`Config`], as programs make it.
+/// A sink that writes records to Postgres tables, configured in code with a [`Config`].
 pub type Tables = TableSink<Config>;
 
-/// The same for whatever says where the rows go.
+/// A sink that writes records to Postgres tables, with options of type `C`.
 pub type TableSink<C> = sink::TableSink<Postgres, C>;
 
-/// Tables of Postgres.
+/// The marker type that selects Postgres for the shared table sink.
 #[derive(Debug)]
 pub enum Postgres {}
 

@@ -20,8 +20,8 @@ const DENIED: &str = "42501";
 /// The type of the columns that only a scratch table has.
 const BIGINT: Oid = Oid(20);
 
-/// The columns with their base types, collations and defaults. A default is constant if it calls only
-/// immutable functions.
+/// A query for the columns with their base types, collations and defaults. A default is constant if it calls
+/// only immutable functions.
 const COLUMNS: &str = r"
     WITH RECURSIVE types (attnum, oid, modifier) AS (
         SELECT a.attnum, a.atttypid, a.atttypmod FROM pg_catalog.pg_attribute a WHERE a.attrelid = $1
@@ -48,7 +48,8 @@ const COLUMNS: &str = r"
      CROSS JOIN LATERAL (SELECT COALESCE(d.adbin, own.typdefaultbin)) AS e (tree)
      WHERE a.attrelid = $1 AND a.attnum > 0 AND NOT a.attisdropped";
 
-/// The unique indexes from `USING` on, the check constraints, and whatever else can refuse or remove a row.
+/// A query for the unique indexes from `USING` on, the check constraints, and whatever else can reject or
+/// remove a row.
 const RULES: &str = r"
     SELECT ARRAY(SELECT substring(pg_get_indexdef(i.indexrelid) FROM ' USING \w+ \(.*$')
                    FROM pg_catalog.pg_index i WHERE i.indrelid = $1 AND i.indisunique) AS indexes,

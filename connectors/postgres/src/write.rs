@@ -1,8 +1,8 @@
-//! Statements onto the connection, and the comparison of the catalog behind them.
+//! Sends a batch's statements, and then checks that the tables have not been altered.
 //!
-//! Invariant: a COPY that was begun is ended, by `finish` here or by closing the connection: an error on the way out means that the connection is broken or
-//! out of step, so the failure says that the session is gone and the framework drops the transaction with its connection. A future dropped in mid-COPY is
-//! the same case.
+//! Invariant: every COPY that was begun is ended, either by `finish` or by closing the connection. An error
+//! while sending means that the connection is broken or out of sync. The failure then marks the session as
+//! dead, and the framework drops the connection. Cancelling a future during a COPY has the same effect.
 
 use std::sync::atomic::Ordering;
 
@@ -20,10 +20,12 @@ use crate::statement::{Bound, Parameter, Prepared, Statement};
 use crate::store::Tx;
 use crate::{find_refused, run};
 
-/// Bytes of one message of a COPY.
+/// The size of one COPY data message in bytes.
 const SEND_BYTES: usize = 256 * 1024;
-/// What a COPY answers when its bytes are not those of the column's type: invalid_binary_representation, bad_copy_file_format, protocol_violation ("insufficient
-/// data left in message") and an internal error (jsonb's version byte). Our bytes are right for the type that we know, so it must be another by now.
+/// The SQLSTATEs with which COPY rejects bytes that do not match the column's type:
+/// invalid_binary_representation, bad_copy_file_format, protocol_violation ("insufficient data left in
+/// message") and internal_error (for the version byte of `jsonb`). Our bytes are correct for the type that we
+/// read, so these mean that the type has changed.
 const BINARY_MISMATCH: [&str; 4] = ["22P03", "22P04", "08P01", "XX000"];
 
 /// The SQLSTATE feature_not_supported.
@@ -32,10 +34,12 @@ const NOT_SUPPORTED: &str = "0A000";
 /// Sends a batch's statements.
 ///
 /// # Errors
-/// The server's, by class; `StaleCatalog` when a table is no longer the one that was encoded for.
+/// Returns the classified database error, or `StaleCatalog` if a table was altered after the batch was
+/// encoded.
 pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &Plan) -> Result<Written, SinkError> {
     if batch.is_suspected() {
-        // What is refused now is called bad. So its rows must be made for the tables as they are, and these must stay so.
+        // Rows that are rejected now become bad records. So first lock the tables, and check that the rows
+        // were encoded for their current definitions.
         for table in plan.distinct.iter().filter(|table| table.may_lock) {
             plain(tx, table, &format!("LOCK TABLE {} IN ROW EXCLUSIVE MODE", table.sql())).await?;
         }
@@ -82,13 +86,13 @@ fn oids(plan: &Plan) -> Vec<Oid> {
     plan.distinct.iter().map(|table| table.oid).collect()
 }
 
-/// A statement without parameters.
+/// Runs a statement without parameters.
 pub(crate) async fn plain(tx: &mut Tx, table: &Table, sql: &str) -> Result<(), SinkError> {
     tx.sql().execute(sql).await.map_err(|error| failed(verb(sql), table, error))?;
     Ok(())
 }
 
-/// What a statement does, for a message.
+/// Returns the leading keywords of a statement, for an error message.
 fn verb(sql: &str) -> &str {
     let end = sql.match_indices(' ').nth(1).map_or(sql.len(), |(at, _)| at);
     if sql.starts_with("UPDATE") { "UPDATE" } else { sql.get(..end).unwrap_or(sql) }
@@ -116,7 +120,8 @@ fn query_with_text<'q>(
     query
 }
 
-/// The last statement of a batch and the look at the catalog behind it in one trip: neither has parameters.
+/// Runs the last statement of a batch and the fingerprint query in one round trip. That is possible because
+/// neither has parameters.
 async fn merge_and_look(
     tx: &mut Tx,
     table: &Table,
@@ -131,7 +136,7 @@ async fn merge_and_look(
     Ok(rows.iter().map(Present::of).collect::<Result<_, _>>()?)
 }
 
-/// Records whose key has no row are bad.
+/// Looks up the keys of rows to update, and reports the records whose key has no row as bad.
 async fn probe(
     tx: &mut Tx,
     batch: &Batch,
@@ -194,13 +199,13 @@ async fn copy(tx: &mut Tx, table: &Table, sql: &str, bytes: &[u8]) -> Result<(),
     send(tx, table, sql, bytes).await.map_err(|refused| refused.error)
 }
 
-/// A COPY that failed, and the number of the row at which it did, from 1, where the server says so.
+/// A failed COPY, with the 1-based number of the failing row if the server reported it.
 pub(crate) struct Refused {
     pub(crate) error: SinkError,
     pub(crate) line: Option<usize>,
 }
 
-/// A whole COPY.
+/// Runs a complete COPY.
 pub(crate) async fn send(tx: &mut Tx, table: &Table, sql: &str, bytes: &[u8]) -> Result<(), Refused> {
     let failed = |error| failed("COPY", table, error);
     let without_line = |error| Refused { error, line: None };
@@ -214,7 +219,7 @@ pub(crate) async fn send(tx: &mut Tx, table: &Table, sql: &str, bytes: &[u8]) ->
     Ok(())
 }
 
-/// Reads `COPY orders, line 12, column amount`.
+/// Returns the line number from an error context such as `COPY orders, line 12, column amount`.
 fn line(error: &sqlx::Error) -> Option<usize> {
     let context = error.as_database_error()?.try_downcast_ref::<PgDatabaseError>()?.r#where()?;
     let (_, rest) = context.lines().find(|line| line.starts_with("COPY "))?.split_once(", line ")?;
@@ -235,7 +240,7 @@ fn mismatch(error: SinkError) -> SinkError {
     }
 }
 
-/// The COPY was neither finished nor aborted: whatever the error says, this connection is not to be used again.
+/// Marks the session as dead after an error during a COPY, because the COPY was neither finished nor aborted.
 fn mid_copy(error: SinkError) -> SinkError {
     match error {
         SinkError::Failed(mut failure) => {
@@ -246,10 +251,12 @@ fn mid_copy(error: SinkError) -> SinkError {
     }
 }
 
-/// A table that is not set up for what is asked of it: opening the sink again looks at it, and knows what helps.
+/// The SQLSTATE object_not_in_prerequisite_state. Opening the sink again checks the table and reports the
+/// fix.
 const NOT_READY: &str = "55000";
 
-/// Adds what was being done and what the server says is concerned. Its DETAIL is left out: it quotes values.
+/// Converts a database error, and adds the operation and the objects that the server names. The DETAIL field
+/// is left out, because it quotes values.
 pub(crate) fn failed(doing: &str, table: &Table, error: sqlx::Error) -> SinkError {
     let answered = error.as_database_error().and_then(|error| error.try_downcast_ref::<PgDatabaseError>());
     let concerned = answered.map(concerned);
@@ -268,7 +275,7 @@ pub(crate) fn failed(doing: &str, table: &Table, error: sqlx::Error) -> SinkErro
     }
 }
 
-/// What the server says would help, where it refuses for how a table is set up and not for a record: then it quotes none.
+/// Returns the server's hint if the error is about the setup of a table. Such a hint quotes no record.
 fn advice(error: &PgDatabaseError) -> Option<String> {
     let of_table = ["55", "0A"].iter().any(|class| error.code().starts_with(class));
     let is_raised = error.routine() == Some("exec_stmt_raise");
@@ -286,12 +293,14 @@ fn concerned(error: &PgDatabaseError) -> String {
     if named.is_empty() { String::new() } else { format!(" ({})", named.join(", ")) }
 }
 
-/// We hold a lock on each table by now that shuts every ALTER out, so what was read is what the server took our bytes for.
+/// Fails if any table has a different fingerprint now. We hold locks that block ALTER by this point, so these
+/// are the definitions by which the server has read our bytes.
 fn compare(plan: &Plan, now: &[Present]) -> Result<(), SinkError> {
     match plan.distinct.iter().find(|table| !now.iter().any(|present| present.is(table))) {
         None => Ok(()),
         Some(table) => {
-            // The session goes with the transaction: a statement that it prepared under a rule stays what the rule made of it, also when the rule is gone.
+            // The failure also discards the session. A statement that was prepared while a rule existed stays
+            // rewritten, even after the rule is dropped.
             Err(Failure::new(Class::StaleCatalog, format!("table {} was altered", table.display())).into())
         }
     }

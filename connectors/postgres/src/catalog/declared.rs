@@ -1,4 +1,4 @@
-//! What the catalog would say of a table that is only declared.
+//! Builds the description of a table from its declaration, without reading the catalog of a server.
 
 use oncesink_sql::plan::capability::Target;
 use oncesink_sql::plan::dry::{Declared, DeclaredType, Declarer, Dry};
@@ -7,7 +7,7 @@ use super::kind::BUILT_IN;
 use super::{Currency, Kind, NumericBounds, Parsed, Syntax, Table, Type};
 use crate::value;
 
-/// This connector without a server.
+/// The Postgres type rules for commands that map records without a database.
 pub const DRY: &dyn Dry = &DECLARER;
 
 pub(crate) const DECLARER: Declarer<Table> = Declarer { target: Target::Postgres, table, extended };
@@ -35,7 +35,7 @@ fn table(declared: &Declared) -> Table {
     table
 }
 
-/// Nothing is sent, so any object id and any name will do.
+/// Returns the type of a declared column. Nothing is sent to a server, so the OIDs and SQL names are dummies.
 fn sort(of: &DeclaredType) -> Type {
     let Some(kind) = kind(of) else {
         let syntax = Syntax::named(of.name.rsplit('.').next().unwrap_or_default(), Currency::DEFAULT);

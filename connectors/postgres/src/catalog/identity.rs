@@ -1,6 +1,8 @@
-//! Whether the server lets rows be changed whose changes are published: logical replication has to know which row a change is of.
+//! Checks that a table in a logical replication publication has the replica identity that updates and deletes
+//! need.
 //!
-//! The server refuses each UPDATE and DELETE of such a table without a replica identity, and an upsert even for its first row. Only a statement of the table's owner helps.
+//! Without one, the server rejects every UPDATE and DELETE, and rejects an upsert even for a new row. Only
+//! the table's owner can fix that.
 
 use oncesink_engine::{Failure, SinkError};
 use sqlx::Row;
@@ -10,8 +12,8 @@ use super::Table;
 use super::read::Needs;
 use crate::store::Tx;
 
-/// The tables that take the rows, the partitions of a partitioned one, as far as they have no replica identity; with a unique index on the key's columns alone that
-/// could be one.
+/// Finds the table, or its leaf partitions, if they have no replica identity. Each comes with a unique index
+/// on exactly the key columns that could serve as one, if there is such an index.
 const WITHOUT: &str = "
     SELECT c.oid AS oid, format('%I.%I', n.nspname, c.relname) AS name,
            (SELECT quote_ident(min(x.relname::text))
@@ -29,7 +31,7 @@ const WITHOUT: &str = "
                           AND CASE c.relreplident WHEN 'd' THEN i.indisprimary WHEN 'i' THEN i.indisreplident ELSE false END)
      ORDER BY 2";
 
-/// Whether a publication has the changes of a table, or of one that it is a partition of.
+/// Finds out whether any publication publishes the updates or deletes of a table or its ancestors.
 const PUBLISHED: &str = "
     SELECT COALESCE(bool_or(p.pubupdate), false) AS updates, COALESCE(bool_or(p.pubdelete), false) AS deletes
       FROM pg_catalog.pg_publication p JOIN pg_catalog.pg_publication_tables t ON t.pubname = p.pubname
@@ -37,7 +39,8 @@ const PUBLISHED: &str = "
            (SELECT n.nspname, c.relname FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
              WHERE c.oid = ANY ($1::oid || ARRAY(SELECT a.relid::oid FROM pg_catalog.pg_partition_ancestors($1) a)))";
 
-/// Refuses a table whose rows the server would not let us change, with the statement that mends it.
+/// Fails if the server would reject our updates or deletes for lack of a replica identity. The message
+/// includes the statement that fixes it.
 pub(crate) async fn check_identity(
     tx: &mut Tx,
     table: &Table,

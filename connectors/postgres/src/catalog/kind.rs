@@ -1,97 +1,95 @@
-//! The kinds of values that this sink writes, as `pg_type` numbers the types that hold them.
+//! The Postgres scalar types that the sink can encode, and their OIDs in `pg_type`.
 //!
-//! Object ids of built-in types are fixed in every Postgres (src/include/catalog/pg_type.dat); type modifiers are read as `format_type` reads them.
+//! The OIDs of built-in types are the same on every server (see src/include/catalog/pg_type.dat). Type
+//! modifiers are decoded as in `format_type`.
 
 use super::Parsed;
 
-/// How one value of a column is read and encoded, with the type's modifier.
+/// The Postgres type of a scalar value or array element, with its modifier. It selects the encoder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// 16 bits.
+    /// A 16-bit integer.
     SmallInt,
-    /// 32 bits.
+    /// A 32-bit integer.
     Integer,
-    /// 64 bits.
+    /// A 64-bit integer.
     BigInt,
-    /// 32 bits without a sign.
+    /// An unsigned 32-bit integer.
     Oid,
-    /// 32-bit float.
+    /// A 32-bit float.
     Real,
-    /// 64-bit float.
+    /// A 64-bit float.
     Double,
-    /// Exact, with the bounds of `numeric(precision, scale)` when the column has them.
+    /// An exact decimal, with the bounds of `numeric(precision, scale)` if the column has them.
     Numeric(Option<NumericBounds>),
-    /// Unbounded text.
+    /// Text of any length.
     Text,
     /// Text of at most this many characters.
     Varchar(Option<u32>),
-    /// Text of this many characters, filled up with blanks that mean nothing.
+    /// Text that is padded with insignificant spaces to this many characters.
     Char(Option<u32>),
-    /// Text of the extension citext: kept as it is, compared without regard to case.
+    /// The type `citext`, whose text is stored unchanged but compared case-insensitively.
     Citext,
-    /// `"char"`: one byte.
+    /// The one-byte type `"char"`.
     OneByte,
     /// An identifier of at most 63 bytes.
     Name,
-    /// A label of an enum; which there are, only the server knows at any moment.
+    /// A label of an enum. Only the server knows which labels are currently valid.
     Label,
-    /// Bytes.
+    /// Binary data.
     Bytea,
-    /// True or false.
     Boolean,
-    /// 128 bits.
     Uuid,
-    /// An instant, with this many digits of a second.
+    /// A point in time, with this many fractional digits.
     TimestampTz(u8),
-    /// A wall time, with this many digits of a second.
+    /// A date and time without a time zone, with this many fractional digits.
     Timestamp(u8),
-    /// A day.
     Date,
-    /// A time of day, with this many digits of a second.
+    /// A time of day, with this many fractional digits.
     Time(u8),
-    /// A time of day and an offset, with this many digits of a second.
+    /// A time of day with a UTC offset, with this many fractional digits.
     TimeTz(u8),
-    /// Months, days and microseconds, each for itself.
+    /// A duration whose months, days and microseconds are stored separately.
     Interval(IntervalBounds),
-    /// An address with the length of its network.
+    /// An IP address with a prefix length.
     Inet,
-    /// A network.
+    /// An IP network.
     Cidr,
-    /// 48 bits.
+    /// A 48-bit MAC address.
     MacAddr,
-    /// 64 bits.
+    /// A 64-bit MAC address.
     MacAddr8,
-    /// This many bits; any number as `bit` without a length in the catalog.
+    /// A string of exactly this many bits, or of any length if the catalog has none.
     Bit(Option<u32>),
-    /// At most this many bits.
+    /// A string of at most this many bits.
     Varbit(Option<u32>),
-    /// JSON kept as text.
+    /// JSON that is stored as text.
     Json,
-    /// JSON taken apart.
+    /// JSON that is stored in decomposed binary form.
     Jsonb,
     /// Any other type. The server parses the text of its values.
     Parsed(Parsed),
 }
 
-/// `numeric(precision, scale)`; the scale may be negative from Postgres 15 on.
+/// The modifier of `numeric(precision, scale)`. The scale may be negative since Postgres 15.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct NumericBounds {
-    /// Decimal digits in all.
+    /// The total number of decimal digits.
     pub(crate) precision: i64,
-    /// Decimal digits behind the point.
+    /// The number of digits after the decimal point.
     pub(crate) scale: i64,
 }
 
-/// `interval hour to minute`, `interval(3)`: what an interval may consist of.
+/// The modifier of an interval type, as in `interval hour to minute` or `interval(3)`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct IntervalBounds {
-    /// The least field that is kept.
+    /// The smallest field that the column stores.
     pub(crate) least: IntervalField,
-    /// Digits of a second that are kept.
+    /// The number of fractional digits that the column stores for seconds.
     pub(crate) digits: u8,
 }
 
-/// A field of an interval, the greater the longer.
+/// A field of an interval, ordered from the shortest to the longest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum IntervalField {
     Second,
@@ -103,10 +101,10 @@ pub(crate) enum IntervalField {
 }
 
 impl Kind {
-    /// The kind of a built-in type, when it is supported.
+    /// Returns the scalar type for the OID of a built-in type, or `None` if it has no binary encoder.
     pub(crate) fn of(type_oid: u32, modifier: i32) -> Option<Self> {
         let precision = u8::try_from(modifier).unwrap_or(6).min(6);
-        // Lengths of texts count the four bytes of a header, those of bits do not.
+        // The modifier of a text type includes a four-byte header, but that of a bit string does not.
         let characters = u32::try_from(modifier - 4).ok();
         let bits = u32::try_from(modifier).ok();
         Some(match type_oid {
@@ -144,7 +142,8 @@ impl Kind {
     }
 }
 
-/// The bits of a modifier's upper half that name the fields of an interval (src/include/utils/datetime.h), each with the field that it is.
+/// The bit that stands for each interval field in the upper half of a modifier (see
+/// src/include/utils/datetime.h).
 const FIELDS: [(i32, IntervalField); 6] = [
     (12, IntervalField::Second),
     (11, IntervalField::Minute),
@@ -154,7 +153,8 @@ const FIELDS: [(i32, IntervalField); 6] = [
     (2, IntervalField::Year),
 ];
 
-/// The modifier holds the fields in its upper half and the digits of a second in its lower one; all bits of either mean all of it.
+/// Decodes the modifier of an interval. Its upper half holds the fields and its lower half the precision. A
+/// half with all bits set means no restriction.
 fn interval_bounds(modifier: i32) -> IntervalBounds {
     let (fields, digits) = (modifier >> 16 & 0x7fff, modifier & 0xffff);
     if modifier < 0 {
@@ -167,14 +167,16 @@ fn interval_bounds(modifier: i32) -> IntervalBounds {
     }
 }
 
-/// The modifier holds the precision in its upper half and the scale in the lower 11 bits, as a signed number.
+/// Decodes the modifier of a numeric. Its upper half holds the precision, and its lowest 11 bits hold the
+/// signed scale.
 fn numeric_bounds(modifier: i32) -> Option<NumericBounds> {
     let packed = modifier.checked_sub(4).filter(|packed| *packed >= 0)?;
     let scale = ((packed & 0x7ff) ^ 0x400) - 0x400;
     Some(NumericBounds { precision: i64::from(packed >> 16), scale: i64::from(scale) })
 }
 
-/// Names and object ids of all types that [`Kind::of`] knows, for the documentation; citext has none that is fixed.
+/// The names and OIDs of all types that [`Kind::of`] knows, for the documentation. `citext` has no fixed OID,
+/// so it is listed with 0.
 pub(crate) const BUILT_IN: [(&str, u32); 30] = [
     ("smallint", 21),
     ("integer", 23),
@@ -247,7 +249,7 @@ mod tests {
             "citext" => class_of_one(Kind::Citext),
             _ => class_of_one(Kind::of(oid, -1)?),
         };
-        // Types that somebody makes have no object id of their own.
+        // User-defined types have no fixed OID.
         let made = |name: &&&str| !matches!(**name, "an enum" | "an array" | "a domain");
         for wanted in Class::ALL {
             let listed: Vec<_> = wanted.types(Target::Postgres).iter().filter(made).copied().collect();

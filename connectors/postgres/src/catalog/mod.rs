@@ -1,7 +1,8 @@
-//! The live catalog: the table behind a name, its columns, its keys, and what a role may do.
+//! Reads a table's columns, keys and privileges from the Postgres catalog.
 //!
-//! Invariant: what was read is identified by a fingerprint that is compared again inside every transaction, after the rows were sent and while our lock on
-//! the table shuts every ALTER out. A binary COPY declares no types: without that comparison a changed column could take our bytes for something else.
+//! Invariant: each table description has a fingerprint that is checked again in every transaction. The check
+//! runs after the rows were sent, while our lock on the table blocks any ALTER. A binary COPY declares no
+//! types, so without the check an altered column could misinterpret our bytes.
 
 pub(crate) mod declared;
 mod identity;
@@ -29,8 +30,9 @@ pub(crate) use types::{Cast, Type, Types};
 
 use crate::value;
 
-/// The column types that this sink writes, in the order and by the names of the documentation, with what they take; for the test of it. The last three are
-/// types that somebody makes: they take what their labels, their base or their elements do.
+/// Lists the supported column types with the values that they accept, for the test of the documentation. The
+/// names and the order match the documentation. The last three are user-defined types, which accept whatever
+/// their labels, base type or elements do.
 #[doc(hidden)]
 pub fn column_types() -> impl Iterator<Item = (&'static str, plan::Takes)> {
     let made =
@@ -42,51 +44,52 @@ pub fn column_types() -> impl Iterator<Item = (&'static str, plan::Takes)> {
     built_in.chain(made)
 }
 
-/// A table that rows can go to.
+/// The description of a Postgres table that a sink writes to.
 #[derive(Clone, Debug, Default)]
 pub struct Table {
     pub(crate) oid: Oid,
     pub(crate) schema: String,
     pub(crate) name: String,
-    /// All columns that are not dropped, in the table's order.
+    /// All columns that have not been dropped, in the table's order.
     pub(crate) columns: Vec<plan::Column>,
-    /// By column: the type in which its values are sent.
+    /// For each column, the type in which its values are sent.
     pub(crate) types: Vec<Option<Type>>,
-    /// Object id, and per column name, type, type modifier, nullability and generation.
+    /// A string that changes when the table is altered. It includes the table's OID, and each column's name,
+    /// type, modifier, nullability and generation.
     pub(crate) fingerprint: String,
-    /// Row level security holds for our role: COPY is refused by the server, INSERT is not.
+    /// Whether row-level security applies to our role. The server then rejects COPY but allows INSERT.
     pub(crate) row_security: bool,
-    /// Deleting a row may reach other rows of the table, by a foreign key from it to itself.
+    /// Whether deleting a row can affect other rows of this table through foreign keys.
     pub(crate) cascades: bool,
-    /// Our role may LOCK the table as its rows do: with grants on single columns it may not.
+    /// Whether our role may take a ROW EXCLUSIVE lock on the table. Column-level grants are not enough.
     pub(crate) may_lock: bool,
-    /// Our role may make temporary tables.
+    /// Whether our role may create temporary tables.
     pub(crate) may_stage: bool,
-    /// Other tables inherit from it, as the chunks of a TimescaleDB hypertable do.
+    /// Whether other tables inherit from this one, as the chunks of a TimescaleDB hypertable do.
     pub(crate) has_children: bool,
-    /// Set once the server has rejected `SELECT ... FOR UPDATE` on it, as TimescaleDB and Citus do.
+    /// Set once the server has rejected `SELECT ... FOR UPDATE` on the table, as TimescaleDB and Citus do.
     pub(crate) rejects_row_locks: Arc<AtomicBool>,
-    /// Some column is an identity that takes values only when told to.
+    /// Whether an identity column requires `OVERRIDING SYSTEM VALUE`.
     pub(crate) overriding: bool,
-    /// The columns of each unique index that no expression, predicate or late check weakens.
+    /// The columns of each unique index that is not partial, deferrable or on an expression.
     pub(crate) unique: Vec<Vec<String>>,
-    /// Limits which unique indexes the table can have.
+    /// The partition key, which limits the unique indexes that the table can have.
     pub(crate) partitioning: plan::Partitioning,
-    /// Columns whose collation takes different texts for equal.
+    /// The columns with a nondeterministic collation, under which different strings can be equal.
     pub(crate) loose: Vec<String>,
-    /// The columns of its primary key.
+    /// The columns of the primary key.
     pub(crate) primary: Vec<String>,
-    /// Where it is no table, but stands for a statement of the file.
+    /// Set if this describes a custom statement from the configuration instead of a table.
     pub(crate) statement: Option<crate::run::Loop>,
 }
 
 impl Table {
-    /// Schema and table in SQL.
+    /// Returns the qualified and quoted name of the table.
     pub(crate) fn sql(&self) -> String {
         format!("{}.{}", crate::quote::identifier(&self.schema), crate::quote::identifier(&self.name))
     }
 
-    /// The type of a column.
+    /// Returns the type of a column.
     pub(crate) fn sort(&self, column: usize) -> Option<&Type> {
         self.types.get(column).and_then(Option::as_ref)
     }
@@ -96,12 +99,12 @@ impl Table {
         self.sort(column)?.cast.as_ref()
     }
 
-    /// The types of columns.
+    /// Returns the types of these columns.
     pub(crate) fn sorts<'t>(&'t self, columns: &'t [usize]) -> impl Iterator<Item = &'t Type> + 't {
         columns.iter().filter_map(|index| self.sort(*index))
     }
 
-    /// The names of columns.
+    /// Returns the names of these columns.
     pub(crate) fn names<'t>(&'t self, columns: &'t [usize]) -> impl Iterator<Item = &'t str> + 't {
         columns.iter().filter_map(|index| self.columns.get(*index)).map(|column| column.name.as_str())
     }

@@ -1,6 +1,8 @@
-//! The queries on the catalog, and the errors of a start: each names the object and the remedy.
+//! The catalog queries that describe a table, and the startup checks on it. Each error names the object and
+//! the fix.
 //!
-//! `= ANY (ARRAY(..))` stands where a join would do: the planner expects a thousand rows of a function, and reads a whole catalog to join them.
+//! The queries use `= ANY (ARRAY(..))` instead of joins. The planner assumes that a function returns 1,000
+//! rows, and would scan a whole catalog table to join them.
 
 use oncesink_engine::{Failure, SinkError};
 use oncesink_sql::plan::{Column, Mode, Section, TableName, Takes};
@@ -13,7 +15,8 @@ use super::types::Types;
 use crate::store::Tx;
 use crate::{quote, value};
 
-/// Every relation that a name could mean; names are bound, never spliced. Without a schema the session's search_path decides.
+/// Finds the relation with a given name, together with our privileges on it. Names are bound as parameters.
+/// Without a schema, the session's `search_path` decides.
 const RELATION: &str = "
     SELECT c.oid AS oid, n.nspname::text AS schema, c.relname::text AS name, c.relkind::text AS kind, c.relpersistence::text AS persistence,
            has_schema_privilege(n.oid, 'USAGE') AS reachable,
@@ -38,7 +41,7 @@ const RELATION: &str = "
        AND c.relnamespace = ANY (ARRAY(SELECT s.oid FROM pg_catalog.pg_namespace s WHERE s.nspname = ANY (current_schemas(true) || $1::text::name)))
        AND CASE WHEN $1::text IS NULL THEN pg_catalog.pg_table_is_visible(c.oid) ELSE n.nspname::text = $1 END";
 
-/// Columns in the table's order. A domain may bring a default of its own.
+/// Lists the columns in the table's order. A domain counts as having a default, because it may define one.
 const COLUMNS: &str = "
     SELECT a.attname::text AS name, a.atttypid AS type_oid, a.atttypmod AS modifier, a.attnotnull AS not_null,
            a.attgenerated::text AS generated, a.attidentity::text AS identity, format_type(a.atttypid, a.atttypmod) AS type_name,
@@ -49,7 +52,8 @@ const COLUMNS: &str = "
      WHERE a.attrelid = $1 AND a.attnum > 0 AND NOT a.attisdropped
      ORDER BY a.attnum";
 
-/// Unique indexes that hold for every row at once, on plain columns; those that a column is only carried along in are not among their keys.
+/// Lists the key columns of the unique indexes that are not partial, deferrable or on an expression. INCLUDE
+/// columns are left out.
 const UNIQUE: &str = "
     SELECT ARRAY(SELECT a.attname::text FROM UNNEST(i.indkey::int2[]) WITH ORDINALITY AS k (attnum, place)
                    JOIN pg_catalog.pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum
@@ -66,18 +70,20 @@ const PARTITION_COLUMNS: &str = "
      WHERE p.partrelid = ANY (ARRAY(SELECT t.relid::oid FROM pg_catalog.pg_partition_tree($1::oid) t))
      ORDER BY 1";
 
-/// Names that differ by case or schema only, for the message.
+/// Finds tables whose names differ only in case or schema, to suggest them in an error message.
 const SIMILAR: &str = "
     SELECT string_agg(format('%I.%I', s.nspname, s.relname), ', '), current_setting('search_path')
       FROM (SELECT n.nspname, c.relname FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
              WHERE lower(c.relname::text) = lower($1) AND c.relkind IN ('r', 'p') ORDER BY 1, 2 LIMIT 3) s";
 
-/// What the bytes of a COPY depend on, and whatever would lose rows in silence, in one text per table: being unlogged, rules, row-level security, and
-/// partitions that are not of this server's log. By object id, which an index answers however many tables there are; the name is read back, since another
-/// table may bear it by now.
+/// Computes a fingerprint for each table. It covers everything that the bytes of a COPY depend on. It also
+/// covers whatever could silently lose rows: being unlogged, rules, row-level security, and foreign or
+/// unlogged partitions. Tables are looked up by OID, which is indexed. The name is returned too, because
+/// another table may have taken it.
 ///
-/// Every transaction asks. The inner SELECT hides the number of tables, or the server would plan it anew each time, which costs more than all else of a
-/// small transaction; LATERAL keeps that one plan on the indexes.
+/// Every transaction runs this query. The inner SELECT hides the number of tables from the planner. Otherwise
+/// the server would plan the query each time, which costs more than the rest of a small transaction. LATERAL
+/// makes the cached plan use the indexes.
 pub(crate) const FINGERPRINTS: &str = "
     SELECT f.* FROM pg_catalog.unnest((SELECT $1::oid[])) AS t (oid), LATERAL (
     SELECT n.nspname::text AS schema, c.relname::text AS name,
@@ -98,7 +104,7 @@ pub(crate) const FINGERPRINTS: &str = "
      WHERE c.oid = t.oid
      GROUP BY c.oid, n.nspname) f";
 
-/// What the file asks of a table.
+/// The SQL operations that a mapping performs on its table.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Needs {
     insert: bool,
@@ -108,7 +114,7 @@ pub(crate) struct Needs {
 }
 
 impl Needs {
-    /// What these keys will do to a table.
+    /// Returns the operations that a section's options require.
     pub(crate) fn of(config: &Section) -> Self {
         let delete = config.deletes();
         Self {
@@ -119,17 +125,19 @@ impl Needs {
         }
     }
 
-    /// Whether rows that are there are changed or deleted.
+    /// Returns whether existing rows are updated or deleted.
     pub(super) const fn changes(self) -> bool {
         self.update || self.delete
     }
 
-    /// Whether the server refuses some of it where these changes are published and cannot be told.
+    /// Returns whether an operation needs a replica identity, given whether updates and deletes are
+    /// published.
     pub(super) const fn is_refused(self, updates: bool, deletes: bool) -> bool {
         (self.update && updates) || (self.delete && deletes)
     }
 
-    /// Grants and rules: the privilege, the column of [`RELATION`] that tells whether it is there, the kind of rule that would stand in the way.
+    /// Returns three values for each required operation: its privilege, the column of [`RELATION`] that says
+    /// whether it is granted, and the `ev_type` of a rule that would rewrite it.
     fn each(self) -> impl Iterator<Item = (&'static str, &'static str, &'static str)> {
         [
             (self.select, ("SELECT", "may_select", "")),
@@ -142,10 +150,10 @@ impl Needs {
     }
 }
 
-/// Reads a table. `section` is the part of the file that named it.
+/// Reads a table from the catalog. `section` names the configuration section for error messages.
 ///
 /// # Errors
-/// `Fatal` for a table that is missing or cannot take rows exactly once, by name.
+/// Returns a `Fatal` failure if the table is missing, or if rows cannot be written to it exactly once.
 pub(crate) async fn read(
     tx: &mut Tx,
     name: &TableName,
@@ -205,7 +213,7 @@ pub(crate) async fn read(
     Ok(table)
 }
 
-/// A table as the catalog has it now.
+/// The current name and fingerprint of a table.
 #[derive(Debug)]
 pub(crate) struct Present {
     schema: String,
@@ -223,13 +231,13 @@ impl Present {
         })
     }
 
-    /// Whether it is the very table that was read, unchanged and under the same name.
+    /// Returns whether this is the table that was read, unchanged and with the same name.
     pub(crate) fn is(&self, table: &Table) -> bool {
         self.fingerprint == table.fingerprint && self.schema == table.schema && self.name == table.name
     }
 }
 
-/// The present state of these tables; one that is gone is left out.
+/// Returns the current fingerprints of these tables. Dropped tables are left out.
 pub(crate) async fn fingerprints(tx: &mut Tx, oids: &[Oid]) -> Result<Vec<Present>, sqlx::Error> {
     let rows = sqlx::query(FINGERPRINTS).persistent(!tx.is_pooled()).bind(oids).fetch_all(tx.sql()).await?;
     rows.iter().map(Present::of).collect()
@@ -264,7 +272,8 @@ async fn missing(tx: &mut Tx, name: &TableName, section: &str) -> Result<Failure
     )))
 }
 
-/// Rows and offsets must be lost and kept together, and an INSERT must be one: everything else is refused.
+/// Rejects a relation whose rows would not commit and survive a crash together with the offsets, or that our
+/// role cannot write with plain statements.
 fn refuse_unfit(table: &Table, relation: &PgRow, needs: Needs) -> Result<(), SinkError> {
     let kind: String = relation.try_get("kind")?;
     let persistence: String = relation.try_get("persistence")?;
@@ -305,7 +314,8 @@ fn unfit(table: &Table, what: &str) -> SinkError {
     Failure::fatal(format!("table {} {what}", oncesink_sql::plan::Table::display(table))).into()
 }
 
-/// Rules would rewrite what we do into something else; a grant that is missing is named with the others.
+/// Rejects a table that has a rule on one of our operations, because the rule would rewrite it. Otherwise it
+/// reports all missing privileges at once.
 fn refuse_forbidden(table: &Table, relation: &PgRow, needs: Needs) -> Result<(), SinkError> {
     let rules: Vec<String> = relation.try_get("rules")?;
     let role: String = relation.try_get("role")?;
@@ -325,7 +335,8 @@ fn refuse_forbidden(table: &Table, relation: &PgRow, needs: Needs) -> Result<(),
     if lacking.is_empty() {
         return Ok(());
     }
-    // Not needed to write, but by a first start, which looks for rows: so it is named now, and not in a second round.
+    // Writing may not need SELECT, but the first start does to check for existing rows. Report it now, to
+    // save the operator a second attempt.
     if !lacking.contains(&"SELECT") && !relation.try_get::<bool, _>("may_select")? {
         lacking.push("SELECT");
     }

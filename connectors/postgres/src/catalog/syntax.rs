@@ -2,7 +2,7 @@
 
 use oncesink_sql::plan::capability::Class;
 
-/// A type whose values the server parses, or an array of such a type.
+/// A type that is sent as text for the server to parse, or an array of such a type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Parsed {
     /// The syntax of a value, or of an element.
@@ -11,21 +11,22 @@ pub(crate) struct Parsed {
     pub(crate) delimiter: Option<char>,
 }
 
-/// Decides which JSON values besides strings can be turned into the text of a type.
+/// The text format of a type that the server parses. It decides which JSON values other than strings can be
+/// converted to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Syntax {
     Money(Currency),
     Xml,
     Range,
     Shape(Shape),
-    /// `tsvector` and `tsquery`.
+    /// The full-text search types `tsvector` and `tsquery`.
     Search,
     Hstore,
     Ltree,
-    /// `vector` and `halfvec` of pgvector.
+    /// The pgvector types `vector` and `halfvec`.
     Vector,
     SparseVector,
-    /// `geometry` and `geography` of PostGIS.
+    /// The PostGIS types `geometry` and `geography`.
     Spatial,
     Other,
 }
@@ -42,7 +43,7 @@ pub(crate) enum Shape {
     Circle,
 }
 
-/// How the server's `lc_monetary` writes an amount.
+/// The format of a `money` value under the server's `lc_monetary`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Currency {
     /// The number of decimal places.

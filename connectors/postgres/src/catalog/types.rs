@@ -1,7 +1,9 @@
-//! The types behind a table's columns: domains down to what they are made of, arrays down to their elements, names that a statement can spell.
+//! Resolves the types of a table's columns. It follows domains to their base types and arrays to their
+//! elements, and builds their SQL names.
 //!
-//! Invariant: types without a fixed object id (enums, domains, types of extensions) are known by what the catalog says of them, never by name alone. Labels of
-//! enums are not read: one that is added later is the server's to know.
+//! Invariant: a type without a fixed OID, such as an enum, a domain or an extension type, is identified by
+//! its catalog entry and never by its name alone. Enum labels are not read, because the server checks them
+//! and more may be added later.
 
 use std::collections::HashMap;
 
@@ -13,8 +15,9 @@ use sqlx::postgres::types::Oid;
 use super::{Currency, Kind, Parsed, Syntax};
 use crate::quote;
 
-/// Every type that a table's columns need, itself, what domains are made of, elements of arrays. What else has elements (a point, an oidvector) is no array.
-/// citext is the extension's own; what it takes in binary form is its text.
+/// Lists the given types together with their base types and element types. Other types that have elements,
+/// such as `point` and `oidvector`, do not count as arrays. `citext` is recognized only if it belongs to its
+/// extension, and its binary format is plain text.
 const TYPES: &str = "
     WITH RECURSIVE needed (oid) AS (
         SELECT UNNEST($1::oid[])
@@ -33,19 +36,21 @@ const TYPES: &str = "
       FROM pg_catalog.pg_type t JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace
      WHERE t.oid = ANY (ARRAY(SELECT oid FROM needed))";
 
-/// The type in which a column's values are sent: the column's own, and for a domain what it is made of, so that the domain's rules are applied where the
-/// row is written and no temporary table of ours stands in the way of whoever changes them.
+/// The Postgres type in which a column's values are sent. For a domain, this is the base type. The domain's
+/// constraints then apply when the row is written, and our temporary tables do not block changes to the
+/// domain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Type {
-    /// How a value is read, or an element of it.
+    /// The type of the value, or of its elements if it is an array.
     pub(crate) kind: Kind,
-    /// Of an array: the object id of its elements' type, as the server wants it named in front of them.
+    /// For an array, the OID of the element type, which the binary format includes.
     pub(crate) element: Option<u32>,
-    /// Object id.
+    /// The OID of the type.
     pub(crate) oid: u32,
-    /// Object id of the array of it; 0 when there is none: arrays have none, since an array of them would be one of more dimensions.
+    /// The OID of the corresponding array type, or 0 if there is none. An array type has none, because an
+    /// array of arrays is just an array with more dimensions.
     pub(crate) array_oid: u32,
-    /// Schema and name in SQL, without a modifier, and what tells types of one name apart.
+    /// The qualified SQL name without a modifier. A user-defined type also has its OID in a comment.
     pub(crate) sql: String,
     /// Set if the server parses the values. The other fields then describe `text`.
     pub(crate) cast: Option<Cast>,
@@ -89,16 +94,16 @@ struct Entry {
     element: Option<u32>,
     delimiter: Option<char>,
     currency: Currency,
-    /// It belongs to an extension whose types are recognized by their names.
+    /// Whether the type belongs to an extension whose types are recognized by their names.
     is_known_extension: bool,
 }
 
-/// The first object id that is given out to what users make (FirstNormalObjectId).
+/// The first OID that is assigned to user-defined objects (`FirstNormalObjectId`).
 const FIRST_OF_USERS: u32 = 16_384;
 
 impl Entry {
-    /// The name in SQL. A type that somebody made can make way for another of its name; statements that know the one must not be taken for statements of the
-    /// other, and are told apart by their text.
+    /// Returns the SQL name of the type. A user-defined type can be replaced by another with the same name.
+    /// Its OID is therefore added in a comment, so that a statement prepared for the old type is not reused.
     fn sql(&self, oid: u32) -> String {
         let name = format!("{}.{}", quote::identifier(&self.schema), quote::identifier(&self.name));
         if oid < FIRST_OF_USERS { name } else { format!("{name} /*{oid}*/") }
@@ -113,18 +118,18 @@ impl Entry {
     }
 }
 
-/// The types of a table's columns, by object id.
+/// The catalog entries of the types that a table's columns use, by OID.
 #[derive(Debug)]
 pub(crate) struct Types(HashMap<u32, Entry>);
 
 impl Types {
-    /// Reads them.
+    /// Reads these types from the catalog, with their base types and element types.
     pub(crate) async fn read(tx: &mut Tx, oids: &[Oid]) -> Result<Self, sqlx::Error> {
         let rows = sqlx::query(TYPES).persistent(false).bind(oids).fetch_all(tx.sql()).await?;
         rows.iter().map(entry).collect::<Result<_, _>>().map(Self)
     }
 
-    /// The type in which values of a column of this type are sent.
+    /// Returns the type in which the values of a column of this type are sent.
     pub(crate) fn of(&self, oid: u32, modifier: i32) -> Option<Type> {
         let (oid, modifier) = self.made_of(oid, modifier);
         let entry = self.0.get(&oid)?;
@@ -138,7 +143,8 @@ impl Types {
         Some(Type { kind, element: entry.element, oid, array_oid: entry.array, sql, cast: None })
     }
 
-    /// What a domain is made of in the end; only the last one has a modifier.
+    /// Follows a chain of domains to the base type and its modifier. Only the last domain can have a
+    /// modifier.
     fn made_of(&self, mut oid: u32, mut modifier: i32) -> (u32, i32) {
         while let Some(domain) = self.0.get(&oid).filter(|entry| entry.class == "d") {
             (oid, modifier) = (domain.base, domain.base_modifier);

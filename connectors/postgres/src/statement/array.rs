@@ -1,18 +1,18 @@
-//! Columns of rows as a source that a statement selects from: arrays in binary form for UNNEST, or lists of VALUES.
+//! Passes rows to a statement as a FROM item, either as binary arrays for UNNEST or as a VALUES list.
 
 use oncesink_sql::plan::Chosen;
 
 use super::{Bound, Parameter, Prepared, Statement, UNNEST_CHUNK, VALUES_PARAMETERS_MAX, VALUES_ROWS_MAX};
 use crate::catalog::{Table, Type};
 
-/// Some columns of some rows, as parameters of one statement.
+/// A FROM item that provides some columns of some rows, together with its parameters.
 #[derive(Debug)]
 pub(super) struct Source {
-    /// What stands behind FROM, without an alias.
+    /// The SQL of the FROM item, without an alias.
     pub(super) from: String,
-    /// The same before the casts of the columns that the server parses.
+    /// The FROM item without the casts of the columns that the server parses.
     uncast: String,
-    /// Which of the chosen rows.
+    /// The range of the chosen rows that it provides.
     pub(super) rows: std::ops::Range<usize>,
     parameters: Vec<Parameter>,
     bytes: Vec<u8>,
@@ -20,7 +20,7 @@ pub(super) struct Source {
 }
 
 impl Source {
-    /// A statement with these parameters.
+    /// Returns a [`Statement`] with this SQL and the source's parameters.
     pub(super) fn statement(self, sql: String) -> Statement {
         Statement::Bound(self.bound(sql))
     }
@@ -46,15 +46,15 @@ impl Source {
         cast(table, columns, &format!("{} WITH ORDINALITY", self.uncast), 1)
     }
 
-    /// The same, not yet called a statement.
+    /// Combines this SQL with the source's parameters.
     pub(super) fn bound(self, sql: String) -> Bound {
         let Self { parameters, bytes, prepared, .. } = self;
         Bound { sql, parameters, bytes, prepared }
     }
 }
 
-/// These columns of all chosen rows, in pieces of the usual size. UNNEST takes arrays of arrays apart down to the last element, so that rows with an array
-/// in them go as VALUES.
+/// Splits the chosen rows into sources of the default size. UNNEST flattens nested arrays completely, so rows
+/// with an array column are passed as VALUES.
 pub(super) fn usual<'c>(
     table: &'c Table,
     chosen: Chosen<'c>,
@@ -63,7 +63,7 @@ pub(super) fn usual<'c>(
     at_most(table, chosen, columns, usize::MAX)
 }
 
-/// Like [`usual`], with at most `rows` rows in each piece.
+/// Like [`usual`], but with at most `rows` rows in each source.
 pub(super) fn at_most<'c>(
     table: &'c Table,
     chosen: Chosen<'c>,
@@ -82,7 +82,7 @@ pub(super) fn at_most<'c>(
     )
 }
 
-/// As arrays, in pieces of at most `chunk` rows; the columns are none of arrays.
+/// Splits the chosen rows into UNNEST sources of at most `chunk` rows. None of the columns may be an array.
 pub(super) fn arrays<'c>(
     table: &'c Table,
     chosen: Chosen<'c>,
@@ -134,7 +134,7 @@ fn cast(table: &Table, columns: &[usize], from: &str, extra: usize) -> String {
     format!("(SELECT {} FROM {from} AS u ({}))", selected.join(", "), names.join(", "))
 }
 
-/// `UNNEST($1::type[], ...)` of some columns.
+/// Returns `UNNEST($1::type[], ...)` for these columns.
 fn unnest(table: &Table, columns: &[usize]) -> String {
     let sorts = columns.iter().filter_map(|column| table.sort(*column));
     let arrays: Vec<_> =
@@ -142,7 +142,8 @@ fn unnest(table: &Table, columns: &[usize]) -> String {
     format!("UNNEST({})", arrays.join(", "))
 }
 
-/// `(VALUES ($1, $2), ...)`; a parameter brings its type with it.
+/// Builds the source `(VALUES ($1, $2), ...)`. It needs no casts for binary values, because each parameter
+/// has its own type.
 fn values(table: &Table, chosen: Chosen<'_>, columns: &[usize], rows: std::ops::Range<usize>) -> Source {
     let (mut lines, mut parameters, mut bytes) = (Vec::with_capacity(rows.len()), Vec::new(), Vec::new());
     for row in rows.clone() {
@@ -170,12 +171,13 @@ fn values(table: &Table, chosen: Chosen<'_>, columns: &[usize], rows: std::ops::
     }
 }
 
-/// Where a column stands in its group.
+/// Returns the position of a column within the rows of its group.
 fn nth(chosen: Chosen<'_>, column: usize) -> usize {
     chosen.group.columns.binary_search(&column).unwrap_or(usize::MAX)
 }
 
-/// A one-dimensional array in the wire form of `array_send`: dimensions, whether NULLs occur, element type, length, lower bound, elements.
+/// Appends a one-dimensional array in the format of `array_send`: the number of dimensions, the NULL flag,
+/// the element type, the length, the lower bound and the elements.
 fn array<'c>(sort: &Type, cells: impl ExactSizeIterator<Item = Option<&'c [u8]>> + Clone, out: &mut Vec<u8>) {
     let nulls = cells.clone().any(|cell| cell.is_none());
     for word in [1, u32::from(nulls), sort.oid, cells.len() as u32, 1] {

@@ -1,6 +1,7 @@
-//! Rows that are found by their key: written, changed, deleted.
+//! Builds the statements that upsert, update and delete rows by key.
 //!
-//! ON CONFLICT always probes the index; a MERGE from a table without statistics can choose another plan and is not safe against concurrent inserts.
+//! Upserts use ON CONFLICT, which always probes the index. MERGE can choose another plan for a source without
+//! statistics, and is not safe against concurrent inserts.
 
 use oncesink_sql::plan::text_version::{self, Dialect};
 use oncesink_sql::plan::{Chosen, Merge, Mode, Takes, Target};
@@ -15,7 +16,7 @@ const UNNEST_ROWS_MAX: usize = 1000;
 /// The number of index searches that a [`key_filter`] may cost one statement.
 const FILTER_STEPS_MAX: usize = 250_000;
 
-/// Deletes the rows with these keys; a key that has none is no error.
+/// Returns the statements that delete the rows with these keys. A key without a row is not an error.
 pub(super) fn deletes(target: &Target<Table>, merge: &Merge, chosen: Chosen<'_>) -> Vec<Statement> {
     let table = &*target.table;
     if chosen.is_empty() {
@@ -73,7 +74,8 @@ fn joined_rows_max(target: &Target<Table>) -> usize {
     (1..=UNNEST_ROWS_MAX).take_while(fits).count()
 }
 
-/// New rows, or the carried columns of those that are there; for `insert-ignore` new rows only.
+/// Adds the statements that insert new rows and update the given columns of existing ones. For
+/// `insert-ignore`, existing rows stay unchanged.
 pub(super) fn upsert(
     target: &Target<Table>,
     merge: &Merge,
@@ -85,7 +87,7 @@ pub(super) fn upsert(
     let columns = &chosen.group.columns;
     let conflict = on_conflict(target, merge, columns);
     if columns.is_empty() {
-        // Nothing but defaults: each row for itself, which is rare.
+        // Rows that consist only of defaults are rare, so each gets its own statement.
         for _ in chosen.rows {
             let sql = format!("INSERT INTO {} DEFAULT VALUES{conflict}", table.sql());
             statements.push(Statement::Bound(Bound::plain(sql)));
@@ -140,7 +142,7 @@ pub(super) fn probe(table: &Table, key: &[usize], chosen: Chosen<'_>) -> Option<
     Some(Statement::Probe { ask: source.bound(sql), sources: chosen.sources.to_vec() })
 }
 
-/// The carried columns of rows that are there.
+/// Adds the statements that update the given columns of existing rows.
 pub(super) fn update(
     target: &Target<Table>,
     merge: &Merge,
@@ -174,7 +176,7 @@ pub(super) fn update(
     }));
 }
 
-/// Carried columns that a row that is there takes over: neither its key nor an identity.
+/// Returns the SET assignments for the given columns, except for key and identity columns.
 fn assignments(table: &Table, key: &[usize], merge: &Merge, columns: &[usize], from: &str) -> Vec<String> {
     let set = |index: &usize| {
         let name = quote::identifier(&table.columns[*index].name);
@@ -191,7 +193,8 @@ fn assignments(table: &Table, key: &[usize], merge: &Merge, columns: &[usize], f
         .collect()
 }
 
-/// The condition under which a change with a version is made, behind this word.
+/// Returns the condition that skips a change whose version is older than the stored one. It starts with
+/// `word`, and is empty if the rows have no version.
 fn unless_older(table: &Table, merge: &Merge, columns: &[usize], word: &str, from: &str) -> String {
     let Some(column) = merge.version_among(columns).map(|index| &table.columns[index]) else {
         return String::new();

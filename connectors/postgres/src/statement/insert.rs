@@ -1,4 +1,5 @@
-//! New rows without a key: COPY for many, UNNEST for few, multi-row VALUES with DEFAULT for a batch of many shapes.
+//! Builds the statements for plain inserts. It uses COPY for many rows and UNNEST for few. If the rows have
+//! many different sets of columns, it uses VALUES with DEFAULT.
 
 use std::fmt::Write;
 
@@ -8,13 +9,14 @@ use super::{Bound, Parameter, Prepared, Statement, VALUES_PARAMETERS_MAX, VALUES
 use crate::catalog::{Table, Type};
 use crate::quote;
 
-/// What a binary COPY begins with: signature, no flags, no extension (Postgres documentation, COPY, "Binary Format").
+/// The header of a binary COPY: the signature, no flags and no extension. See "Binary Format" in the Postgres
+/// documentation of COPY.
 pub(crate) const COPY_HEADER: &[u8] = b"PGCOPY\n\xff\r\n\0\0\0\0\0\0\0\0\0";
-/// And ends with: a field count of -1.
+/// The trailer of a binary COPY, which is a field count of -1.
 pub(crate) const COPY_TRAILER: [u8; 2] = (-1_i16).to_be_bytes();
-/// Above this many rows a group goes by COPY: below, COPY's own round trips cost more than they save.
+/// A group with more rows than this uses COPY. For fewer rows, its extra round trips cost more than it saves.
 const UNNEST_ROWS_MAX: usize = 200;
-/// Beyond this many groups in a batch, all rows of the table go by VALUES.
+/// If a batch has more groups of rows than this, all rows of the table are sent as VALUES.
 const GROUPS_MAX: usize = 16;
 
 pub(super) fn plan(table: &Table, changes: &Changes, statements: &mut Vec<Statement>) {
@@ -48,13 +50,13 @@ fn has_cast(table: &Table, columns: &[usize]) -> bool {
     columns.iter().any(|column| table.cast(*column).is_some())
 }
 
-/// Table, columns, and what lets an identity column take our values.
+/// Returns the target of an INSERT: the table, the columns and, if needed, `OVERRIDING SYSTEM VALUE`.
 pub(super) fn into(table: &Table, columns: &[usize]) -> String {
     let overriding = if table.overriding { " OVERRIDING SYSTEM VALUE" } else { "" };
     format!("{} AS t ({}){overriding}", table.sql(), quote::list(table.names(columns)))
 }
 
-/// A whole binary COPY of some rows.
+/// Returns the complete binary COPY stream for the chosen rows.
 pub(super) fn copy_bytes(chosen: Chosen<'_>) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(COPY_HEADER.len() + chosen.group.bytes().len() + COPY_TRAILER.len());
     bytes.extend_from_slice(COPY_HEADER);
@@ -67,14 +69,14 @@ pub(super) fn copy_bytes(chosen: Chosen<'_>) -> Vec<u8> {
     bytes
 }
 
-/// Rows of any shape, group by group.
+/// Adds INSERT statements with VALUES for rows with any columns, one group after another.
 fn values(table: &Table, groups: &[Chosen<'_>], statements: &mut Vec<Statement>) {
     let shapes = groups.iter().map(|chosen| chosen.group.columns.as_slice());
     let rows = groups.iter().flat_map(|chosen| chosen.rows.iter().map(|row| (chosen.group, *row)));
     each_row(table, shapes, rows, "", statements);
 }
 
-/// Rows of any shape in the order of their records, with a clause behind them.
+/// Adds INSERT statements that keep the rows in the order of their records and end with `clause`.
 pub(super) fn in_order(
     table: &Table,
     changes: &Changes,
@@ -86,7 +88,8 @@ pub(super) fn in_order(
     each_row(table, shapes, changes.in_order(), clause, statements);
 }
 
-/// Rows of these shapes: every column that some row carries, DEFAULT where a row does not.
+/// Adds INSERT statements that list every column that any row has. A row gets DEFAULT for the columns that it
+/// lacks.
 fn each_row<'c>(
     table: &Table,
     shapes: impl Iterator<Item = &'c [usize]>,
@@ -98,7 +101,7 @@ fn each_row<'c>(
     columns.sort_unstable();
     columns.dedup();
     if columns.is_empty() {
-        // Rows of defaults only: any column that may be named will do.
+        // All rows consist only of defaults, so name any insertable column.
         columns.extend(table.columns.iter().position(|column| column.insertable));
     }
     let mut chunk = Values::new(table, &columns);

@@ -1,7 +1,9 @@
-//! From encoded rows to statements: binary COPY for many rows, UNNEST for few, a staging table where rows are written by key.
+//! Turns encoded rows into statements. It uses binary COPY for many rows, UNNEST for few, and a staging table
+//! for many rows that are written by key.
 //!
-//! Invariant: the text of a statement is made of quoted catalog names, of tables and types, of parameter numbers and object ids, of nothing else. Rows that are there are
-//! changed in place: nothing is ever deleted and copied anew, so that columns that no record carries keep their values and child rows stay.
+//! Invariants: SQL text contains only quoted table, column and type names, parameter numbers and OIDs.
+//! Existing rows are updated in place and never deleted and inserted again. Columns that no record sets
+//! therefore keep their values, and child rows are preserved.
 
 mod array;
 mod by_key;
@@ -18,25 +20,25 @@ use oncesink_sql::plan::{Changes, Chosen, Mode, RecordAt, Target};
 use crate::catalog::Table;
 use crate::run;
 
-/// Rows of one UNNEST: longer arrays were slower.
+/// The maximum number of rows in one UNNEST. Longer arrays were measured to be slower.
 const UNNEST_CHUNK: usize = 1000;
-/// Rows of one list of VALUES.
+/// The maximum number of rows in one VALUES list.
 const VALUES_ROWS_MAX: usize = 500;
-/// Parameters of one list of VALUES; the protocol counts them in 16 bits.
+/// The maximum number of parameters in one VALUES list. The protocol counts them in 16 bits.
 const VALUES_PARAMETERS_MAX: usize = 32_000;
 
-/// One statement, ready to be sent.
+/// One write operation on a table, ready to be sent.
 #[derive(Debug)]
 pub(crate) enum Statement {
-    /// A COPY ... FROM STDIN and its whole stream.
+    /// A `COPY ... FROM STDIN` with its complete data.
     Copy { sql: String, bytes: Vec<u8> },
     /// A statement with parameters in binary form.
     Bound(Bound),
-    /// Rows by way of a temporary table that stays with the connection.
+    /// A COPY into the session's temporary staging table, followed by a statement that reads from it.
     Staged { create: String, copy: String, bytes: Vec<u8>, merge: String },
-    /// Returns the keys that have a row. The records of the other keys are bad.
+    /// A query for the keys that have a row. The records of the other keys are bad.
     Probe { ask: Bound, sources: Vec<Vec<RecordAt>> },
-    /// Hands over the parameters of some runs of the file's statement, which follow.
+    /// A statement that loads parameter rows, after which the custom statement runs once for each.
     Run { load: Bound, sources: Vec<Vec<RecordAt>> },
 }
 
@@ -50,42 +52,42 @@ pub(crate) struct Bound {
 }
 
 impl Bound {
-    /// Without parameters.
+    /// Creates a statement without parameters.
     fn plain(sql: String) -> Self {
         Self { sql, parameters: Vec::new(), bytes: Vec::new(), prepared: Prepared::Named }
     }
 }
 
-/// Whether a statement's text will come again.
+/// Whether a statement is prepared under a name for reuse, or its text is used only once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Prepared {
     Named,
     Once,
 }
 
-/// A parameter: its type, and where its bytes are; none is NULL.
+/// The type of a bind parameter and the range of its bytes. `None` means NULL.
 #[derive(Clone, Debug)]
 pub(crate) struct Parameter {
     pub(crate) oid: u32,
     pub(crate) value: Option<Range<usize>>,
 }
 
-/// The statements that write a target's changes. `nth` tells this turn of the table from others in the same transaction: what one has staged must not be
-/// taken up by the next.
+/// Returns the statements that write a target's changes. `nth` distinguishes several writes to one table in
+/// the same transaction, so that none reads the rows that another has staged.
 pub(crate) fn plan(target: &Target<Table>, changes: &Changes, nth: usize) -> Vec<Statement> {
     let table = &*target.table;
     if table.statement.is_some() {
         return changes.groups().flat_map(|chosen| runs(table, chosen)).collect();
     }
     let merge = changes.merge();
-    // No TRUNCATE: it would wait for every reader, and hide the rows from older snapshots.
+    // Use DELETE, because TRUNCATE would wait for all readers and hide the rows from older snapshots.
     let truncate = changes.truncate().map(|_| Bound::plain(format!("DELETE FROM {}", table.sql())));
     let mut statements: Vec<Statement> = truncate.map(Statement::Bound).into_iter().collect();
     statements.extend(by_key::probe(table, &target.key, changes.changed_before_deletes()));
     statements.extend(by_key::deletes(target, merge, changes.deletes()));
     match target.mode {
         Mode::Insert => insert::plan(table, changes, &mut statements),
-        // Rows of several shapes, of which a row may exclude another: the first one stays, so they go in the order of their records.
+        // Rows from different groups can conflict. The first must win, so keep the order of the records.
         Mode::InsertIgnore if target.key.is_empty() && changes.groups().nth(1).is_some() => {
             insert::in_order(table, changes, " ON CONFLICT DO NOTHING", &mut statements);
         }
@@ -96,7 +98,7 @@ pub(crate) fn plan(target: &Target<Table>, changes: &Changes, nth: usize) -> Vec
         }
         Mode::Update => {}
     }
-    // All keys are looked for before the first row is changed.
+    // Check that all keys exist before updating any row.
     let updates: Vec<Chosen<'_>> =
         changes.groups().filter(|_| target.mode == Mode::Update).chain(changes.updates()).collect();
     statements.extend(updates.iter().filter_map(|chosen| by_key::probe(table, &target.key, *chosen)));
@@ -118,7 +120,7 @@ pub(crate) fn parsed_columns<'c>(
     })
 }
 
-/// A statement of the file for each of these rows.
+/// Returns the statements that run the custom statement for each chosen row.
 fn runs(table: &Table, chosen: Chosen<'_>) -> Vec<Statement> {
     let columns = &chosen.group.columns;
     if columns.is_empty() {

@@ -1,4 +1,5 @@
-//! Many rows by key: COPY into a temporary table that stays with the connection and is empty in every transaction, then one statement from there.
+//! Writes many rows by key through a temporary staging table. The rows are copied into it, and one statement
+//! applies them. The table lasts as long as the session and is emptied at each commit.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -9,9 +10,12 @@ use super::insert::copy_bytes;
 use crate::catalog::{Kind, Table};
 use crate::quote;
 
-/// Stages rows; `merge` makes the statement that takes them from this source. Lengths and scales are the target's to apply, as for parameters. Labels of enums
-/// are staged as text: a table of ours must not stand in the way of whoever drops the type. `nth` is the table's turn in this transaction.
-/// Values that the server parses are staged as text too.
+/// Builds a staged write. `merge` returns the statement that reads from the given source, and `nth`
+/// distinguishes several writes to the table in one transaction.
+///
+/// The staging columns have no length or scale, so that the target table applies them, as it does for
+/// parameters. Enum labels are staged as text, so that our table does not prevent dropping the type. Values
+/// that the server parses are staged as text too.
 pub(super) fn statement(
     table: &Table,
     chosen: Chosen<'_>,
@@ -44,8 +48,8 @@ pub(super) fn statement(
     }
 }
 
-/// One name for one shape of rows of one table in one state: a table that was altered is staged anew. Two turns of a table in one transaction never share one,
-/// since what is staged is emptied by COMMIT only.
+/// Returns the name of a staging table. It depends on the columns and on the table's fingerprint, so an
+/// altered table gets a new one. It also depends on `nth`, because only COMMIT empties a staging table.
 fn name(table: &Table, columns: &[usize], nth: usize) -> String {
     let mut hasher = DefaultHasher::new();
     (&table.fingerprint, columns, nth).hash(&mut hasher);

@@ -1,6 +1,6 @@
-//! Questions of our own, by statements without a name.
+//! Builds oncesink's own queries as unnamed prepared statements.
 //!
-//! Why: a prepared statement with a name stays with the server's session, which behind a transaction pooler is somebody else's a moment later.
+//! A named statement stays in the server session, which a transaction pooler soon gives to another client.
 
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::query::{Query, QueryAs, QueryScalar};

@@ -1,4 +1,4 @@
-//! The checks before a start: our tables exist, are ours, keep their rows, and may be used.
+//! The startup checks that oncesink's tables exist, have the right form, are durable and are accessible.
 
 use oncesink_engine::Failure;
 use oncesink_engine::store::operator_rules::Preflight;
@@ -12,13 +12,13 @@ use super::storage::storage;
 use super::tables::{DIALECT, MIGRATIONS};
 use super::{Postgres, ask};
 
-/// Who we are to the server, and by which connection.
+/// A query for the current role and for the encryption of the connection.
 const SESSION: &str = "
     SELECT current_user::text,
            CASE WHEN s.ssl THEN s.version WHEN inet_client_addr() IS NULL THEN 'local socket' ELSE 'not encrypted' END
     FROM (SELECT bool_or(ssl) AS ssl, max(version) AS version FROM pg_stat_ssl WHERE pid = pg_backend_pid()) AS s";
 
-/// What a sink of this role needs on our tables, as statements.
+/// Returns the GRANT statements that give a role the privileges of a sink on oncesink's tables.
 pub(super) fn grants(names: &Names, role: &str) -> String {
     let role = quote(role);
     let grants = bookkeeping::granted(&names.table).map(|(table, needed)| {
@@ -28,10 +28,11 @@ pub(super) fn grants(names: &Names, role: &str) -> String {
 }
 
 impl Postgres {
-    /// Looks at our tables, and changes nothing.
+    /// Checks oncesink's own tables without changing anything.
     ///
     /// # Errors
-    /// Those of connecting and of the questions; what a person must mend is no error but a problem.
+    /// Fails if connecting or a query fails. Problems that an operator must fix are listed in the result
+    /// instead.
     pub async fn preflight(&self) -> Result<Preflight, Failure> {
         let mut control = self.control().await?;
         let names = control.names();
@@ -40,7 +41,7 @@ impl Postgres {
             server_version: control.version().to_owned(),
             offsets: names.display(),
             role: Some(role),
-            // The server sees the pooler's own connection only.
+            // The server sees only the pooler's connection, not ours.
             encryption: Some(if control.id().is_pooled() {
                 "through a pooler".to_owned()
             } else {
@@ -48,7 +49,7 @@ impl Postgres {
             }),
             problems: Vec::new(),
         };
-        // After a DBA made the tables, none of them can be read before the GRANTs that are named below.
+        // If a DBA has created the tables, they may be unreadable until the GRANTs reported below are run.
         let unreadable =
             !lacking(control.sql(), &names.schema, bookkeeping::VERSIONS, &["SELECT"]).await?.is_empty();
         let applied = if unreadable { Vec::new() } else { offsets::versions(&mut control).await? };
@@ -93,7 +94,7 @@ async fn look(
     Ok(())
 }
 
-/// Privileges of ours that are not there.
+/// Returns the privileges in `needed` that the current role lacks on a table.
 pub(super) async fn lacking(
     connection: &mut PgConnection,
     schema: &str,

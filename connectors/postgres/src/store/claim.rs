@@ -1,6 +1,7 @@
-//! Claims: the row lock, the comparison under it, the new epoch and token.
+//! Claims partitions. A claim locks the offset row, checks its identity, and writes a new epoch and token.
 //!
-//! Invariant: nothing is raised before the identity was compared under the row's lock, and every position to read from comes out of here.
+//! Invariants: a fence is raised only after the identity was checked under the row lock. Every position from
+//! which a sink reads comes from a claim.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -16,10 +17,11 @@ use super::own_transaction::OwnTransaction;
 use super::places::{Places, in_order};
 use super::{Postgres, ask};
 
-/// A session that has been in its transaction for this long while a claim waits for it is taken for frozen, once the framework says that it waited long enough.
+/// A session that blocks a claim is considered frozen once its transaction is this old. This applies only
+/// after the framework has decided that the claim has waited long enough.
 const FROZEN_AFTER: Duration = Duration::from_secs(1);
 
-/// Claims all rows that are free.
+/// Claims the wanted partitions whose rows are not locked.
 pub(super) async fn claim(
     store: &Postgres,
     identity: &Identity,
@@ -32,7 +34,7 @@ pub(super) async fn claim(
     finish(control, identity, wanted, absent, locked).await
 }
 
-/// Claims one row, waiting for its lock.
+/// Claims one partition, and waits for the lock on its row.
 pub(super) async fn claim_waiting(
     store: &Postgres,
     identity: &Identity,
@@ -58,7 +60,7 @@ pub(super) async fn claim_waiting(
     claims.into_iter().next().ok_or_else(|| Failure::fatal("claiming a partition returned no result"))
 }
 
-/// Compares, raises, commits.
+/// Checks the locked rows, raises the fences of those that can be claimed, and commits.
 async fn finish(
     mut control: OwnTransaction,
     identity: &Identity,
@@ -76,7 +78,8 @@ async fn finish(
     Ok(claims)
 }
 
-/// Wanted partitions without a row, and what that means. Read in one snapshot with the recorded count, before the lock: a row that comes later is found there.
+/// Returns the claim results for the wanted partitions that have no row. The rows and the recorded partition
+/// count are read in one snapshot before locking. A row that is inserted later is found by the locking query.
 async fn absent(
     control: &mut OwnTransaction,
     identity: &Identity,
@@ -124,7 +127,7 @@ fn read(row: &PgRow) -> Result<Locked, sqlx::Error> {
     })
 }
 
-/// Locks the wanted rows in the order in which rows are locked everywhere.
+/// Locks the wanted rows in topic and partition order, as all other statements do.
 async fn lock(
     control: &mut OwnTransaction,
     identity: &Identity,
@@ -152,8 +155,8 @@ async fn lock(
     in_order(&rows, |row| Ok((row.try_get(0)?, row.try_get(1)?, read(row)?)))
 }
 
-/// Writes the new fences and fills what the identity lacked. A pause, ordered by a person, stays; and so does what its own process notes of a partition that does not
-/// flow, and tries again and again.
+/// Writes the new fences and fills in missing identity columns. The state `paused` is kept. So is `blocked`
+/// if this process set it, because a blocked partition is claimed again on every retry.
 async fn raise(
     control: &mut OwnTransaction,
     identity: &Identity,

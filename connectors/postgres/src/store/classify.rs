@@ -1,15 +1,16 @@
 //! Classifies the errors of Postgres.
 //!
-//! Invariant: a message never quotes a record. The server's `detail` does ("Key (id)=(5) already exists"), so
-//! it is never kept, and neither is the driver's error, whose debug form prints it. The primary message of a
-//! data error may quote the value too, so we write our own from the state, table, column and constraint. The
-//! message of an error with an unknown cause is replaced when the error comes from writing records.
+//! Invariant: a message never quotes a record. The server's `detail` does, as in "Key (id)=(5) already
+//! exists", so it is dropped. So is the driver's error, whose debug output includes it. The primary message
+//! of a data error may quote the value too, so we write our own from the SQLSTATE, table, column and
+//! constraint. The message of an error with an unknown cause is replaced if the error comes from writing
+//! records.
 
 use oncesink_engine::{Class, DataError, Failure, Reason, Suspicion};
 use sqlx::error::DatabaseError;
 use sqlx::postgres::{PgDatabaseError, PgSeverity};
 
-/// An error of this driver.
+/// Classifies an error if it comes from the Postgres driver.
 pub(super) fn translated(error: &(dyn DatabaseError + 'static)) -> Option<Failure> {
     error.try_downcast_ref::<PgDatabaseError>().map(answered)
 }
@@ -64,7 +65,7 @@ fn answered(error: &PgDatabaseError) -> Failure {
 const POOLED: &str = "A transaction pooler hands out sessions that other clients have used. Write pooler = true into \
                       the target, and make sure that no client of the pool leaves prepared statements behind";
 
-/// Replaces the text of a RAISE.
+/// The message that replaces the text of a RAISE.
 const RAISED: &str =
     "raised by a trigger or a function (the message may quote the row, so it is only in the server's log)";
 
@@ -74,14 +75,14 @@ const ENDS_TRANSACTION: &str = "invalid transaction termination: a procedure mus
 
 const NO_PARTITION: &str = "the table has no partition for the row, so one must be created or attached";
 
-/// Where the server was when an error arose.
+/// What the server was doing when it raised an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Origin {
-    /// It was analyzing SQL text that holds no values of records.
+    /// The server was analyzing SQL text that contains no values of records.
     Text,
-    /// It was executing the statement that we sent.
+    /// The server was executing the statement that we sent.
     Statement,
-    /// It was inside a function, a trigger or a row of a COPY.
+    /// The server was inside a function, a trigger or a row of a COPY.
     Nested,
 }
 
@@ -102,7 +103,7 @@ impl Origin {
 fn suspicion(state: &str, raised: bool, origin: Origin) -> Option<Suspicion> {
     let is_known = match (class(state), state.get(..2).unwrap_or_default()) {
         (Class::Fatal | Class::Timeout | Class::WrongServer, _) => true,
-        // A function that raises a state of its own rejects the row on purpose.
+        // A function that raises a custom SQLSTATE rejects the row on purpose.
         (Class::BadRecord, group) => {
             raised || matches!(group, "21" | "22" | "23" | "27" | "44" | "54" | "P0")
         }
@@ -119,28 +120,29 @@ fn suspicion(state: &str, raised: bool, origin: Origin) -> Option<Suspicion> {
     (!is_known).then_some(Suspicion::Unexplained)
 }
 
-/// What is to be done, by SQLSTATE.
+/// Returns the failure class for a SQLSTATE, which decides how the failure is handled.
 fn class(state: &str) -> Class {
     match state {
         "25006" => Class::WrongServer,
         "57014" | "25P03" | "25P04" => Class::Timeout,
         "55P03" | "42501" | "XX001" | "XX002" => Class::SickObject,
         "3D000" => Class::Fatal,
-        // ON CONFLICT that meets a row twice; WITH CHECK OPTION: both depend on the rows.
+        // These mean that ON CONFLICT affected a row twice, or that WITH CHECK OPTION failed. Both depend on
+        // the rows.
         "21000" | "44000" => Class::BadRecord,
         _ => match state.get(..2).unwrap_or_default() {
             "08" | "40" | "53" | "57" | "58" | "XX" => Class::Transient,
             "28" | "25" | "3B" | "F0" => Class::Fatal,
             "0A" | "26" | "3F" | "42" => Class::StaleCatalog,
             "0B" | "0F" | "0L" | "0P" | "24" | "2B" | "2D" | "34" | "55" | "HV" => Class::SickObject,
-            // 22 data, 23 constraints, 54 a key too long for its index, P0 raised by a trigger, 09, 20, 27 and 2F met in one; and what a trigger
-            // raised under a state of its own. None of these is fixed by waiting.
+            // The rest are data errors (22), constraint violations (23), keys too long for an index (54),
+            // errors from triggers (P0, 09, 20, 27, 2F) and custom SQLSTATEs. Retrying fixes none of them.
             _ => Class::BadRecord,
         },
     }
 }
 
-/// The stable code of a bad record.
+/// Returns the reason code of a bad record for a SQLSTATE.
 fn reason(state: &str) -> Reason {
     match state {
         "22001" => Reason::TooLong,
@@ -156,7 +158,7 @@ fn reason(state: &str) -> Reason {
     }
 }
 
-/// Our words for states whose message may quote a value; none for those whose message may not.
+/// Returns our own text for a SQLSTATE whose message may quote a value, and `None` for all others.
 fn condition(state: &str) -> Option<&'static str> {
     Some(match state {
         "22001" => "text too long for the column",
@@ -182,7 +184,7 @@ fn condition(state: &str) -> Option<&'static str> {
     })
 }
 
-/// Where in the target an error stands.
+/// The table and column that a server error refers to.
 #[derive(Debug, PartialEq, Eq)]
 struct Place {
     table: Option<String>,
@@ -190,7 +192,7 @@ struct Place {
 }
 
 impl Place {
-    /// The error's own fields, else the context of a COPY.
+    /// Takes the location from the error's fields, or else from the context of a COPY.
     fn of(error: &PgDatabaseError) -> Self {
         let table = match (error.schema(), error.table()) {
             (Some(schema), Some(table)) => Some(format!("{schema}.{table}")),
@@ -203,7 +205,7 @@ impl Place {
         }
     }
 
-    /// Reads `COPY orders, line 12, column amount: "abc"`, without the value.
+    /// Parses a context such as `COPY orders, line 12, column amount: "abc"`, and drops the value.
     fn of_copy(context: &str) -> Option<Self> {
         let line = context.lines().find_map(|line| line.strip_prefix("COPY "))?;
         let (table, rest) = line.split_once(", line ")?;

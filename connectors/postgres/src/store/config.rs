@@ -1,32 +1,34 @@
-//! What the store is told: where the database is, which table holds the offsets, how long anything may take.
+//! The settings of the Postgres store: the connection, the offsets table and the timeouts.
 //!
-//! Must not: let a URL or a password reach a log line.
+//! Invariant: neither the URL nor the password ever appears in a log.
 
 use std::fmt;
 use std::time::Duration;
 
 use oncesink_engine::config::{Durability, Secret};
 
-/// The connection's keys of `[sinks.<name>.target]`. Secrets from files are read again at every connect, so that a rotated password needs no restart.
+/// The connection options in `[sinks.<name>.target]`. Secrets in files are read again for each connection, so
+/// a rotated password needs no restart.
 #[derive(Clone)]
 pub struct PostgresConfig {
-    /// `postgres://user@host:port/database?sslmode=...`.
+    /// The connection URL, in the form `postgres://user@host:port/database?sslmode=...`.
     pub url: Secret,
-    /// Instead of a password in the URL.
+    /// The password, as an alternative to one in the URL.
     pub password: Option<Secret>,
-    /// `schema.table`, or a table in the first schema of the search path, as the catalog spells them; default `kafka_offsets`. The tables named
-    /// `oncesink_...` stand in the same schema.
+    /// The offsets table, as `schema.table` or as a table on the search path. Names are spelled as in the
+    /// catalog, and the default is `kafka_offsets`. The `oncesink_...` tables are in the same schema.
     pub offsets: Option<String>,
-    /// What the commit of rows waits for; claims always wait for the disk.
+    /// Whether a commit of rows waits for the disk. Claims always do.
     pub durability: Durability,
-    /// Whether a transaction pooler stands between: then nothing of ours outlives a transaction, and parameters of a session are set in each of them.
+    /// Whether the connection goes through a transaction pooler. If so, no session state outlives a
+    /// transaction, and each transaction applies the session settings itself.
     pub pooler: bool,
-    /// Time limits.
+    /// The timeouts for connections, statements and locks.
     pub timeouts: Timeouts,
 }
 
 impl PostgresConfig {
-    /// The database behind a URL, everything else by default.
+    /// Creates a configuration with this URL and defaults for everything else.
     pub fn new(url: impl Into<Secret>) -> Self {
         Self {
             url: url.into(),
@@ -38,7 +40,7 @@ impl PostgresConfig {
         }
     }
 
-    /// Names the table of the offsets, see [`offsets`](Self::offsets).
+    /// Sets the name of the offsets table. See [`offsets`](Self::offsets).
     #[must_use]
     pub fn with_offsets(mut self, offsets: impl Into<String>) -> Self {
         self.offsets = Some(offsets.into());
@@ -57,16 +59,18 @@ impl fmt::Debug for PostgresConfig {
     }
 }
 
-/// Time limits. All but `connect` are kept by the server, so that they hold for a frozen client too.
+/// The timeouts of the Postgres store. The server enforces all but `connect`, so they also apply to a frozen
+/// client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timeouts {
-    /// One statement.
+    /// The maximum duration of one statement.
     pub statement: Duration,
-    /// Waiting for a lock: below the statement's, so that a contended row is told from a slow server.
+    /// The maximum wait for a lock. It should be below `statement`, so that a locked row can be distinguished
+    /// from a slow server.
     pub lock: Duration,
-    /// Connecting, TLS and the first question.
+    /// The time allowed for connecting, the TLS handshake and the first query.
     pub connect: Duration,
-    /// A transaction in which nothing is sent: what a frozen client leaves behind.
+    /// How long a transaction may be idle. This releases the locks of a frozen client.
     pub idle_in_transaction: Duration,
 }
 

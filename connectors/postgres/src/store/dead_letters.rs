@@ -1,7 +1,7 @@
-//! Dead letters: bad records with their bytes, upserted within the transaction that passes over them.
+//! Stores bad records as dead letters, in the transaction that advances the offset past them.
 //!
-//! Invariant: on the transaction's own connection, all of them or an error. Must not: let a byte of a record into an error; the server's own words about data
-//! are replaced before they come here.
+//! Invariants: all dead letters are stored on the transaction's own connection, or the call fails. No error
+//! contains any part of a record. The server's messages about data are replaced before they get here.
 
 use oncesink_engine::store::LetterRoom;
 use oncesink_engine::{Class, DeadLetter, Failure};
@@ -9,18 +9,19 @@ use oncesink_sql::bookkeeping;
 
 use super::tx::{Tx, of_the_connector, storable};
 
-/// Bytes of keys and values in one statement, about at most: one letter is never cut.
+/// The target size of the keys and values in one statement. A larger dead letter gets a statement of its own.
 const CHUNK_BYTES: usize = 1 << 20;
-/// Letters in one statement.
+/// The maximum number of dead letters in one statement.
 const CHUNK_LETTERS: usize = 1000;
 
-/// No message to the server, and no value in it, may have 1 GiB or more; a larger one ends the session. Some room is left for what a letter takes beside its bytes.
+/// The size limit for one dead letter. A protocol message or a value of 1 GiB or more ends the session. The
+/// limit leaves some room for the other columns.
 pub(super) const ROOM: LetterRoom = LetterRoom {
     bytes: (1 << 30) - (64 << 10),
     limit: "Postgres's message size limit, which cannot be raised",
 };
 
-/// Keeps them, in statements of bounded size.
+/// Stores dead letters, using statements of bounded size.
 pub(super) async fn keep(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
     let mut rest = letters;
     while !rest.is_empty() {
@@ -31,7 +32,7 @@ pub(super) async fn keep(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -
     Ok(())
 }
 
-/// How many of these go into one statement; at least one.
+/// Returns how many of these dead letters go into the next statement, which is at least one.
 fn chunk(letters: &[DeadLetter<'_>]) -> usize {
     let mut bytes = 0;
     let fits = letters.iter().take(CHUNK_LETTERS).take_while(|letter| {
@@ -110,7 +111,7 @@ mod tests {
 
     use super::*;
 
-    /// Bad records with values of these lengths.
+    /// Builds a batch of bad records whose values have these lengths.
     fn batch(lengths: &[usize]) -> Batch {
         let place = TopicPartition::new("t", 0);
         let mut builder = SliceBuilder::new(place.clone(), 0);

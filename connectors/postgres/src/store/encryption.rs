@@ -1,7 +1,7 @@
-//! Why a connection with TLS to the database failed: the cause and the parameter of the url to mend.
+//! Diagnoses a failed TLS connection to Postgres, and names the URL parameter to fix.
 //!
-//! Looked for after a failure only. The driver reads certificate, key and authority anew for each connection, so that files which were replaced are used
-//! at the next one; so does this. Must not: put the url or anything of a key into words.
+//! The diagnosis runs only after a failure. Like the driver, it reads the certificate, key and CA files again
+//! each time, so replaced files take effect. Its messages must not include the URL or any part of a key.
 
 use std::path::PathBuf;
 
@@ -9,14 +9,14 @@ use oncesink_engine::diagnose::{self, Files, Keys, Met, Verify};
 use sqlx::ConnectOptions;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 
-/// The parameters of the url.
+/// The names of the URL's TLS parameters, for messages.
 const KEYS: Keys =
     Keys { address: "the target's url", ca: "sslrootcert", certificate: "sslcert", key: "sslkey" };
 
-/// By which a client asks a server of Postgres whether it has TLS, as in the protocol.
+/// The SSLRequest message, with which a client asks a Postgres server whether it supports TLS.
 const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 
-/// What cannot be mended by waiting; none when the reason is another one.
+/// Returns the cause if it is a TLS problem that retrying cannot fix.
 pub(super) async fn cause(error: &sqlx::Error, options: &PgConnectOptions) -> Option<String> {
     let mode = options.get_ssl_mode();
     if matches!(mode, PgSslMode::Disable | PgSslMode::Allow) || options.get_socket().is_some() {
@@ -41,12 +41,13 @@ pub(super) async fn cause(error: &sqlx::Error, options: &PgConnectOptions) -> Op
     diagnose::cause(attempt).await
 }
 
-/// Whether we come with a certificate.
+/// Returns whether a client certificate is configured.
 pub(super) fn has_certificate(options: &PgConnectOptions) -> bool {
     files(options).certificate.is_some()
 }
 
-/// From the url, or from the environment: the driver tells only all of it in one.
+/// Returns the TLS files from the URL or the environment. The driver exposes them only as part of a whole
+/// URL.
 fn files(options: &PgConnectOptions) -> Files {
     let mut files = Files::default();
     for (name, value) in options.to_url_lossy().query_pairs() {
@@ -56,7 +57,7 @@ fn files(options: &PgConnectOptions) -> Files {
             "sslkey" => &mut files.key,
             _ => continue,
         };
-        // The driver shows what kind of source it is.
+        // The driver adds the prefix `file: ` to a path.
         *file = Some(PathBuf::from(value.strip_prefix("file: ").unwrap_or(&value)));
     }
     files

@@ -1,7 +1,7 @@
-//! Ending sessions of our own group that hold a row and do not move.
+//! Terminates frozen sessions of our own consumer group that hold the lock on an offset row.
 //!
-//! Invariant: only sessions with our application name **and** our role in our database are ended, never foreign ones. What they held is rolled back by
-//! the server; a COMMIT already under way is not undone by it.
+//! Invariant: a session is terminated only if it has our application name **and** our role in our database.
+//! The server rolls its transaction back, but a COMMIT that is already in progress is not undone.
 
 use std::collections::HashSet;
 use std::future::Future;
@@ -15,14 +15,16 @@ use super::own_transaction::OwnTransaction;
 use super::session::{Session, SessionId};
 use super::{Postgres, ask};
 
-/// How often the watch looks.
+/// How often to check for blocking sessions.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
-/// How long an answer waits for the look under way.
+/// How long to wait for a running check after the blocked statement has returned.
 const LAST_LOOK: Duration = Duration::from_millis(500);
 
-/// Those that block `w`, are ours, have been in their transaction for some time and do not wait for a lock themselves: who waits is not frozen, and
-/// its own lock timeout ends the wait. Asked once more at the last moment: behind a pooler the same backend may serve somebody else by then.
+/// Terminates our own sessions that block the session `w` and whose transaction is older than `$1`
+/// milliseconds. A session that is itself waiting for a lock is not frozen, and its lock timeout will end the
+/// wait. The blocking is checked again just before the termination, because with a pooler the backend may be
+/// serving another client by then.
 const END_BLOCKERS: &str = "
     SELECT a.pid, CASE WHEN a.pid = ANY (pg_blocking_pids(w.pid)) THEN pg_terminate_backend(a.pid) ELSE false END AS ended, a.state
     FROM pg_stat_activity AS w
@@ -42,8 +44,8 @@ const END_SESSION: &str = "
       AND a.usename = session_user
       AND a.datname = current_database()";
 
-/// Runs `waiting`, which waits for a lock on the session `waiter`; meanwhile a second session ends those of our own that block it and whose
-/// transaction is older than `age`.
+/// Awaits `waiting`, which waits for a lock on the session `waiter`. Meanwhile, a second session terminates
+/// our own sessions that block it and whose transaction is older than `age`.
 pub(super) async fn watched<T>(
     store: &Postgres,
     waiter: SessionId,
@@ -53,7 +55,7 @@ pub(super) async fn watched<T>(
     tokio::pin!(waiting);
     let mut watch = Watch { store, waiter, age, session: None, ended: HashSet::new() };
     loop {
-        // First the pause: a row that is free needs no second session.
+        // Sleep first, so that an unlocked row needs no second session.
         tokio::select! {
             biased;
             answer = &mut waiting => return answer,
@@ -64,7 +66,7 @@ pub(super) async fn watched<T>(
         tokio::select! {
             biased;
             answer = &mut waiting => {
-                // Perhaps it was this look that freed the row, before it heard so itself.
+                // This check may have just freed the row, so let it finish and report that.
                 let _ = tokio::time::timeout(LAST_LOOK, look).await;
                 return answer;
             }
@@ -78,7 +80,7 @@ struct Watch<'a> {
     waiter: SessionId,
     age: Duration,
     session: Option<Session>,
-    /// A backend that was ended may be listed for a moment longer; it is told and counted once.
+    /// The backends terminated so far. One may stay listed for a moment, but is logged and counted only once.
     ended: HashSet<i32>,
 }
 
@@ -94,7 +96,7 @@ impl Watch<'_> {
             Some(session) => session,
             None => self.store.session().await?,
         };
-        // A transaction for each look: within one the server goes on showing what it showed first.
+        // Use a new transaction for each check, because `pg_stat_activity` is cached within one.
         let mut control = OwnTransaction::begin(session, &self.store.pins.of_ours()).await?;
         let age_ms = i64::try_from(self.age.as_millis()).unwrap_or(i64::MAX);
         let statement = format!("{END_BLOCKERS} AND {}", self.waiter.is("w"));
@@ -112,7 +114,7 @@ impl Watch<'_> {
     }
 }
 
-/// Ends exactly this session, if it is still there and still ours. Answers whether it was.
+/// Terminates this session if it still exists and is ours. Returns whether it was terminated.
 pub(super) async fn end_session(store: &Postgres, id: SessionId) -> Result<bool, Failure> {
     let mut control = store.control().await?;
     let statement = format!("{END_SESSION} AND {}", id.is("a"));

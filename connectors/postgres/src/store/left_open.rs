@@ -1,10 +1,11 @@
-//! What a URL of Postgres leaves out: the driver takes it from the shell's variables, as psql does, so that they decide where rows go.
+//! Reports the connection settings that a Postgres URL leaves to the environment. Like psql, the driver takes
+//! them from the `PG*` variables, which then decide where rows are written.
 //!
-//! Must not: show what a variable holds that may be a secret.
+//! The value of a variable that may hold a secret must never be shown.
 
 use oncesink_engine::config::Environment;
 
-/// What it is, the parameters that give it, and the variables that stand in, the first one first.
+/// Each setting, with the URL parameters that set it and its environment variables in order of precedence.
 const PARTS: [(&str, &[&str], &[&str]); 9] = [
     ("host", &["host", "hostaddr"], &["PGHOSTADDR", "PGHOST"]),
     ("port", &["port"], &["PGPORT"]),
@@ -14,11 +15,12 @@ const PARTS: [(&str, &[&str], &[&str]); 9] = [
     ("sslrootcert", &["sslrootcert"], &["PGSSLROOTCERT"]),
     ("sslcert", &["sslcert"], &["PGSSLCERT"]),
     ("sslkey", &["sslkey"], &["PGSSLKEY"]),
-    // Those of the URL come behind them.
+    // The options in the URL are appended to these, and do not replace them.
     ("options", &[], &["PGOPTIONS"]),
 ];
 
-/// What the shell decides of this URL, for people; none where the URL says everything, or is none of Postgres.
+/// Describes the settings that the environment supplies for this URL. Returns `None` if there are none, or if
+/// it is not a Postgres URL.
 pub fn left_open(url: &str, environment: &Environment) -> Option<String> {
     let (scheme, rest) = url.split_once("://")?;
     if !["postgres", "postgresql"].contains(&scheme) {
@@ -27,7 +29,7 @@ pub fn left_open(url: &str, environment: &Environment) -> Option<String> {
     let (place, query) = rest.split_once('?').unwrap_or((rest, ""));
     let (authority, database) = place.split_once('/').unwrap_or((place, ""));
     let (user, host) = authority.rsplit_once('@').unwrap_or(("", authority));
-    // A colon within brackets is one of an address.
+    // A colon inside brackets belongs to an IPv6 address.
     let (host, port) = match host.rsplit_once(':') {
         Some((host, port)) if !port.contains(']') => (host, port),
         _ => (host, ""),

@@ -1,4 +1,4 @@
-//! The lock and the rights for tables that a sink makes and extends.
+//! The Postgres locks and privilege checks for tables that a sink creates and alters.
 
 use async_trait::async_trait;
 use oncesink_engine::Failure;
@@ -15,7 +15,8 @@ const MAY_NOT_CREATE: &str = "
       FROM (SELECT (parse_ident($1))[1] AS name) s LEFT JOIN pg_catalog.pg_namespace n ON n.nspname::text = s.name
      WHERE n.oid IS NULL OR NOT has_schema_privilege(n.oid, 'CREATE')";
 
-/// A table has a row type of the same name. The server renames an array type that is in its way.
+/// Finds a type that has the name of the new table, and so conflicts with its row type. Array types do not
+/// count, because the server renames them.
 const TYPE_IN_THE_WAY: &str = "
     SELECT format('a type named %I already exists; choose another name with table = \"...\"', t.typname)
       FROM pg_catalog.pg_type t JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace

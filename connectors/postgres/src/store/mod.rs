@@ -1,6 +1,8 @@
-//! The store for Postgres: offsets, claims and the transaction that rows share with them.
+//! The Postgres store. It keeps offsets and claims, and provides the transaction that covers both rows and
+//! offsets.
 //!
-//! Invariant: plain connections, never a pool. A session lives in one hand at a time, so that dropping a call in mid-statement closes its connection.
+//! Invariant: it uses plain connections and no pool. A session has one owner at a time, so cancelling a call
+//! in the middle of a statement closes its connection.
 
 mod ask;
 mod config;
@@ -64,7 +66,7 @@ use self::own_transaction::OwnTransaction;
 use self::session_settings::SessionSettings;
 use self::tables::DIALECT;
 
-/// Offsets of one group in one Postgres database.
+/// Stores the offsets of one consumer group in a Postgres database.
 pub struct Postgres {
     config: PostgresConfig,
     pins: SessionSettings,
@@ -73,27 +75,28 @@ pub struct Postgres {
     writable: Writable,
     group: Arc<str>,
     who: Arc<str>,
-    /// A session for looks, which come every second. Taken out while in use, so that a dropped call drops it too.
+    /// An idle session for the short queries that run every second. It is taken out while in use, so a
+    /// cancelled call drops it too.
     spare: Mutex<Option<Session>>,
     sessions_ended: AtomicU64,
 }
 
-/// Has the errors of this driver read as what they are, also for who asks the database before there is a store.
+/// Registers the Postgres error classifier. Call it before running a query without a store.
 #[doc(hidden)]
 pub fn know_errors() {
     translate_errors_of("postgres", classify::translated);
 }
 
 impl Postgres {
-    /// The store of a group. Nothing is contacted yet.
+    /// Creates the store for a consumer group, without connecting.
     ///
     /// # Errors
-    /// `Fatal` for a URL, a table name or a group that cannot be.
+    /// Returns a `Fatal` failure for an invalid URL, table name or group name.
     pub fn new(config: PostgresConfig, group: &str) -> Result<Self, Failure> {
         know_errors();
         let table = Table::parse(config.offsets.as_deref())?;
         bookkeeping::check_group(group)?;
-        // A flaw is found here; the options themselves are made anew for every connection.
+        // Validate the URL now. The connection options are built again for each connection.
         url::servers(&config, group)?;
         Ok(Self {
             pins: SessionSettings::new(&config, group)?,
@@ -108,7 +111,7 @@ impl Postgres {
         })
     }
 
-    /// Names who acts, for `oncesink_events`.
+    /// Sets the name that is recorded as the author of events in `oncesink_events`.
     #[must_use]
     pub fn acting_as(mut self, who: &str) -> Self {
         self.who = who.into();
@@ -124,20 +127,21 @@ impl Postgres {
         self
     }
 
-    /// Frozen sessions of this group that this store has ended.
+    /// Returns the number of frozen sessions that this store has terminated.
     pub fn sessions_ended(&self) -> u64 {
         self.sessions_ended.load(Ordering::Relaxed)
     }
 
-    /// `schema.table` of the offsets, for people; connects when no schema is named and none is known yet.
+    /// Returns the name of the offsets table as `schema.table`. It connects if the schema is neither
+    /// configured nor known yet.
     ///
     /// # Errors
-    /// As [`Store::connect`].
+    /// Fails like [`Store::connect`].
     pub async fn offsets_table(&self) -> Result<String, Failure> {
         Ok(self.resolved().await?.display())
     }
 
-    /// Our tables, which need a connection only when no schema is named.
+    /// Returns the names of oncesink's tables. This needs a connection only if no schema is configured.
     async fn resolved(&self) -> Result<Arc<Names>, Failure> {
         if let Some(names) = self.names.get() {
             return Ok(Arc::clone(names));
@@ -159,12 +163,12 @@ impl Postgres {
         &self.group
     }
 
-    /// One store is one group: its sessions bear the group's name.
+    /// Checks that `group` is this store's consumer group, whose name its sessions carry.
     fn same_group(&self, group: &str) -> Result<(), Failure> {
         bookkeeping::same_group(&self.group, group)
     }
 
-    /// A new session. The names are resolved by the first one and stay.
+    /// Opens a new session. The first session resolves the table names, and later ones reuse them.
     async fn session(&self) -> Result<Session, Failure> {
         let servers = url::servers(&self.config, &self.group)?;
         let connect = |server, options| async move {
@@ -183,12 +187,12 @@ impl Postgres {
         tx::begin(self.session().await?, &self.pins.of_snapshot()).await
     }
 
-    /// A transaction of our own on a new session.
+    /// Begins a control transaction on a new session.
     async fn control(&self) -> Result<OwnTransaction, Failure> {
         OwnTransaction::begin(self.session().await?, &self.pins.of_ours()).await
     }
 
-    /// A transaction of our own on the spare session, if that still answers.
+    /// Begins a control transaction on the spare session, or on a new one if that no longer works.
     async fn light(&self) -> Result<OwnTransaction, Failure> {
         let spare = self.spare.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some(session) = spare.filter(|session| self.writable.is(session.server))
@@ -199,7 +203,7 @@ impl Postgres {
         self.control().await
     }
 
-    /// Keeps a session for the next look.
+    /// Keeps a session as the spare for the next short query.
     fn keep(&self, session: Session) {
         *self.spare.lock().unwrap_or_else(PoisonError::into_inner) = Some(session);
     }

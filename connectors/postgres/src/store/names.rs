@@ -1,13 +1,13 @@
-//! Names: of the offsets table as the file has it, and of our sessions.
+//! Parses the configured name of the offsets table, and builds the application name of our sessions.
 //!
-//! Must not: let a name into a statement unquoted, or one that the server would cut.
+//! Invariant: a name enters a statement only in quotes, and only if the server would not truncate it.
 
 use oncesink_engine::Failure;
 
-/// Longest identifier that the server keeps whole, in bytes.
+/// The maximum length of an identifier in bytes. The server truncates longer ones.
 const IDENTIFIER_MAX: usize = 63;
 
-/// The table of the offsets when none is named.
+/// The default name of the offsets table.
 pub(super) const DEFAULT_OFFSETS: &str = "kafka_offsets";
 
 /// Quotes an identifier.
@@ -15,12 +15,12 @@ pub(super) fn quote(identifier: &str) -> String {
     format!("\"{}\"", identifier.replace('"', "\"\""))
 }
 
-/// Whether the server keeps a name whole.
+/// Returns whether a name is short enough not to be truncated.
 pub(super) fn fits(name: &str) -> bool {
     name.len() <= IDENTIFIER_MAX
 }
 
-/// What the file says: a table, perhaps with a schema.
+/// The configured name of the offsets table, with an optional schema.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Wanted {
     pub(super) schema: Option<String>,
@@ -28,7 +28,7 @@ pub(super) struct Wanted {
 }
 
 impl Wanted {
-    /// Reads `schema.table` or `table`.
+    /// Parses `schema.table` or `table`.
     pub(super) fn parse(offsets: Option<&str>) -> Result<Self, Failure> {
         let text = offsets.unwrap_or(DEFAULT_OFFSETS);
         let (schema, table) = match text.split_once('.') {
@@ -46,8 +46,10 @@ impl Wanted {
     }
 }
 
-/// `oncesink <group>`: by this name and the role, sessions of the same group know one another, so that a frozen one can be ended. The server
-/// cuts names at 63 bytes and replaces what is not ASCII, by which two groups could come to share a name: then a checksum of the whole tells them apart.
+/// Returns the application name `oncesink <group>`. Sessions of the same group recognize each other by this
+/// name and their role, so that a frozen one can be terminated. The server truncates the name to 63 bytes and
+/// replaces non-ASCII characters. If that would happen, a hash of the group is appended to keep the name
+/// unique.
 pub(super) fn application_name(group: &str) -> String {
     let whole = format!("oncesink {group}");
     if whole.len() <= IDENTIFIER_MAX && whole.bytes().all(|byte| (b' '..=b'~').contains(&byte)) {
@@ -58,7 +60,7 @@ pub(super) fn application_name(group: &str) -> String {
     format!("{plain}~{:016x}", fnv1a(group.as_bytes()))
 }
 
-/// FNV-1a: the same in every release, which the standard library's hasher does not promise.
+/// Computes the FNV-1a hash. Unlike the standard library's hasher, it is the same in every release.
 fn fnv1a(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
         (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3)

@@ -1,4 +1,4 @@
-//! An outbox on Postgres.
+//! The Postgres-specific SQL of the outbox relay.
 
 use std::sync::Arc;
 
@@ -15,8 +15,9 @@ use super::names::quote;
 use super::tables::{DIALECT, row};
 use super::{Postgres, Tx, ask, storage_of};
 
-/// The statistics of an outbox say that it is empty, also under a backlog. Left to them, the planner reads all of it for each look, and joins every row with
-/// every entry. A policy that would hide rows becomes an error.
+/// Settings that make the planner use the index. The statistics of an outbox often say that it is empty, even
+/// during a backlog. The planner would then scan the whole table for each poll, and join every row with every
+/// entry. The settings also turn a policy that would hide rows into an error.
 const BY_INDEX: &str = "SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off; SET LOCAL enable_nestloop = off; \
                         SET LOCAL enable_sort = off; SET LOCAL jit = off; SET LOCAL row_security = off";
 
@@ -34,13 +35,15 @@ const COLUMNS: &str = "
     WHERE a.attrelid = $1::regclass AND a.attnum > 0 AND NOT a.attisdropped
     ORDER BY a.attnum";
 
-/// Whoever inserts has this lock before he takes a position, and until his commit can be seen. His transaction's id would come too late, and those of others
-/// would hold the floor down. A prepared transaction may change its name: it is NULL here.
+/// Lists the transactions that may be inserting into the outbox. A writer holds this lock from before it
+/// takes a position until its commit is visible. Transaction ids would not work: a writer gets its id too
+/// late, and unrelated transactions would hold the floor back. A prepared transaction is returned as NULL,
+/// because its virtual id may change.
 const WRITERS: &str = "
     SELECT DISTINCT CASE WHEN pid IS NOT NULL THEN virtualtransaction END FROM pg_catalog.pg_locks
     WHERE mode = 'RowExclusiveLock' AND (relation = $1::regclass OR relation IN (SELECT relid FROM pg_catalog.pg_partition_tree($1::regclass)))";
 
-/// `n_tup_del` of the table and of its partitions.
+/// A query for the sum of `n_tup_del` over the table and its partitions.
 const DELETED_ROWS: &str = "
     SELECT sum(pg_catalog.pg_stat_get_tuples_deleted(relid))::bigint
     FROM (SELECT $1::regclass UNION SELECT relid FROM pg_catalog.pg_partition_tree($1::regclass)) AS tables (relid)";

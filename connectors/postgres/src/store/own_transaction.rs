@@ -1,6 +1,8 @@
-//! A transaction of our own: claims, settles, looks and verbs, which hold no rows of a sink.
+//! Control transactions, which write no rows of a sink. They are used for claims, settlements, queries and
+//! operator commands.
 //!
-//! Invariant: every statement runs inside an explicit transaction with the pins. Dropping one closes the connection, which the server takes for a rollback.
+//! Invariant: every statement runs in an explicit transaction with our session settings. Dropping the
+//! transaction closes the connection, and the server rolls it back.
 
 use std::sync::Arc;
 
@@ -10,13 +12,13 @@ use sqlx::{Executor, PgConnection};
 
 use super::session::{Session, SessionId};
 
-/// An open transaction of our own.
+/// An open transaction on oncesink's own tables, which writes no rows of a sink.
 pub struct OwnTransaction {
     session: Session,
 }
 
 impl OwnTransaction {
-    /// Begins in one trip, pins included.
+    /// Begins the transaction and applies the session settings in one round trip.
     pub(super) async fn begin(mut session: Session, pins: &str) -> Result<Self, Failure> {
         let begin = format!("{pins}{}", session.id.mark());
         session.connection.execute(&*begin).await.map_err(begin_failed)?;
@@ -39,20 +41,21 @@ impl OwnTransaction {
         &self.session.version
     }
 
-    /// Commits. Whoever calls this may call again from the start when it fails: everything done here can be done twice.
+    /// Commits. These transactions are idempotent, so the caller may start again after any failure.
     pub(super) async fn commit(mut self) -> Result<Session, Failure> {
         self.session.connection.execute("COMMIT").await?;
         Ok(self.session)
     }
 
-    /// Rolls back.
+    /// Rolls back and returns the session.
     pub(super) async fn rollback(mut self) -> Result<Session, Failure> {
         self.session.connection.execute("ROLLBACK").await?;
         Ok(self.session)
     }
 }
 
-/// `BEGIN .. READ WRITE` on a standby says "feature not supported", which elsewhere means a stale plan.
+/// Classifies a failed BEGIN. A standby rejects `BEGIN .. READ WRITE` with "feature not supported", which
+/// would otherwise be taken for a stale plan.
 pub(super) fn begin_failed(error: sqlx::Error) -> Failure {
     let mut failure = Failure::from(error);
     if failure.sql_state.as_deref() == Some("0A000") {

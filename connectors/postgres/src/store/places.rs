@@ -1,11 +1,11 @@
-//! Partitions as bind arrays, and answers put back into the order asked for.
+//! Binds lists of partitions as arrays, and indexes result rows by partition.
 
 use std::collections::HashMap;
 
 use oncesink_engine::{Failure, TopicPartition};
 use sqlx::postgres::PgRow;
 
-/// Topics and partition numbers, as two arrays for `UNNEST`.
+/// Topics and partition numbers as two parallel arrays for `UNNEST`.
 pub(super) struct Places<'a> {
     pub(super) topics: Vec<&'a str>,
     pub(super) partitions: Vec<i32>,
@@ -18,7 +18,7 @@ impl<'a> Places<'a> {
     }
 }
 
-/// Rows by partition.
+/// Collects result rows into a map by partition.
 pub(super) fn in_order<T>(
     rows: &[PgRow],
     read: impl Fn(&PgRow) -> Result<(String, i32, T), sqlx::Error>,

@@ -1,4 +1,4 @@
-//! The table of event ids as Postgres takes it, see [`oncesink_sql::offsets::seen`].
+//! The Postgres-specific SQL for the inbox table. See [`oncesink_sql::offsets::seen`].
 
 use async_trait::async_trait;
 use oncesink_engine::Failure;

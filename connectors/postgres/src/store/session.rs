@@ -1,6 +1,7 @@
-//! A connection between transactions, and its identity on the server.
+//! Opens connections, and identifies their sessions on the server.
 //!
-//! Invariant: only a writable server's sessions come out of here, within the connect timeout. Dropping a session closes its connection; nothing is pooled.
+//! Invariant: a session is returned only if its server is the primary and replied within the connect timeout.
+//! Dropping a session closes its connection, because there is no pool.
 
 use std::sync::Arc;
 
@@ -16,33 +17,35 @@ use super::names::{DEFAULT_OFFSETS, Wanted};
 use super::session_settings::SessionSettings;
 use super::tables::DIALECT;
 
-/// A session on the server, told apart from a later one with the same process id.
+/// Identifies a session on the server, even if a later session gets the same process id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct SessionId(Known);
 
-/// By what the server knows it.
+/// The key by which a session is found in `pg_stat_activity`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Known {
-    /// Process id of the backend, and when it started, microseconds since the epoch by the server's clock.
+    /// The backend's process id, and its start time by the server's clock in microseconds since the Unix
+    /// epoch.
     Backend { pid: i32, started: i64 },
-    /// Behind a pooler each transaction runs in another backend: a random number on which it holds an advisory lock as long as it lasts.
+    /// A random key on which each transaction of the session holds an advisory lock. It is used with a
+    /// pooler, where each transaction may run in a different backend.
     Mark(i64),
 }
 
 impl SessionId {
-    /// A number that no other session has.
+    /// Creates an id with a random advisory lock key.
     fn marked() -> Self {
         let (number, _) = Uuid::new_v4().as_u64_pair();
-        // As positive as the halves in which the server shows it.
+        // Keep the key positive, so that it can be rebuilt from the two unsigned halves in `pg_locks`.
         Self(Known::Mark((number >> 2).cast_signed()))
     }
 
-    /// Whether a pooler hands out the server's sessions.
+    /// Returns whether the session goes through a transaction pooler.
     pub(super) fn is_pooled(self) -> bool {
         matches!(self.0, Known::Mark(_))
     }
 
-    /// What makes a transaction known, to stand behind its pins.
+    /// Returns the SQL that makes a transaction identifiable. It is appended to the session settings.
     pub(super) fn mark(self) -> String {
         match self.0 {
             Known::Backend { .. } => String::new(),
@@ -50,7 +53,8 @@ impl SessionId {
         }
     }
 
-    /// A condition that holds for its row in `pg_stat_activity`, by the name that a statement has for that. Behind a pooler there is one only during a transaction.
+    /// Returns a condition that selects this session in `pg_stat_activity`, for which `row` is the alias.
+    /// With a pooler, it matches only during a transaction.
     pub(super) fn is(self, row: &str) -> String {
         match self.0 {
             Known::Backend { pid, started } => format!(
@@ -64,17 +68,18 @@ impl SessionId {
     }
 }
 
-/// A connection between transactions.
+/// A Postgres connection that has no open transaction.
 pub struct Session {
     pub(super) connection: PgConnection,
     pub(super) id: SessionId,
     pub(super) names: Arc<Names>,
     pub(super) version: Arc<str>,
-    /// Which of the URL's servers it is on.
+    /// The index of the session's server among the hosts of the URL.
     pub(super) server: usize,
 }
 
-/// What the first question on a new connection brings.
+/// The first query on a new connection. It reads the backend's identity, whether the server accepts writes,
+/// its version, and the schema of the offsets table.
 const INTRODUCTION: &str = "
     SELECT pg_backend_pid() AS pid,
            (SELECT (EXTRACT(EPOCH FROM backend_start) * 1000000)::bigint
@@ -92,8 +97,9 @@ const INTRODUCTION: &str = "
                 LIMIT 1),
                current_schema())::text AS schema";
 
-/// Connects, and accepts the session only when it can write. The offsets stand in the schema asked for, else in the first one of the search path that
-/// has such a table, else in its first one.
+/// Opens a session. It rejects a standby and, if `must_write` is set, a read-only server. The offsets table
+/// is in the configured schema, or else in the first schema of the search path that has it. If none has, the
+/// first schema of the search path is used.
 pub(super) async fn connect(
     server: usize,
     options: &PgConnectOptions,
@@ -110,7 +116,7 @@ pub(super) async fn connect(
         if let Some(pins) = pooler {
             question = format!("{}; {question}; COMMIT", pins.of_ours());
         }
-        // The pins may answer, too.
+        // The session settings may return rows too, so take the last row.
         let row = connection.fetch_all(&*question).await?.pop().ok_or(sqlx::Error::RowNotFound)?;
         Ok::<_, sqlx::Error>((connection, row))
     };
@@ -160,7 +166,8 @@ pub(super) async fn connect(
 
 const CHECK_ADDRESS: &str = "Check host and port in the target's url";
 
-/// What was answered, with the remedy. What TLS fails of, or a file that cannot be used, has answered and refused: waiting mends nothing.
+/// Converts a connection error to a failure that includes the fix. A TLS problem or an unusable file is
+/// fatal, because retrying cannot fix it.
 async fn refused(error: sqlx::Error, options: &PgConnectOptions) -> Failure {
     let unreachable = matches!(&error, sqlx::Error::Io(_));
     if matches!(&error, sqlx::Error::Tls(_) | sqlx::Error::Io(_))
@@ -202,14 +209,15 @@ async fn refused(error: sqlx::Error, options: &PgConnectOptions) -> Failure {
 }
 
 impl Session {
-    /// The identity by which the server's backend can be ended.
+    /// Returns the id by which the session's backend can be terminated.
     pub fn id(&self) -> SessionId {
         self.id
     }
 
-    /// Says goodbye to the server, so that the backend goes at once. Dropping the session closes the connection as well.
+    /// Closes the connection gracefully, so that the backend exits at once. Dropping the session also closes
+    /// it.
     pub(super) async fn close(self) {
-        // The connection is gone either way.
+        // The error is ignored, because the connection is closed either way.
         let _ = self.connection.close().await;
     }
 }

@@ -1,8 +1,12 @@
-//! What every transaction sets for itself, right behind its BEGIN.
+//! The settings that every transaction applies directly after its BEGIN.
 //!
-//! Invariants: `SET LOCAL` only, so that nothing outlives the transaction; a transaction that holds no rows of a sink (a claim, a settle, a verb) waits for the disk,
-//! whatever the file says of rows. The server writes its log in order, so that what a claim found is then on the disk as well. Behind a pooler the session was
-//! somebody else's a moment ago: what he may have left in it, and would change where or whether we write, is set aside too.
+//! Only `SET LOCAL` is used, so no setting outlives its transaction.
+//!
+//! A control transaction, such as a claim, always commits synchronously, whatever the configured durability
+//! is. The server writes its log in order, so everything that a claim has read is then on disk too.
+//!
+//! With a pooler, another client has just used the session. Any of its settings that affect where or whether
+//! we write are overridden.
 
 use std::fmt::Write;
 use std::time::Duration;
@@ -13,17 +17,18 @@ use oncesink_engine::config::Durability;
 use super::config::{PostgresConfig, Timeouts};
 use super::{names, url};
 
-/// Whether the server is to be read only is asked of its own settings, not of those that others left in the session.
+/// Fails if the server is configured as read-only. It runs after the setting was reset to its default, so a
+/// value that another client left in the session does not count.
 const TAKES_WRITES: &str = "DO $$ BEGIN
     IF current_setting('default_transaction_read_only') = 'on' THEN
         RAISE read_only_sql_transaction USING MESSAGE = 'default_transaction_read_only is on';
     END IF; END $$";
 
-/// The settings of a store's transactions.
+/// Builds the BEGIN and `SET LOCAL` statements for a store's transactions.
 pub(super) struct SessionSettings {
     timeouts: Timeouts,
     durability: Durability,
-    /// Behind a pooler what else a session of ours would have begun with.
+    /// With a pooler, the statements that apply the settings that a direct session would get at startup.
     session: Option<String>,
     /// Whether the server must reject every write.
     pub(super) is_read_only: bool,
@@ -35,8 +40,9 @@ impl SessionSettings {
         Ok(Self { timeouts: config.timeouts, durability: config.durability, session, is_read_only: false })
     }
 
-    /// Of a transaction of rows, its BEGIN included. Without a pooler not READ WRITE: a server that was made read-only while we are connected
-    /// (`default_transaction_read_only`) is obeyed, and left.
+    /// Returns the start of a transaction that writes a sink's rows. Without a pooler it does not say READ
+    /// WRITE. The sink then respects a server that is made read-only with `default_transaction_read_only`,
+    /// and leaves it.
     pub(super) fn of_rows(&self) -> String {
         let pins = self.text(self.timeouts.lock, self.durability);
         match self.session {
@@ -52,12 +58,12 @@ impl SessionSettings {
         format!("BEGIN ISOLATION LEVEL REPEATABLE READ READ WRITE; {pins}")
     }
 
-    /// Of a transaction of our own, its BEGIN included.
+    /// Returns the start of a control transaction.
     pub(super) fn of_ours(&self) -> String {
         if self.is_read_only { self.of_rows() } else { self.patient(self.timeouts.lock) }
     }
 
-    /// The same with another patience for locks.
+    /// Returns the start of a control transaction with this lock timeout.
     pub(super) fn patient(&self, lock: Duration) -> String {
         let pins = self.text(lock, Durability::Synchronous);
         format!("BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE; {pins}")
@@ -84,7 +90,8 @@ impl SessionSettings {
     }
 }
 
-/// By the name the sessions of a group know one another, as long as their transactions last.
+/// Returns the statements that set up a pooled session for one transaction. They include the application
+/// name, by which the sessions of a group recognize each other.
 fn session(config: &PostgresConfig, group: &str) -> Result<String, Failure> {
     let mut text = "SET LOCAL role TO DEFAULT; SET LOCAL search_path TO DEFAULT; \
                     SET LOCAL default_transaction_read_only TO DEFAULT; "
@@ -92,7 +99,7 @@ fn session(config: &PostgresConfig, group: &str) -> Result<String, Failure> {
     let name = ("application_name".to_owned(), names::application_name(group));
     for (name, value) in url::settings(config)?.into_iter().chain([name]) {
         let [name, value] = [name, value].map(|text| text.replace('\'', "''"));
-        // As the server reads what a session begins with, lists and all.
+        // `set_config` parses a value like a startup option does, including lists.
         let _ = write!(text, "SELECT set_config('{name}', '{value}', true); ");
     }
     Ok(text)

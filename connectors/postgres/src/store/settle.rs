@@ -1,7 +1,7 @@
-//! Settling a transaction in doubt, and looking which rows are held.
+//! Settles a commit in doubt, and finds out which offset rows are locked.
 //!
-//! Invariant: after a settle the old session can change nothing, whatever becomes of it: its fence is no longer the row's. Called again with the same
-//! token, it gives the same verdict.
+//! Invariant: after a settlement, the old session can change nothing, because the row no longer has its
+//! fence. Repeating the call with the same token gives the same result.
 
 use std::time::Duration;
 
@@ -15,10 +15,11 @@ use super::own_transaction::OwnTransaction;
 use super::places::{Places, in_order};
 use super::{Postgres, ask};
 
-/// Our own old backend may take this long to end its transaction before it is ended.
+/// How old the transaction of our previous backend may get before that backend is terminated.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// See [`oncesink_engine::store::Store::settle`]. Waits for the old backend up to the lock timeout; the framework calls again.
+/// See [`oncesink_engine::store::Store::settle`]. It waits for the old backend up to the lock timeout, after
+/// which the framework calls it again.
 pub(super) async fn settle(store: &Postgres, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, Failure> {
     let mut control = store.control().await?;
     let id = control.id();
@@ -28,7 +29,8 @@ pub(super) async fn settle(store: &Postgres, steps: &[Step], token: Uuid) -> Res
     Ok(verdicts)
 }
 
-/// Locks the rows in order, raises those that are mine, judges what stands there.
+/// Locks the rows in order, raises the fences that are still ours, and decides the result from the stored
+/// offsets.
 async fn shut(
     control: &mut OwnTransaction,
     group: &str,
@@ -83,7 +85,8 @@ async fn shut(
     Ok(steps.iter().map(|step| claim_rules::settled(step, token, found.get(&step.place))).collect())
 }
 
-/// Which of these rows another transaction holds now. The share lock of this look lets other looks pass, and is gone when it answers.
+/// Returns the partitions whose rows another transaction has locked. The check takes share locks, which do
+/// not block other checks and are released before it returns.
 pub(super) async fn locked(store: &Postgres, steps: &[Step]) -> Result<Vec<TopicPartition>, Failure> {
     let mut control = store.light().await?;
     let names = control.names();

@@ -1,6 +1,6 @@
-//! Whether a table keeps its rows through a crash, together with the offsets.
+//! Checks that a table's rows survive a crash together with the offsets.
 //!
-//! Why: with logged offsets and an UNLOGGED target, a crash of the server empties the target and leaves the offsets where they were.
+//! For example, a server crash empties an UNLOGGED target table but leaves the offsets unchanged.
 
 use oncesink_engine::Failure;
 use sqlx::{PgConnection, Row};
@@ -8,24 +8,24 @@ use sqlx::{PgConnection, Row};
 use super::ask;
 use super::tx::Tx;
 
-/// How a relation is stored.
+/// Whether a relation stores its rows as durably as the offsets table does.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Storage {
-    /// A permanent, local, logged table; of a partitioned one, all parts.
+    /// A permanent, local, logged table. For a partitioned table, this holds for all partitions.
     Permanent,
     /// There is no such relation.
     Missing,
-    /// Anything else: the relation or the part of it concerned, and why it cannot hold rows that belong to offsets.
+    /// The relation or one of its partitions cannot keep rows consistent with the offsets.
     Unfit {
-        /// Name with schema.
+        /// The name of the unsuitable relation or partition, with its schema.
         relation: String,
-        /// What is wrong, and what helps.
+        /// The problem and its fix.
         why: &'static str,
     },
 }
 
 impl Storage {
-    /// What is wrong, for people; none for a permanent table.
+    /// Describes the problem, or returns `None` for a permanent table.
     pub fn problem(&self, schema: &str, table: &str) -> Option<String> {
         match self {
             Self::Permanent => None,
@@ -35,15 +35,15 @@ impl Storage {
     }
 }
 
-/// How a target is stored. Names as the catalog spells them.
+/// Checks how a target table is stored. The names must be spelled as in the catalog.
 ///
 /// # Errors
-/// As the driver's, by class.
+/// Returns the classified database error.
 pub async fn storage_of(tx: &mut Tx, schema: &str, table: &str) -> Result<Storage, Failure> {
     storage(tx.sql(), schema, table).await
 }
 
-/// The same on any connection.
+/// Checks how a table is stored, using any connection.
 pub(super) async fn storage(
     connection: &mut PgConnection,
     schema: &str,

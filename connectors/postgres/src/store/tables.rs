@@ -1,4 +1,4 @@
-//! Our tables as Postgres takes them, for all that is written once for every database, see [`oncesink_sql::offsets`].
+//! The Postgres dialect and transactions for the shared statements in [`oncesink_sql::offsets`].
 
 use std::fmt::Write;
 use std::sync::Arc;
@@ -45,10 +45,11 @@ pub(super) const MIGRATIONS: &Migrations = &Migrations {
 oncesink_sql::operator_methods!(Postgres, MIGRATIONS);
 
 impl Postgres {
-    /// All statements, for a DBA who applies them by hand, with what the URL's user needs then. Connects only to find the schema, if none is named.
+    /// Returns a script with which a DBA can create oncesink's tables and grant the URL's user access to
+    /// them. It connects only if it must find the schema.
     ///
     /// # Errors
-    /// As connecting's.
+    /// Fails if it must connect and cannot.
     pub async fn print(&self) -> Result<String, Failure> {
         let names = self.resolved().await?;
         let mut text = format!("BEGIN;\n\n{}", offsets::migration_text::<OwnTransaction>(&names, MIGRATIONS));

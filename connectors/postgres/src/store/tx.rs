@@ -1,7 +1,8 @@
-//! The open transaction: begin, advance, guard, commit. A newtype over its connection, from which no commit can be reached.
+//! The transaction that a sink writes its rows in, with its steps begin, advance, guard and commit. It wraps
+//! the connection and offers a connector no way to commit.
 //!
-//! Invariant: the driver counts this transaction as its outermost, so that a transaction begun by a connector on top of it is a savepoint; and COMMIT is sent once,
-//! only by [`commit`], only for a transaction that the guard has seen.
+//! Invariants: the driver sees this transaction as the outermost, so one that a connector begins becomes a
+//! savepoint. COMMIT is sent once, only by [`commit`], and only after the guard has passed.
 
 use std::sync::Arc;
 
@@ -17,30 +18,34 @@ use super::session::{Session, SessionId};
 
 type Manager = <sqlx::Postgres as Database>::TransactionManager;
 
-/// An open transaction. Owns its connection: dropping it closes the connection, which the server takes for a rollback. It never goes back to a pool.
+/// An open Postgres transaction that covers both rows and offsets. It owns its connection. Dropping it closes
+/// the connection, and the server rolls it back.
 pub struct Tx {
     session: Session,
     savepoint: String,
 }
 
 impl Tx {
-    /// The connection, for statements. A COMMIT or ROLLBACK sent through it is found by the guard and ends the sink.
+    /// Returns the connection for running statements. If you send COMMIT or ROLLBACK through it, the
+    /// framework detects that and stops the sink.
     pub fn sql(&mut self) -> &mut PgConnection {
         &mut self.session.connection
     }
 
-    /// Whether a transaction pooler hands the server's session to others after this transaction. Nothing may stay in it then: no temporary table, and statements
-    /// are sent with `.persistent(false)`.
+    /// Returns whether a transaction pooler gives the session to other clients after this transaction. If so,
+    /// leave nothing in the session: create no temporary tables, and send statements with
+    /// `.persistent(false)`.
     pub fn is_pooled(&self) -> bool {
         self.session.id.is_pooled()
     }
 
-    /// Behind a pooler, takes back the prepared statements that a connector, or the driver for types that it did not know, left in the session.
+    /// With a pooler, deallocates the prepared statements left in the session. They can come from a
+    /// connector, or from the driver's lookups of unknown types.
     async fn clear(&mut self) -> Result<(), sqlx::Error> {
         if self.is_pooled() { self.session.connection.clear_cached_statements().await } else { Ok(()) }
     }
 
-    /// The identity by which the server's backend can be ended.
+    /// Returns the id by which the session's backend can be terminated.
     pub fn session_id(&self) -> SessionId {
         self.session.id
     }
@@ -54,7 +59,8 @@ impl Tx {
     }
 }
 
-/// Begins in one trip: pins, and a savepoint whose name nobody can guess, by which the guard knows this transaction again.
+/// Begins the transaction in one round trip. It applies the session settings, and sets a savepoint with a
+/// random name by which the guard recognizes this transaction.
 pub(super) async fn begin(mut session: Session, pins: &str) -> Result<Tx, Failure> {
     let savepoint = format!("oncesink_{}", Uuid::new_v4().simple());
     let begin = format!("{pins}{}; SAVEPOINT {savepoint}", session.id.mark());
@@ -62,8 +68,8 @@ pub(super) async fn begin(mut session: Session, pins: &str) -> Result<Tx, Failur
     Ok(Tx { session, savepoint })
 }
 
-/// Moves all offsets in one statement, each where the row is mine, is not paused, and is at the expected
-/// offset.
+/// Advances all offsets in one statement. A row is updated only if it has our fence and the expected offset,
+/// and is not paused.
 pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<Vec<bool>, Failure> {
     let names = tx.names();
     let statement = format!(
@@ -103,13 +109,15 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
     Ok(steps.iter().map(|step| matched.remove(&step.place).is_some()).collect())
 }
 
-/// A record's time within what `timestamptz` holds, from 4713 BC to 294276 AD; producers may write any number, and that must not stop an offset.
+/// Returns a record's timestamp if it is between 4713 BC and AD 2262, which `timestamptz` can hold. Producers
+/// can write any number, and that must not prevent an offset from advancing.
 pub(super) fn storable(milliseconds: i64) -> Option<i64> {
     (-210_866_803_200_000..9_224_318_016_000).contains(&milliseconds).then_some(milliseconds)
 }
 
-/// Proves that this is still the transaction that [`begin`] opened and that no statement of it failed, and checks deferred constraints while their
-/// error still has a class of its own.
+/// Checks that this is still the transaction that [`begin`] opened, and that none of its statements failed.
+/// It also checks deferred constraints now, so that a violation is classified as such and not as a failed
+/// commit.
 pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
     if tx.depth() != 1 {
         return Err(Failure::fatal(
@@ -124,7 +132,7 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
     guarded.map_err(|error| of_the_connector(error.into()).context("guard"))
 }
 
-/// What a statement of ours finds that the connector did to the transaction.
+/// Makes a failure fatal if it shows that the connector ended the transaction or ignored an error.
 pub(super) fn of_the_connector(mut failure: Failure) -> Failure {
     let broken = match failure.sql_state.as_deref() {
         Some("25P02") => Some("the connector swallowed an error of a statement and continued"),
@@ -138,7 +146,8 @@ pub(super) fn of_the_connector(mut failure: Failure) -> Failure {
     failure
 }
 
-/// Sends COMMIT, once. Only the server's own verdicts count as rolled back; everything else is in doubt.
+/// Sends COMMIT exactly once. A failure counts as a rollback only if the server says so. Any other failure is
+/// in doubt.
 pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
     if tx.depth() != 1 {
         let failure =
@@ -159,13 +168,13 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
     }
 }
 
-/// States by which the server says that it rolled back instead of committing.
+/// Returns whether a SQLSTATE in the reply to COMMIT proves that the server rolled back.
 fn is_rollback(state: &str) -> bool {
     state.starts_with("23") || matches!(state, "40001" | "40P01" | "P0001")
 }
 
-/// Rolls back. The session is given back only if it answers a question of ours with the right answer: a COPY that was dropped half-way leaves the
-/// previous answer in the line.
+/// Rolls back. The session is returned only if it replies correctly to a test query, because an interrupted
+/// COPY leaves an unread reply on the connection.
 pub(super) async fn rollback(mut tx: Tx) -> Option<Session> {
     if tx.depth() != 1 {
         return None;

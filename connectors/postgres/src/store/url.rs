@@ -1,7 +1,8 @@
-//! The URL of the database, read by the driver after a look of our own.
+//! Validates the database URL before the driver parses it.
 //!
-//! Why the look: the driver ignores parameters that it does not know, with a warning that tells their values. One that is misspelt must not be ignored
-//! (`sslmod=verify-full`), and its value may be a secret. It also knows one host only; of several we make a URL each.
+//! The driver ignores an unknown parameter, and logs a warning with its value. But a typo such as
+//! `sslmod=verify-full` must not be ignored, and the value may be a secret. The driver also supports only one
+//! host, so a URL with several is split into one URL for each.
 
 use std::str::FromStr;
 
@@ -14,11 +15,12 @@ use sqlx::postgres::PgConnectOptions;
 use super::config::PostgresConfig;
 use super::names::application_name;
 
-/// Of several servers only one that takes writes is ever gone on with, so that these words change nothing; with others the sink could not write.
+/// A parameter that is accepted only with the values below, and then has no effect because the store always
+/// chooses the primary. With any other value, the sink could not write.
 const SESSION: &str = "target_session_attrs";
 const WRITING: [&str; 2] = ["read-write", "primary"];
 
-/// Parameters that the driver knows, by their usual names, and one that it does not.
+/// The accepted URL parameters: those of the driver under their usual names, and `target_session_attrs`.
 const KNOWN: [&str; 13] = [
     "sslmode",
     "sslrootcert",
@@ -35,15 +37,15 @@ const KNOWN: [&str; 13] = [
     SESSION,
 ];
 
-/// Everything needed to connect as this group to each server of the URL, with the secrets as they are now. Statements are not logged: a connector may write values
-/// into them.
+/// Returns the connection options for each server in the URL, with the current secrets. Statement logging is
+/// off, because a connector may put values into its SQL.
 pub(super) fn servers(config: &PostgresConfig, group: &str) -> Result<Vec<PgConnectOptions>, Failure> {
     let read = |secret: &Secret| secret.current().map_err(Failure::fatal);
     let url = read(&config.url)?;
     let url = checked(&url, config.pooler).map_err(Failure::fatal)?;
     let password = config.password.as_ref().map(read).transpose()?;
     let options = hosts::each(&url).into_iter().map(|url| {
-        // The driver's message names the flaw and quotes nothing of the URL.
+        // The driver's message names the problem without quoting the URL.
         let options = PgConnectOptions::from_str(&url).map_err(|error| {
             Failure::from(error).context(&format!(
                 "the url of the database is not of the form postgres://user@host/database ({})",
@@ -52,7 +54,7 @@ pub(super) fn servers(config: &PostgresConfig, group: &str) -> Result<Vec<PgConn
         })?;
         let options = options.disable_statement_logging();
         let options = if config.pooler {
-            // What a session begins with stays with the pooler's, or is refused by it.
+            // A pooler either rejects startup parameters or leaves them set in its own session.
             options.extra_float_digits(None)
         } else {
             options.application_name(&application_name(group))
@@ -65,10 +67,10 @@ pub(super) fn servers(config: &PostgresConfig, group: &str) -> Result<Vec<PgConn
     options.collect()
 }
 
-/// Looks at a URL without connecting, so that a flaw is found where it is written.
+/// Validates a URL without connecting, so that an error can be reported with the configuration.
 ///
 /// # Errors
-/// What is wrong with it, without quoting it.
+/// Returns a description of the problem that does not quote the URL.
 pub fn check_url(url: &str) -> Result<(), String> {
     for url in hosts::each(&checked(url, false)?) {
         PgConnectOptions::from_str(&url).map_err(|_| {
@@ -82,7 +84,7 @@ pub fn check_url(url: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// Settings that the URL gives to each session (`options`), for where there is a pooler and each transaction is given them.
+/// Returns the session settings from the URL's `options`. With a pooler, each transaction applies them.
 pub(super) fn settings(config: &PostgresConfig) -> Result<Vec<(String, String)>, Failure> {
     let url = config.url.current().map_err(Failure::fatal)?;
     let url = checked(&url, false).map_err(Failure::fatal)?;
@@ -96,7 +98,7 @@ pub(super) fn settings(config: &PostgresConfig) -> Result<Vec<(String, String)>,
     })
 }
 
-/// The settings of `-c name=value -c other=value`, as the server reads them: a backslash keeps a blank.
+/// Parses `-c name=value -c other=value` as the server does. A backslash escapes a space.
 fn listed(options: &str) -> Option<Vec<(String, String)>> {
     let (mut words, mut word) = (Vec::new(), String::new());
     let mut characters = options.chars();
@@ -116,7 +118,8 @@ fn listed(options: &str) -> Option<Vec<(String, String)>> {
     settings.collect()
 }
 
-/// The URL without what is ours to read, behind a pooler also without the settings of a session; refuses what nobody would read.
+/// Rejects unknown parameters, and returns the URL without those that we handle ourselves. With a pooler,
+/// that includes the session settings.
 fn checked(url: &str, pooler: bool) -> Result<String, String> {
     if address::is_cut(url, |name| is_setting(name) || KNOWN.contains(&name)) {
         return Err(format!(
@@ -154,7 +157,7 @@ fn checked(url: &str, pooler: bool) -> Result<String, String> {
     Ok(if left.is_empty() { address.to_owned() } else { format!("{address}?{}", left.join("&")) })
 }
 
-/// Whether a parameter gives settings of a session.
+/// Returns whether a URL parameter holds session settings.
 fn is_setting(name: &str) -> bool {
     name == "options" || name.starts_with("options[") || name.starts_with("options%5B")
 }

@@ -1,7 +1,9 @@
-//! Arrays: a JSON array of elements, or rectangular ones within, in the wire form of `array_send`: dimensions, whether NULLs occur, element type, per
-//! dimension its length and lower bound, elements with their lengths in front.
+//! Encodes a JSON array, or a rectangular array of arrays, in the format of `array_send`. That format has the
+//! number of dimensions, a NULL flag and the element type. Then come the length and lower bound of each
+//! dimension, and the length-prefixed elements.
 //!
-//! Invariant: each element is read exactly as a column of its type reads a value; null is NULL. Must not: fill up or flatten what is not rectangular.
+//! Invariants: each element is converted exactly like a value for a column of its type, and null becomes
+//! NULL. An array that is not rectangular is rejected, and never padded or flattened.
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::NonFinite;
@@ -11,9 +13,9 @@ use serde_json::value::RawValue;
 use super::{non_finite, scalar};
 use crate::catalog::Kind;
 
-/// As many dimensions as an array may have (MAXDIM).
+/// The maximum number of dimensions of a Postgres array (`MAXDIM`).
 const DIMENSIONS_MAX: usize = 6;
-/// Where the flag stands that says whether there are NULLs, as of the array's first byte.
+/// The position of the NULL flag, relative to the start of the array.
 const NULLS: std::ops::Range<usize> = 4..8;
 
 /// Appends an array.
@@ -27,7 +29,7 @@ pub(super) fn encode(
     if !raw.starts_with('[') {
         return Err(wrong_type(raw));
     }
-    // Of these an array is one element.
+    // For JSON elements, a nested array is a single element and not another dimension.
     let whole = matches!(kind, Kind::Json | Kind::Jsonb) || form.reading == Some(Reading::JsonText);
     let elements = split(raw)?;
     let lengths = lengths(&elements, whole)?;
@@ -53,7 +55,7 @@ fn split(raw: &str) -> Result<Vec<&RawValue>, Fault> {
     serde_json::from_str(raw).map_err(|_| wrong_type(raw))
 }
 
-/// The length of each dimension, as the first element of each has it; none of the empty array.
+/// Returns the length of each dimension, taken from its first element. An empty array has no dimensions.
 fn lengths(elements: &[&RawValue], whole: bool) -> Result<Vec<i32>, Fault> {
     let mut lengths = Vec::new();
     let mut level = elements.to_vec();
@@ -83,7 +85,7 @@ struct Writer<'w> {
 }
 
 impl Writer<'_> {
-    /// Elements at a depth, counted from 1.
+    /// Appends the elements of one dimension. `depth` starts at 1.
     fn level(&mut self, elements: &[&RawValue], depth: usize) -> Result<(), Fault> {
         for element in elements {
             let raw = element.get();

@@ -1,11 +1,12 @@
-//! Strings of bits, in the wire form of `bit_send`: the number of bits, then the bits from the left, the last byte filled up with zeros.
+//! Encodes bit strings in the format of `bit_send`: the number of bits, and then the bits from left to right.
+//! The last byte is padded with zeros.
 //!
-//! Invariant: never cut and never filled up to a column's length.
+//! Invariant: a value is never truncated or padded to the length of its column.
 
 use oncesink_engine::Reason;
 use oncesink_sql::value::Fault;
 
-/// Of a column with exactly so many bits.
+/// Appends a value for a `bit(n)` column, which needs exactly `length` bits.
 pub(super) fn exactly(text: &str, length: Option<u32>, out: &mut Vec<u8>) -> Result<(), Fault> {
     match length {
         Some(length) if text.len() > length as usize => Err(too_long()),
@@ -16,7 +17,7 @@ pub(super) fn exactly(text: &str, length: Option<u32>, out: &mut Vec<u8>) -> Res
     }
 }
 
-/// Of a column with at most so many bits.
+/// Appends a value for a `varbit(n)` column, which holds at most `limit` bits.
 pub(super) fn at_most(text: &str, limit: Option<u32>, out: &mut Vec<u8>) -> Result<(), Fault> {
     if limit.is_some_and(|limit| text.len() > limit as usize) { Err(too_long()) } else { encode(text, out) }
 }

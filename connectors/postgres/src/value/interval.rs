@@ -1,8 +1,8 @@
-//! Intervals: ISO 8601 durations (`P1Y2M3DT4H5M6.5S`) and Postgres' own plain form (`1 year 2 mons 3 days 04:05:06.5`), in the wire form of `interval_send`:
-//! microseconds, days, months.
+//! Encodes intervals in the format of `interval_send`: microseconds, days and months. It accepts ISO 8601
+//! durations (`P1Y2M3DT4H5M6.5S`) and the Postgres format (`1 year 2 mons 3 days 04:05:06.5`).
 //!
-//! Invariant: exact. Months, days and seconds stay apart, each with its own sign; only seconds have a fraction, of at most six digits; what the column's
-//! fields or digits would cut is a fault.
+//! Invariant: the conversion is exact. Months, days and seconds stay separate, each with its own sign. Only
+//! seconds may have a fraction, of at most six digits. A value that the column would truncate is rejected.
 
 use oncesink_engine::Reason;
 use oncesink_sql::value::Fault;
@@ -21,7 +21,7 @@ struct Interval {
     micros: i128,
 }
 
-/// Appends an interval, or says why the column cannot hold it as it is.
+/// Appends an interval, or fails if the column cannot hold it exactly.
 pub(super) fn encode(text: &str, bounds: IntervalBounds, out: &mut Vec<u8>) -> Result<(), Fault> {
     let read = match text.strip_prefix('P') {
         Some(rest) => iso(rest),
@@ -44,7 +44,7 @@ pub(super) fn encode(text: &str, bounds: IntervalBounds, out: &mut Vec<u8>) -> R
     Ok(())
 }
 
-/// The span that Postgres compares, months of 30 days of 24 hours.
+/// Appends the total span by which Postgres compares intervals, with months of 30 days and days of 24 hours.
 pub(super) fn key_form(encoded: &[u8], out: &mut Vec<u8>) {
     let Some((micros, rest)) = encoded.split_first_chunk::<8>() else { return };
     let Some((days, rest)) = rest.split_first_chunk::<4>() else { return };
@@ -55,7 +55,7 @@ pub(super) fn key_form(encoded: &[u8], out: &mut Vec<u8>) {
 }
 
 impl Interval {
-    /// Whether the column keeps all of it.
+    /// Checks that the column can store the interval without truncating it.
     fn check(&self, bounds: IntervalBounds) -> Result<(), Fault> {
         let least = match bounds.least {
             IntervalField::Second => 10_i128.pow(u32::from(6_u8.saturating_sub(bounds.digits))),
@@ -78,7 +78,8 @@ enum Wrong {
     Fraction,
 }
 
-/// What follows the `P`: each unit at most once and in this order, at least one, and one behind a `T`.
+/// Parses an ISO 8601 duration after its `P`. Each unit may appear once, in order. There must be at least one
+/// unit, and a `T` must be followed by one.
 fn iso(text: &str) -> Result<Interval, Wrong> {
     let (date, time) = match text.split_once('T') {
         Some((_, "")) => return Err(Wrong::Form),
@@ -115,7 +116,8 @@ fn iso(text: &str) -> Result<Interval, Wrong> {
     if rest.is_empty() { Ok(interval) } else { Err(Wrong::Form) }
 }
 
-/// Words, one blank between them; each unit at most once and in this order, hours, minutes and seconds between colons at the end.
+/// Parses the Postgres format, whose words are separated by single spaces. Each unit may appear once, in
+/// order, and `hh:mm:ss` may follow at the end.
 fn plain(text: &str) -> Result<Interval, Wrong> {
     let mut interval = Interval::default();
     let mut words = text.split(' ');
@@ -142,7 +144,7 @@ fn plain(text: &str) -> Result<Interval, Wrong> {
     if words.next().is_none() { Ok(interval) } else { Err(Wrong::Form) }
 }
 
-/// `[+-]hh:mm:ss[.digits]`; hours may be more than a day has.
+/// Parses `[+-]hh:mm:ss[.digits]`. The hours may exceed 24.
 fn clock(text: &str) -> Result<i128, Wrong> {
     let (negative, text) = sign(text);
     let mut parts = text.split(':');
@@ -202,7 +204,7 @@ fn unsigned_seconds(text: &str) -> Result<i128, Wrong> {
     Ok(whole * SECOND + micros)
 }
 
-/// Digits and nothing else; so many that they are in range of 128 bits whatever they are multiplied with here.
+/// Parses 1 to 19 digits. The limit keeps all products in this module within 128 bits.
 fn digits(text: &str) -> Result<i128, Wrong> {
     let fits = (1..=19).contains(&text.len()) && text.bytes().all(|digit| digit.is_ascii_digit());
     if fits { text.parse().map_err(|_| Wrong::Form) } else { Err(Wrong::Form) }

@@ -1,12 +1,13 @@
-//! What jsonb refuses although it is JSON: U+0000, halves of surrogate pairs, numbers beyond numeric. (A json column keeps all of that as text.)
+//! Detects valid JSON that `jsonb` rejects: U+0000, unpaired surrogates, and numbers outside the range of
+//! `numeric`. A `json` column accepts all of these, because it stores text.
 //!
-//! Must not: change a byte; what passes is sent as it was received.
+//! This module changes nothing. A value that passes is sent as it was received.
 
 use oncesink_sql::value::{Decimal, Fault, null_character, unicode};
 
 use super::numeric;
 
-/// Whether the server will take this value into a jsonb column.
+/// Checks that the server will accept this value in a `jsonb` column.
 pub(super) fn check(raw: &str) -> Result<(), Fault> {
     let bytes = raw.as_bytes();
     let (escape, exponent) = look(bytes);
@@ -19,8 +20,9 @@ pub(super) fn check(raw: &str) -> Result<(), Fault> {
     Ok(())
 }
 
-/// Whether there is a backslash, and whether an e follows a digit: only an exponent or thousands of digits can leave the range of numeric, and such a pair is
-/// rare outside of numbers. To the end in any case, without a branch: so the machine looks at many bytes at once.
+/// Returns whether the text has a backslash, and whether an `e` follows a digit. Only an exponent or
+/// thousands of digits can exceed the range of `numeric`, and that pair is rare outside numbers. The loop has
+/// no branches or early exit, so that it can be vectorized.
 fn look(bytes: &[u8]) -> (bool, bool) {
     let behind = bytes.get(1..).unwrap_or_default();
     bytes.iter().zip(behind).fold((false, false), |(escape, exponent), (byte, next)| {
@@ -29,7 +31,7 @@ fn look(bytes: &[u8]) -> (bool, bool) {
     })
 }
 
-/// Outside strings there is no backslash in JSON.
+/// Checks the escape sequences. It need not track strings, because JSON has no backslashes outside them.
 fn escapes(mut bytes: &[u8]) -> Result<(), Fault> {
     while let Some(at) = bytes.iter().position(|byte| *byte == b'\\') {
         let escape = bytes.get(at..).unwrap_or_default();
@@ -64,7 +66,7 @@ fn numbers(raw: &str) -> Result<(), Fault> {
     Ok(())
 }
 
-/// Behind the closing quote of the string that opens at `at`.
+/// Returns the position after the closing quote of the string that starts at `at`.
 fn string_end(bytes: &[u8], mut at: usize) -> usize {
     at += 1;
     while let Some(byte) = bytes.get(at) {

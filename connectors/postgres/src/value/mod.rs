@@ -1,6 +1,6 @@
-//! One value into one column: bytes in Postgres' binary form, or the reason why not.
+//! Converts one value to the Postgres binary format of its column, or reports why it cannot.
 //!
-//! Invariant: what the column would give back means exactly what the record says. Must not: quote a value in a message.
+//! Invariants: the stored value means exactly what the record says. An error message never quotes a value.
 
 mod array;
 mod bits;
@@ -18,14 +18,15 @@ use oncesink_sql::value::{self, Fault, Form, TextRule};
 
 use crate::catalog::{Kind, Syntax, Type};
 
-/// Days and microseconds from 1970-01-01 to 2000-01-01, where Postgres begins to count.
+/// The time from the Unix epoch to the Postgres epoch, 2000-01-01, in days and in microseconds.
 const DAYS: i64 = 10_957;
 const MICROS: i64 = DAYS * value::DAY;
 
-/// Most bytes of an identifier (NAMEDATALEN of a server built as usual, less the zero behind it).
+/// The maximum length of a `name` in bytes, which is the default `NAMEDATALEN` minus the terminating zero.
 const NAME_BYTES_MAX: usize = 63;
 
-/// Appends a value's bytes, without a length. What was appended before a fault is the caller's to cut off.
+/// Appends the bytes of a value without a length prefix. After an error, the caller must remove any partial
+/// output.
 pub(crate) fn encode(sort: &Type, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
     match (cell, sort.element) {
         (Cell::Json(raw), None) => scalar(sort.kind, raw, form, out),
@@ -38,7 +39,7 @@ pub(crate) fn encode(sort: &Type, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>
     }
 }
 
-/// One value, or one element of an array.
+/// Appends a scalar value or one element of an array.
 fn scalar(kind: Kind, raw: &str, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
     match kind {
         Kind::SmallInt => out.extend_from_slice(&value::integer::<i16>(&value::number(raw)?)?.to_be_bytes()),
@@ -90,7 +91,8 @@ fn scalar(kind: Kind, raw: &str, form: &Form, out: &mut Vec<u8>) -> Result<(), F
     Ok(())
 }
 
-/// `"char"` holds a byte, and gives only ASCII back as it was; the empty text is its zero.
+/// Appends a `"char"` value. The type holds one byte, and returns only ASCII unchanged. The empty string is
+/// stored as zero.
 fn one_byte(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
     match storable(text)?.as_bytes() {
         [] => out.push(0),
@@ -100,7 +102,7 @@ fn one_byte(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
     Ok(())
 }
 
-/// The server would cut a longer one in silence, or refuse it.
+/// Appends a `name` value. Longer text is rejected here, because the server might silently truncate it.
 fn name(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
     if text.len() > NAME_BYTES_MAX {
         return Err(Fault::new(Reason::TooLong, "a name longer than 63 bytes"));
@@ -113,8 +115,8 @@ fn storable(text: &str) -> Result<&str, Fault> {
     if text.contains('\0') { Err(value::null_character()) } else { Ok(text) }
 }
 
-/// What kind of values a column of this type takes, as far as the file's keys depend on it. An array takes for each element what its kind takes; it is no
-/// document, whatever its elements are.
+/// Returns the category of values that a column accepts, which decides the options that apply to it. An array
+/// has the category of its elements, except that it never counts as a JSON document.
 pub(crate) fn takes(sort: &Type) -> Takes {
     match takes_one(sort.kind) {
         Takes::Json if sort.element.is_some() => Takes::Plain,
@@ -122,7 +124,7 @@ pub(crate) fn takes(sort: &Type) -> Takes {
     }
 }
 
-/// The same of one value.
+/// Returns the category of values that a scalar type accepts.
 pub(crate) const fn takes_one(kind: Kind) -> Takes {
     match kind {
         Kind::TimestampTz(_) | Kind::Timestamp(_) | Kind::Date | Kind::Time(_) => Takes::Time,
@@ -141,7 +143,7 @@ pub(crate) fn class(sort: &Type) -> Option<Class> {
     }
 }
 
-/// The same of one value.
+/// Returns the class of a scalar type, if it has one.
 pub(crate) const fn class_of_one(kind: Kind) -> Option<Class> {
     Some(match kind {
         Kind::SmallInt | Kind::Integer | Kind::BigInt => Class::Integer,
@@ -167,7 +169,7 @@ pub(crate) const fn class_of_one(kind: Kind) -> Option<Class> {
     })
 }
 
-/// What the class of a type does not tell.
+/// Returns the properties of a type that its class does not cover.
 pub(crate) fn detail(sort: &Type) -> Detail {
     let mut detail = Detail::default();
     detail.element = sort.element.and(class_of_one(sort.kind));
@@ -186,9 +188,9 @@ pub(crate) fn detail(sort: &Type) -> Detail {
     detail
 }
 
-/// The bytes of infinity or NaN, in the types that have them.
+/// Returns the encoding of infinity or NaN, if the type has that value.
 pub(crate) fn non_finite(kind: Kind, value: NonFinite) -> Option<Vec<u8>> {
-    // A numeric says it by its sign; times by the ends of their numbers.
+    // A numeric encodes these in its sign word. Dates and timestamps use their minimum and maximum values.
     let (float, sign, ends) = match value {
         NonFinite::Infinity => (f32::INFINITY, 0xd0, Some((i64::MAX, i32::MAX))),
         NonFinite::MinusInfinity => (f32::NEG_INFINITY, 0xf0, Some((i64::MIN, i32::MIN))),
@@ -204,17 +206,17 @@ pub(crate) fn non_finite(kind: Kind, value: NonFinite) -> Option<Vec<u8>> {
     })
 }
 
-/// Appends a form that is the same for values that Postgres takes for equal.
+/// Appends a normalized form of a value, which is identical for values that Postgres considers equal.
 pub(crate) fn key_form(sort: &Type, encoded: &[u8], out: &mut Vec<u8>) {
     match sort.kind {
         Kind::Numeric(_) => numeric::key_form(encoded, out),
         Kind::Interval(_) => interval::key_form(encoded, out),
-        // Blanks at the end mean nothing in it.
+        // Trailing spaces are insignificant in `char(n)`.
         Kind::Char(_) => {
             let end = encoded.iter().rposition(|byte| *byte != b' ').map_or(0, |last| last + 1);
             out.extend_from_slice(encoded.get(..end).unwrap_or_default());
         }
-        // Zero has two signs.
+        // Negative zero equals positive zero.
         Kind::Real | Kind::Double
             if encoded.first() == Some(&0x80) && encoded.iter().skip(1).all(|byte| *byte == 0) =>
         {
@@ -224,14 +226,14 @@ pub(crate) fn key_form(sort: &Type, encoded: &[u8], out: &mut Vec<u8>) {
     }
 }
 
-/// Years that a timestamp holds: 4713 BC to 294276 AD.
+/// Converts Unix microseconds to the Postgres epoch. A timestamp must be between 4713 BC and AD 294276.
 fn since_2000(micros: i64) -> Result<i64, Fault> {
     const FIRST: i64 = -211_813_488_000_000_000;
     const BEYOND: i64 = 9_223_371_331_200_000_000;
     micros.checked_sub(MICROS).filter(|micros| (FIRST..BEYOND).contains(micros)).ok_or_else(out_of_range)
 }
 
-/// Years that a date holds: 4713 BC to 5874897 AD.
+/// Converts Unix days to the Postgres epoch. A date must be between 4713 BC and AD 5874897.
 fn days_since_2000(days: i64) -> Result<i32, Fault> {
     const FIRST: i64 = -2_451_545;
     const BEYOND: i64 = 2_145_031_949;

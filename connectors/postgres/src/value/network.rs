@@ -1,24 +1,25 @@
-//! Addresses of networks and of cards, in the wire forms of `inet_send` and `macaddr_send`.
+//! Encodes IP and MAC addresses in the formats of `inet_send` and `macaddr_send`.
 //!
-//! Must not: read a short form (`10.1` for 10.1.0.0), nor make 64 bits of 48: both are guesses of what was meant.
+//! It does not accept short forms such as `10.1` for 10.1.0.0, or widen a 48-bit address to 64 bits. Both
+//! would be guesses.
 
 use std::net::IpAddr;
 
 use oncesink_engine::Reason;
 use oncesink_sql::value::Fault;
 
-/// How the wire names the families (PGSQL_AF_INET and the one behind it in src/include/utils/inet.h).
+/// The address family codes `PGSQL_AF_INET` and `PGSQL_AF_INET6` (see src/include/utils/inet.h).
 const V4: u8 = 2;
 const V6: u8 = 3;
 
-/// An address, `/` and the bits of its network when there are fewer than the address has.
+/// Appends an `inet` value, given as an address with an optional `/` and prefix length.
 pub(super) fn inet(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
     let (address, bits) = parse(text).ok_or_else(no_address)?;
     append(address, bits, false, out);
     Ok(())
 }
 
-/// A network: no bit of the address beyond its own.
+/// Appends a `cidr` value, whose address must have no bits set outside its prefix.
 pub(super) fn cidr(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
     let (address, bits) = parse(text).ok_or_else(no_address)?;
     let beyond = match address {
@@ -64,7 +65,8 @@ fn no_address() -> Fault {
     Fault::new(Reason::WrongType, "a string that is not an address such as 192.0.2.1/24 or 2001:db8::/32")
 }
 
-/// The address of a card, of so many bytes: pairs of digits between colons or hyphens, fours between dots, or all digits together.
+/// Appends a MAC address of `BYTES` bytes. Its digits come in pairs separated by colons or hyphens, in groups
+/// of four separated by dots, or without separators.
 pub(super) fn mac<const BYTES: usize>(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
     let wrong = || Fault::new(Reason::WrongType, "a string that is not an address such as 08:00:2b:01:02:03");
     let (separator, width) = match text.bytes().find(|byte| !byte.is_ascii_hexdigit()) {

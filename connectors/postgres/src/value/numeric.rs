@@ -1,21 +1,23 @@
-//! numeric: exact to the last digit, in the wire form of `numeric_send` (src/backend/utils/adt/numeric.c): number of digits, weight, sign, display
-//! scale, then digits of base 10,000, each a big-endian 16-bit word.
+//! Encodes decimals exactly, in the format of `numeric_send` (see src/backend/utils/adt/numeric.c). It has
+//! the digit count, weight, sign and display scale, followed by base-10,000 digits. Each is a big-endian
+//! 16-bit word.
 //!
-//! Invariant: digits that the column would cut are a fault. The display scale is the one written, as it would be for the same number in text form.
+//! Invariants: a value that the column would round is rejected. The display scale is the one in the record,
+//! as it would be if the number were sent as text.
 
 use oncesink_sql::value::{Decimal, Fault, Scaled};
 
 use crate::catalog::NumericBounds;
 
-/// Digits before the point that any numeric can hold.
+/// The maximum number of digits before the decimal point of a `numeric`.
 const INTEGER_DIGITS_MAX: i64 = 131_072;
-/// Digits behind the point that any numeric can hold.
+/// The maximum number of digits after the decimal point of a `numeric`.
 const FRACTION_DIGITS_MAX: i64 = 16_383;
 const NEGATIVE: u16 = 0x4000;
-/// Decimal digits in a digit of base 10,000.
+/// The number of decimal digits in one base-10,000 digit.
 const GROUP: i64 = 4;
 
-/// Appends a number, or says why the column cannot hold it as it is.
+/// Appends a number, or fails if the column cannot hold it exactly.
 pub(super) fn encode(
     value: Decimal<'_>,
     bounds: Option<NumericBounds>,
@@ -41,13 +43,14 @@ pub(super) fn encode(
     Ok(())
 }
 
-/// The same by arithmetic; none where that does not reach, or the column may not hold it.
+/// Appends a scaled integer using arithmetic only. Returns `None` if that would overflow, or if the column
+/// may not hold the value.
 pub(super) fn scaled(value: Scaled, bounds: Option<&NumericBounds>, out: &mut Vec<u8>) -> Option<()> {
     const BASE: u64 = 10_000;
     if bounds.is_some_and(|bounds| !value.fits(bounds.precision, bounds.scale)) {
         return None;
     }
-    // The point must stand between two digits of the base.
+    // Shift the value so that the decimal point falls between two base-10,000 digits.
     let mut rest =
         value.unscaled().unsigned_abs().checked_mul([1, 1000, 100, 10][usize::from(value.scale() % 4)])?;
     let mut weight = if rest == 0 { 0 } else { -1 - i16::from(value.scale().div_ceil(4)) };
@@ -62,7 +65,7 @@ pub(super) fn scaled(value: Scaled, bounds: Option<&NumericBounds>, out: &mut Ve
     Some(())
 }
 
-/// Whether a numeric of these bounds, or any numeric, holds the value as it is.
+/// Checks that a `numeric` with these bounds, or without any, holds the value exactly.
 pub(super) fn check(value: &Decimal<'_>, bounds: Option<NumericBounds>) -> Result<(), Fault> {
     let (integer_max, fraction_max) = match bounds {
         Some(NumericBounds { precision, scale }) => (precision - scale, scale),
@@ -71,10 +74,10 @@ pub(super) fn check(value: &Decimal<'_>, bounds: Option<NumericBounds>) -> Resul
     value.within(integer_max, fraction_max)
 }
 
-/// Where the display scale stands, in which equal numbers may differ.
+/// The position of the display scale, in which equal numbers may differ.
 const SCALE: std::ops::Range<usize> = 6..8;
 
-/// The number without its display scale.
+/// Appends the number with its display scale set to zero, so that equal numbers have equal bytes.
 pub(super) fn key_form(encoded: &[u8], out: &mut Vec<u8>) {
     let start = out.len();
     out.extend_from_slice(encoded);

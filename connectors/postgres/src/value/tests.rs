@@ -1,4 +1,5 @@
-//! Tables: a JSON value and a type, and the bytes or the reason that come of them. The server's own reading of the bytes is tested in `tests/suite`.
+//! Tables of JSON values and types, with the expected bytes or reason code. The tests in `tests/suite` check
+//! how the server reads the bytes.
 
 use oncesink_sql::value::Zone;
 
@@ -101,7 +102,8 @@ fn real_gives_back_what_was_written() {
         // Postgres rounds a tie to the even digit: 2878751.25 is printed with a 2.
         ("2878751.2", Ok(2_878_751.2)),
         ("2878751.3", Err(Inexact)),
-        // Half-way between two floats: read as one of them everywhere, printed as this by others, by Postgres with a digit more.
+        // This number is halfway between two floats. Other programs print the nearest float like this, but
+        // Postgres prints one more digit.
         ("8500000000", Err(Inexact)),
         ("8.5e9", Err(Inexact)),
         ("3.4028236e38", Err(OutOfRange)),
@@ -278,7 +280,8 @@ fn instants() {
         (6, Some("+02:00"), "2000-01-01T02:00:00.25", Ok(250_000)),
         (6, Some("-00:30"), "2000-01-01T00:00:00", Ok(1_800_000_000)),
         (6, Some("UTC"), "2000-01-01T01:00:00+01:00", Ok(0)),
-        // The clocks of Berlin skip 02:30 on this day, and show it twice on the other; the first of the two counts.
+        // In Berlin, 02:30 does not exist on the first date and occurs twice on the second. The first
+        // occurrence is used.
         (6, Some("Europe/Berlin"), "2024-03-31T02:30:00", Err(NotATime)),
         (6, Some("Europe/Berlin"), "2024-10-27T02:30:00", Ok(783_304_200_000_000)),
         (6, Some("Europe/Berlin"), "2024-10-27T02:30:00+01:00", Ok(783_307_800_000_000)),

@@ -17,10 +17,10 @@ use serde_json::value::RawValue;
 use super::storable;
 use crate::catalog::{Currency, Parsed, Syntax};
 
-/// As many dimensions as an array may have (MAXDIM).
+/// The maximum number of dimensions of a Postgres array (`MAXDIM`).
 const DIMENSIONS_MAX: usize = 6;
 
-/// The members of a JSON object.
+/// The members of a JSON object, with their values unparsed.
 type Members<'r> = BTreeMap<String, &'r RawValue>;
 
 /// Appends the text of a value.

@@ -8,7 +8,7 @@ use oncesink_sql::value::Fault;
 use super::{Members, base64, member, members, number};
 use crate::catalog::Shape;
 
-/// Types of WKB.
+/// The WKB geometry type codes.
 const LINE_STRING: u32 = 2;
 const POLYGON: u32 = 3;
 
