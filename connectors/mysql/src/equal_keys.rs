@@ -1,7 +1,8 @@
-//! Which keys of a batch the server takes for one, where we cannot know it: texts in which its collation sees no difference.
+//! Asks the server which keys of a batch are equal under their collation, if we cannot decide that ourselves.
 //!
-//! Invariant: after this no batch has two rows that the server takes for equal; without it a key that is written in one spelling and deleted in another would end in the
-//! order of bytes instead of that of the records. Keys that are all certain, which is the usual case, are compared by us, and nobody is asked.
+//! Invariant: afterwards, no batch has two rows whose keys the server considers equal. Otherwise, a key that
+//! is written in one spelling and deleted in another would be processed in byte order instead of record
+//! order. Usually we can compare all keys ourselves, and no query is needed.
 
 use std::collections::{BTreeSet, HashMap};
 use std::fmt::Write;
@@ -14,16 +15,17 @@ use crate::catalog::{Collation, Kind, Table};
 use crate::sink::{Plan, Work};
 use crate::store::Tx;
 
-/// Bytes of one question: below any server's packet limit that could take a row at all.
+/// The target size of one query in bytes. It is below any usable value of `max_allowed_packet`.
 const ASK_BYTES: usize = 256 * 1024;
 
-/// Asks the server about the keys of a plan that are not certain.
+/// Asks the server about the keys of a plan that we cannot compare ourselves, and returns those that are
+/// equal.
 ///
 /// # Errors
-/// The server's, by class.
+/// Returns the classified database error.
 pub(crate) async fn ask(tx: &mut Tx, targets: &[Target<Table>], plan: &Plan) -> Result<Same, SinkError> {
     let mut same = Same::default();
-    // All turns of a target at once: the answer may bring keys of different turns together.
+    // Handle all writes to a target together, because keys from different writes may turn out equal.
     let uncertain: BTreeSet<usize> =
         plan.work.iter().filter(|work| is_uncertain(work)).map(|work| work.target).collect();
     for index in uncertain {
@@ -33,7 +35,7 @@ pub(crate) async fn ask(tx: &mut Tx, targets: &[Target<Table>], plan: &Plan) -> 
         while !alike.is_empty() {
             let pairs: Vec<[&Vec<u8>; 2]> = alike.iter().flat_map(|keys| with_first(keys)).collect();
             let mut equal = equal(tx, target, &pairs).await?.into_iter();
-            // Who is not the first one's may still be one key with others of the same weights.
+            // Keys that differ from the first may still equal each other, so they stay for another round.
             for keys in &mut alike {
                 let first = keys.remove(0);
                 keys.retain(|key| match equal.next() {
@@ -50,7 +52,7 @@ pub(crate) async fn ask(tx: &mut Tx, targets: &[Target<Table>], plan: &Plan) -> 
     Ok(same)
 }
 
-/// Each key but the first together with that one.
+/// Pairs the first key with each of the others.
 fn with_first<'k>(keys: &[&'k Vec<u8>]) -> Vec<[&'k Vec<u8>; 2]> {
     let Some((first, others)) = keys.split_first() else { return Vec::new() };
     others.iter().map(|key| [*key, *first]).collect()
@@ -60,7 +62,7 @@ fn chosen(work: &Work) -> impl Iterator<Item = Chosen<'_>> {
     std::iter::once(work.changes.deletes()).chain(work.changes.groups()).chain(work.changes.updates())
 }
 
-/// Whether some key may be another one's in a form that we do not know.
+/// Returns whether any key could equal another in a way that we cannot determine ourselves.
 fn is_uncertain(work: &Work) -> bool {
     let loose: Vec<usize> = work
         .key
@@ -78,7 +80,7 @@ fn is_uncertain(work: &Work) -> bool {
         })
 }
 
-/// The different keys, in the form in which a batch compares them.
+/// Returns the distinct keys of a target, in the normalized form that a batch compares.
 fn keys(plan: &Plan, index: usize, target: &Target<Table>) -> Vec<Vec<u8>> {
     let mut keys: Vec<Vec<u8>> = Vec::new();
     for chosen in plan.work.iter().filter(|work| work.target == index).flat_map(chosen) {
@@ -93,7 +95,8 @@ fn keys(plan: &Plan, index: usize, target: &Target<Table>) -> Vec<Vec<u8>> {
     keys
 }
 
-/// Keys that may be one for the server, since it gives them the same weights: all that are one are together.
+/// Groups the keys to which the server gives the same collation weights. Equal keys are always in the same
+/// group.
 async fn alike<'k>(
     tx: &mut Tx,
     target: &Target<Table>,
@@ -111,7 +114,8 @@ async fn alike<'k>(
     Ok(alike.into_values().filter(|keys| keys.len() > 1).collect())
 }
 
-/// Whether the server takes the two keys of each pair for equal. Its word is this one, and not the weights: under some collations different characters have the same.
+/// Asks the server whether the two keys of each pair are equal. The weights are not enough, because some
+/// collations give different characters the same weight.
 async fn equal(tx: &mut Tx, target: &Target<Table>, pairs: &[[&Vec<u8>; 2]]) -> Result<Vec<bool>, SinkError> {
     let columns = texts(target).map(|(nth, collation)| {
         let [one, other] = [0, 1].map(|key| collated(&place(key, nth), collation));
@@ -122,7 +126,7 @@ async fn equal(tx: &mut Tx, target: &Target<Table>, pairs: &[[&Vec<u8>; 2]]) -> 
     Ok(answers.into_iter().map(|equal| equal == Some(1)).collect())
 }
 
-/// What the server makes of an expression for each row of keys.
+/// Has the server evaluate an expression for each row of keys.
 async fn answers<T, const KEYS: usize>(
     tx: &mut Tx,
     target: &Target<Table>,
@@ -163,19 +167,20 @@ where
     Ok(answers)
 }
 
-/// The name of a column of a key within the question.
+/// Returns the alias of one column of one key in the query.
 fn place(key: usize, nth: usize) -> String {
     format!("k{key}_{nth}")
 }
 
-/// Weights of one key that cannot be cut off: a character has eighteen at most. Few different numbers, so that statements stay prepared.
+/// Returns a number of weights that is enough for the longest key, since a character has at most 18. It is
+/// rounded up to a power of two, so that prepared statements can be reused.
 fn weights(keys: &[Vec<u8>]) -> usize {
     const OF_A_CHARACTER: usize = 18;
     let longest = keys.iter().map(Vec::len).max().unwrap_or_default();
     (longest * OF_A_CHARACTER).next_power_of_two()
 }
 
-/// The columns of a key whose texts the server compares by a collation, by their places in it.
+/// Returns the text columns of a key, each with its position in the key and its collation.
 fn texts(target: &Target<Table>) -> impl Iterator<Item = (usize, &Collation)> {
     target.key.iter().enumerate().filter_map(|(nth, column)| match target.table.kind(*column) {
         Some(Kind::Text(text)) => Some((nth, text.collation.as_ref()?)),
@@ -183,17 +188,22 @@ fn texts(target: &Target<Table>) -> impl Iterator<Item = (usize, &Collation)> {
     })
 }
 
-/// A text as the column has it.
+/// Returns an expression that converts a hexadecimal text to the column's character set and collation.
 fn collated(place: &str, collation: &Collation) -> String {
     let Collation { charset, name, .. } = collation;
     format!("CONVERT(CONVERT(UNHEX({place}) USING utf8mb4) USING {charset}) COLLATE {name}")
 }
 
-/// The same for keys that are equal, and nearly always for no others: of a text's weights, and of other columns as they are, a digest is enough.
+/// Returns an expression for a digest that is the same for equal keys, and almost never for others. It hashes
+/// the weights of text columns and the bytes of all other columns.
 ///
-/// Where blanks at the end mean nothing, a blank before characters that have no weight means nothing either, and is at no end that we could cut off. So all are
-/// filled up with blanks, by weights on MariaDB and by characters on MySQL, where a character of two weights leaves more of them: these are cut off again. What
-/// is too long for the server to weigh is alike. A text that the character set lacks would be question marks: it is only itself, and refused when it is written.
+/// If trailing spaces are ignored, so is a space before characters without weight, which we cannot trim
+/// ourselves. All texts are therefore padded with spaces, and the trailing space weights are then trimmed.
+/// MariaDB pads by weights and MySQL by characters, where a character with two weights leaves more padding.
+///
+/// Texts that are too long for the server to weigh all get the same digest. A text with characters outside
+/// the character set would turn into question marks, so its bytes are hashed instead. It is rejected when it
+/// is written.
 fn digest(target: &Target<Table>, weights: usize) -> String {
     let mut columns: Vec<String> =
         (0..target.key.len()).map(|nth| format!("SHA2({}, 256)", place(0, nth))).collect();
@@ -215,7 +225,8 @@ fn digest(target: &Target<Table>, weights: usize) -> String {
     format!("CONCAT({})", columns.join(", "))
 }
 
-/// A key's columns as a JSON array of hexadecimal digits, which no character set and no escape can touch.
+/// Appends a key's columns as a JSON array of hexadecimal strings, which no character set or escaping can
+/// change.
 fn append(key: &[u8], out: &mut String) {
     let mut rest = key;
     out.push('[');

@@ -1,4 +1,5 @@
-//! A sink onto a table with a column of every type, without a server: for trying what becomes of records. No part of the interface.
+//! Builds a sink for a table with a column of every type, so that tests can encode records without a server.
+//! It is not part of the public API.
 
 use std::sync::Arc;
 
@@ -8,13 +9,14 @@ use crate::Tables;
 use crate::catalog::{Declared, Kind, NAMES, Table, Unique};
 use crate::value::Wire;
 
-/// Types with more than a name.
+/// Additional types that have an attribute after their name.
 const FURTHER: [&str; 4] = ["bigint unsigned", "decimal unsigned", "double unsigned", "tinyint(1) unsigned"];
 
-/// Opened for one topic. The columns are named after their types; the key that the configuration names is one.
+/// Returns a sink that is opened for one topic. Each column is named after its type, and the configured key
+/// has a unique index.
 ///
 /// # Errors
-/// As [`Mapping::compile`].
+/// Fails like [`Mapping::compile`].
 #[doc(hidden)]
 pub fn of_every_type(section: impl Into<Section>, topic: &str) -> Result<Tables, String> {
     let mut mappings = Mappings::default();
@@ -40,7 +42,7 @@ fn table(key: &[String]) -> Table {
             name: name.to_owned(),
             type_name: name.to_owned(),
             takes: kind.as_ref().map_or(Takes::Unsupported, Kind::takes),
-            // Of one, so that this is tried too.
+            // One column is NOT NULL, so that this check is tested too.
             not_null: name == "tinyint(1)",
             required: false,
             insert_only: false,

@@ -1,13 +1,13 @@
-//! Names in SQL, as MySQL quotes them.
+//! Quotes identifiers for MySQL.
 //!
-//! Invariant: every identifier that this connector puts into a statement passes [`identifier`]; there is no other way from a name to SQL text.
+//! Invariant: every identifier that this connector puts into a statement goes through [`identifier`].
 
-/// A quoted identifier: safe whatever it holds.
+/// Quotes an identifier, which may contain any characters.
 pub(crate) fn identifier(name: &str) -> String {
     format!("`{}`", name.replace('`', "``"))
 }
 
-/// A list of quoted identifiers.
+/// Returns a comma-separated list of quoted identifiers.
 pub(crate) fn list<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
     names.into_iter().map(identifier).collect::<Vec<_>>().join(", ")
 }

@@ -1,6 +1,7 @@
-//! A statement of the file, run for many rows in few trips: one statement binds their values to variables of the session, one text executes it for each.
+//! Runs a custom statement for many rows in few round trips. One statement binds the values to session
+//! variables, and one script executes the statement for each row.
 //!
-//! Invariant: values of records are parameters on their way there and in each execution, never text of a statement.
+//! Invariant: the values of records are only ever parameters, never SQL text.
 
 use std::fmt::Write;
 
@@ -15,9 +16,9 @@ use crate::catalog::{Kind, Table};
 use crate::store::{Tx, ignored};
 use crate::value::{Bound, Wire, any};
 
-/// Rows of one trip.
+/// Returns the maximum number of rows for one round trip.
 pub(crate) fn rows_max(statement: &Statement) -> usize {
-    // What IGNORE hides is told by the warnings of the last statement only.
+    // The errors that IGNORE hides appear as warnings, which the server keeps only for the last statement.
     if ignored::may_hide(&text(statement)) { 1 } else { 500 }
 }
 
@@ -25,7 +26,7 @@ fn text(statement: &Statement) -> String {
     statement.text(|_| "?".to_owned())
 }
 
-/// Lets the server check the statement.
+/// Has the server validate a custom statement.
 pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
     tx.sql().describe(&text(&statement)).await?;
     let mut table = Table { name: NAME.to_owned(), ..Table::default() };
@@ -43,7 +44,7 @@ pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, 
     Ok(Table { statement: Some(statement), ..table })
 }
 
-/// Runs it for rows that fit into one packet.
+/// Runs a custom statement for each of these rows, which must fit into one packet.
 pub(crate) async fn run(
     tx: &mut Tx,
     batch: &Batch,
@@ -56,7 +57,7 @@ pub(crate) async fn run(
     let text = text(statement);
     let mut set = "SET @oncesink = CAST(? AS CHAR)".to_owned();
     let mut values = vec![Bound { wire: Wire::Text, cell: Some(text.as_bytes()) }];
-    // The word, for the guard that looks for it.
+    // Include the word IGNORE, because the check for hidden errors looks for it in the SQL text.
     let mut execute = format!(
         "PREPARE oncesink {}FROM @oncesink",
         if ignored::may_hide(&text) { "/* IGNORE */ " } else { "" }
@@ -81,7 +82,7 @@ pub(crate) async fn run(
         .fold(sqlx::query(&set).persistent(chosen.len() == 1), |set, value| set.bind(value));
     set.execute(tx.sql()).await.map_err(failed)?;
     let answers: Vec<_> = tx.sql().execute_many(execute.as_str()).try_collect().await.map_err(failed)?;
-    // An UPDATE has one answer, which counts the rows that it found; the first is that of PREPARE.
+    // The first result is that of PREPARE. Each UPDATE then has one, with the number of rows that it matched.
     let unmatched = answers
         .iter()
         .skip(1)

@@ -1,4 +1,4 @@
-//! What MySQL and MariaDB have of their own for the sink of tables, which is the same for every database.
+//! The MySQL-specific part of the shared table sink.
 
 use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
@@ -13,16 +13,16 @@ use crate::equal_keys;
 use crate::store::Tx;
 use crate::{run, write};
 
-/// JSON objects as rows of the tables that their topics name; opened with a [`Config`], as programs make it.
+/// A sink that writes records to MySQL or MariaDB tables, configured in code with a [`Config`].
 pub type Tables = TableSink<Config>;
 
-/// The same for whatever says where the rows go.
+/// A sink that writes records to MySQL or MariaDB tables, with options of type `C`.
 pub type TableSink<C> = sink::TableSink<Mysql, C>;
 
 pub(crate) type Plan = sink::Plan<Table>;
 pub(crate) type Work = sink::Work<Table>;
 
-/// Tables of MySQL and MariaDB.
+/// The marker type that selects MySQL and MariaDB for the shared table sink.
 #[derive(Debug)]
 pub enum Mysql {}
 

@@ -1,7 +1,9 @@
-//! The texts of statements: one for each shape, which is a number of rows and the columns that they carry.
+//! Builds the SQL of statements for a given number of rows and set of columns.
 //!
-//! Invariant: a text is made of quoted catalog names and of places for parameters, of nothing else. Rows that are there are changed in place: no REPLACE, which deletes
-//! and inserts, and no INSERT IGNORE, which cuts values in silence. Only what MySQL 8 and MariaDB both take: VALUES(column), no row alias, no RETURNING.
+//! Invariant: SQL text contains only quoted catalog names and parameter placeholders. Existing rows are
+//! updated in place. REPLACE is not used because it deletes and inserts, and INSERT IGNORE is not used
+//! because it silently truncates values. The syntax must work on both MySQL 8 and MariaDB, so it uses
+//! `VALUES(column)` and neither row aliases nor RETURNING.
 
 use std::fmt::Write;
 
@@ -13,12 +15,13 @@ use sqlx::{Column as _, Row};
 use crate::catalog::{Kind, Table};
 use crate::quote;
 
-/// Rows of one statement, most first: few different numbers, so that statements stay prepared.
+/// The allowed row counts of a statement, largest first. There are only a few, so that prepared statements
+/// can be reused.
 pub(crate) const ROWS: [usize; 4] = [500, 100, 10, 1];
-/// Parameters of one statement; the protocol counts them in 16 bits.
+/// The maximum number of parameters in one statement. The protocol counts them in 16 bits.
 pub(crate) const PARAMETERS_MAX: usize = 65_535;
 
-/// New rows, by what the mode says of keys that are there.
+/// Returns an INSERT for `rows` rows. The mode decides what happens if a key already exists.
 pub(crate) fn insert(
     table: &Table,
     mode: Mode,
@@ -38,7 +41,8 @@ pub(crate) fn insert(
     };
     sql.push_str(" ON DUPLICATE KEY UPDATE ");
     if changed.is_empty() {
-        // Set to what it is, a row is not changed, and nothing that is wrong with the new one is passed over.
+        // Setting a column to its own value leaves the row unchanged. Unlike IGNORE, it hides no errors in
+        // the new row.
         let any = key
             .first()
             .copied()
@@ -48,7 +52,8 @@ pub(crate) fn insert(
         let _ = write!(sql, "{name} = {}.{name}", table.sql());
         return sql;
     }
-    // Columns are set one after the other. Once the version is, it is equal to the new one, and the condition holds as before.
+    // Columns are assigned in order. Once the version has been assigned it equals the new one, so the
+    // condition gives the same result for the later columns.
     let version = merge.version_among(columns);
     let condition = |column: usize| {
         let version = version?;
@@ -66,7 +71,7 @@ pub(crate) fn insert(
         let name = name(table, *column);
         match condition(*column) {
             _ if merge.sums.contains(column) => format!("{name} = COALESCE({name}, 0) + VALUES({name})"),
-            // Within IF, bits would become the text of their number.
+            // Inside IF, a bit field would be converted to the text of its number.
             Some(condition) if matches!(table.kind(*column), Some(Kind::Bits(_))) => {
                 format!("{name} = IF({condition}, VALUES({name}) + 0, {name} + 0)")
             }
@@ -78,7 +83,8 @@ pub(crate) fn insert(
     sql
 }
 
-/// Deletes the rows with these keys; a key that has none is no error. The place of a version stands behind those of its key.
+/// Returns a DELETE for `rows` keys. A key without a row is not an error. Each key's parameters are followed
+/// by that of its version, if there is one.
 pub(crate) fn delete(table: &Table, key: &[usize], version: Option<usize>, rows: usize) -> String {
     let mut sql = format!("DELETE FROM {} WHERE ", table.sql());
     if let ([column], None) = (key, version) {
@@ -92,8 +98,8 @@ pub(crate) fn delete(table: &Table, key: &[usize], version: Option<usize>, rows:
     sql
 }
 
-/// The carried columns of the row with a key; none when a row carries nothing but its key. First the places of the new values, then those of the key
-/// and the version.
+/// Returns an UPDATE of one row by key, or `None` if no column changes. Its parameters are the new values,
+/// then the key, and then the version.
 pub(crate) fn update(table: &Table, key: &[usize], merge: &Merge, changed: &[usize]) -> Option<String> {
     if changed.is_empty() {
         return None;
@@ -113,23 +119,25 @@ pub(crate) fn update(table: &Table, key: &[usize], merge: &Merge, changed: &[usi
     ))
 }
 
-/// Whether there is a row with a key, which is locked.
+/// Returns a query that finds and locks the row with a key.
 pub(crate) fn look(table: &Table, key: &[usize]) -> String {
     format!("SELECT 1 FROM {} WHERE {} FOR UPDATE", table.sql(), same_key(table, key))
 }
 
-/// Asks how a statement would find its rows. The format by name: that of a session or server may be another one.
+/// Returns an EXPLAIN of a statement. It names the format, because the session or server may have another
+/// default.
 pub(crate) fn explain(statement: &str) -> String {
     format!("EXPLAIN FORMAT=TRADITIONAL {statement}")
 }
 
-/// How a step of that answer finds its rows. Its place differs between the servers, and MySQL names the columns only with the rows, not when the statement is prepared.
+/// Returns the access type from a row of EXPLAIN. The column is looked up by name in the row, because its
+/// position differs between servers and MySQL does not name it when the statement is prepared.
 pub(crate) fn access(step: &MySqlRow) -> Result<Option<String>, sqlx::Error> {
     let place = step.columns().iter().position(|column| column.name() == "type");
     step.try_get_unchecked(place.ok_or_else(|| sqlx::Error::ColumnNotFound("type".into()))?)
 }
 
-/// `(?,?),(?,?)`
+/// Appends placeholders in the form `(?,?),(?,?)`.
 fn values(rows: usize, parameters: usize, sql: &mut String) {
     let row = format!("({})", vec!["?"; parameters].join(","));
     sql.reserve(rows * (row.len() + 1));
@@ -145,7 +153,7 @@ fn name(table: &Table, column: usize) -> String {
     quote::identifier(&table.columns[column].name)
 }
 
-/// The row with a key, unless it has a newer version.
+/// Returns the condition that selects the row with a key, unless it has a newer version.
 fn meant(table: &Table, key: &[usize], version: Option<usize>) -> String {
     let condition = version.map(|version| {
         if is_text(table, version) {
@@ -161,7 +169,7 @@ fn meant(table: &Table, key: &[usize], version: Option<usize>) -> String {
     same_key(table, key) + &condition.unwrap_or_default()
 }
 
-/// Whether this version is not older than the row's.
+/// Returns the condition that the version `new` is not older than the stored one.
 fn not_older(table: &Table, column: usize, new: &str) -> String {
     let stored = name(table, column);
     let is_older = if is_text(table, column) {
@@ -184,7 +192,8 @@ fn same_key(table: &Table, key: &[usize]) -> String {
     same.collect::<Vec<_>>().join(" AND ")
 }
 
-/// A parameter in a comparison with a column. Decimals come as text, which the server would otherwise compare as doubles, and take two numbers for one.
+/// Returns the placeholder for comparing a parameter with a column. Decimals are sent as text and must be
+/// cast. The server would otherwise compare them as doubles, and could find different numbers equal.
 fn place(table: &Table, column: usize) -> String {
     match table.kind(column) {
         Some(Kind::Decimal { bounds, .. }) => {
@@ -203,7 +212,7 @@ mod tests {
     use crate::catalog::Unique;
     use crate::value::Wire;
 
-    /// A table of these columns, of which only names and kinds matter here.
+    /// Builds a table with these columns. Only their names and types matter here.
     fn table(schema: &str, columns: &[(&str, Kind)]) -> Table {
         let column = |(name, kind): &(&str, Kind)| Column {
             name: (*name).to_owned(),

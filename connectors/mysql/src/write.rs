@@ -1,7 +1,9 @@
-//! Rows onto the connection in statements of few shapes, and the comparison of the catalog before them.
+//! Checks that the tables have not been altered, and then writes a batch with a small set of prepared
+//! statements.
 //!
-//! Invariant: no statement is larger than the server takes, and whatever the number of statements, they are one transaction's. Rows by key go in the order of their keys,
-//! so that transactions that write the same ones wait for each other instead of deadlocking. Must not: keep anything between batches.
+//! Invariants: no statement exceeds the server's packet size, and all statements belong to one transaction.
+//! Rows are written in key order, so that transactions with the same keys wait for each other instead of
+//! deadlocking. This module keeps no state between batches.
 
 use std::sync::Arc;
 
@@ -18,13 +20,14 @@ use crate::statement::{self, PARAMETERS_MAX, ROWS};
 use crate::store::Tx;
 use crate::value::{Bound, PARAMETER_BYTES, Wire};
 
-/// Bytes of a packet that are neither parameters nor values.
+/// The bytes of a packet that are reserved for everything other than parameters.
 const PACKET_BYTES: usize = 1024;
 
 /// Writes a batch.
 ///
 /// # Errors
-/// The server's, by class; `StaleCatalog` when a table is no longer the one that was encoded for.
+/// Returns the classified database error, or `StaleCatalog` if a table was altered after the batch was
+/// encoded.
 pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &Plan) -> Result<Written, SinkError> {
     let limit = tx.server().max_allowed_packet;
     let mut compared: Vec<&Arc<Table>> = Vec::new();
@@ -40,8 +43,9 @@ pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &Plan) -> Result<Wri
     Ok(plan.written.clone())
 }
 
-/// Before a row is sent: an engine without transactions would keep it whatever becomes of ours. The lock on the table's metadata that comes with the answer
-/// shuts every ALTER out, so what is there is what the server takes our values for.
+/// Fails if a table was altered. This runs before any row is sent, because a non-transactional engine would
+/// keep the row. The metadata lock that it takes blocks ALTER, so the server reads our values by this
+/// definition.
 async fn compare(tx: &mut Tx, table: &Table) -> Result<(), SinkError> {
     if catalog::held_definition(tx, table).await? == table.definition {
         return Ok(());
@@ -51,7 +55,8 @@ async fn compare(tx: &mut Tx, table: &Table) -> Result<(), SinkError> {
     Err(failure.into())
 }
 
-/// Rows in the order of their records, those of one shape together as far as none of another stands between; none where the order does not matter.
+/// Splits the rows, in record order, into consecutive runs that have the same columns. The result is empty if
+/// the order does not matter.
 fn runs(changes: &Changes) -> Vec<(&Group, Vec<usize>)> {
     let mut runs: Vec<(&Group, Vec<usize>)> = Vec::new();
     for (group, row) in changes.in_order() {
@@ -66,7 +71,7 @@ fn runs(changes: &Changes) -> Vec<(&Group, Vec<usize>)> {
 struct Writer<'w> {
     tx: &'w mut Tx,
     work: &'w Work,
-    /// Bytes of one packet.
+    /// The server's maximum packet size in bytes.
     limit: usize,
 }
 
@@ -78,7 +83,7 @@ impl Writer<'_> {
             return self.run(batch, statement).await;
         }
         if changes.truncate().is_some() {
-            // No TRUNCATE, which commits.
+            // Use DELETE, because TRUNCATE commits implicitly.
             let done = sqlx::query(&format!("DELETE FROM {}", table.sql())).execute(self.tx.sql()).await;
             done.map_err(|error| self.failed("DELETE FROM", error))?;
         }
@@ -94,7 +99,7 @@ impl Writer<'_> {
             missing.extend(self.update(chosen).await?);
         }
         self.none_missing(batch, &missing)?;
-        // Rows of several shapes, of which a row may exclude another: the first one stays, so they go in the order of their records.
+        // Rows from different groups can conflict. The first must win, so keep the order of the records.
         let runs = if changes.groups().nth(1).is_some() { runs(changes) } else { Vec::new() };
         let in_order = runs.iter().map(|(group, rows)| Chosen { group, rows, sources: &[] });
         let chosen: Vec<Chosen<'_>> =
@@ -107,7 +112,7 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// A statement of the file for each row.
+    /// Runs the custom statement for each row.
     async fn run(&mut self, batch: &Batch, statement: &Statement) -> Result<(), SinkError> {
         for chosen in self.work.changes.groups() {
             let mut first = 0;
@@ -129,7 +134,7 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// Records whose key has no row are bad.
+    /// Reports the records whose key has no row as bad.
     fn none_missing(&self, batch: &Batch, missing: &[&RecordAt]) -> Result<(), SinkError> {
         match plan::missing_rows(batch, &self.work.table.display(), missing.iter().copied()) {
             bad if bad.is_empty() => Ok(()),
@@ -137,8 +142,9 @@ impl Writer<'_> {
         }
     }
 
-    /// Deletes rows by their keys. The server reads a small table whole rather than look up many keys, and waits for every row that another transaction has
-    /// locked: there each key goes by itself, which locks nothing but its row.
+    /// Deletes rows by key. For many keys in a small table, the server prefers a table scan, which waits for
+    /// every row that another transaction has locked. In that case each key gets its own statement, which
+    /// locks only its row.
     async fn delete(&mut self, chosen: Chosen<'_>) -> Result<(), SinkError> {
         const VERB: &str = "DELETE FROM";
         const BY_KEY: [&str; 5] = ["range", "const", "eq_ref", "ref", "system"];
@@ -156,7 +162,7 @@ impl Writer<'_> {
             let plan = sqlx::query_with(&explain, arguments).fetch_optional(self.tx.sql()).await;
             let step = plan.map_err(|error| self.failed(VERB, error))?;
             let how = step.as_ref().map(statement::access).transpose()?.flatten();
-            // Without an access there is no row to find, and none to lock.
+            // No access type means that no row matches, so none would be locked.
             if how.is_some_and(|how| !BY_KEY.contains(&how.as_str())) {
                 most = 1;
             }
@@ -164,7 +170,8 @@ impl Writer<'_> {
         self.each(chosen, key, most, VERB, text).await
     }
 
-    /// Runs the statement of each shape over rows, which bind these of their columns.
+    /// Runs a statement over the chosen rows in chunks, and binds these columns of each row. `text` returns
+    /// the SQL for a number of rows.
     async fn each(
         &mut self,
         chosen: Chosen<'_>,
@@ -190,7 +197,8 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// Changes rows one by one: the server says of each whether it was there, and nothing is guessed of the types of many values in one expression.
+    /// Updates rows one at a time, and returns the records whose key has no row. This way the server reports
+    /// each match, and need not infer a common type for many values.
     async fn update<'c>(&mut self, chosen: Chosen<'c>) -> Result<Vec<&'c RecordAt>, SinkError> {
         const VERB: &str = "UPDATE";
         let Work { table, key, .. } = self.work;
@@ -210,7 +218,7 @@ impl Writer<'_> {
             if done.map_err(|error| self.failed(VERB, error))?.rows_affected() == 0 {
                 let one =
                     Chosen { rows: &chosen.rows[row..=row], sources: &chosen.sources[row..=row], ..chosen };
-                // With a version the row may be there, and newer.
+                // With a version condition, the row may exist and be newer.
                 missing.extend(if version.is_some() {
                     self.look(one).await?
                 } else {
@@ -221,7 +229,7 @@ impl Writer<'_> {
         Ok(missing)
     }
 
-    /// The records whose keys have no row.
+    /// Returns the records whose keys have no row.
     async fn look<'c>(&mut self, chosen: Chosen<'c>) -> Result<Vec<&'c RecordAt>, SinkError> {
         const VERB: &str = "SELECT FROM";
         let Work { table, key, .. } = self.work;
@@ -237,7 +245,8 @@ impl Writer<'_> {
         Ok(missing)
     }
 
-    /// Rows of the next statement: the largest shape up to this one that neither places nor bytes forbid.
+    /// Returns the number of rows for the next statement. It is the largest allowed count up to `most` that
+    /// fits the limits on parameters and bytes.
     fn rows_of_next(
         &self,
         chosen: Chosen<'_>,
@@ -273,8 +282,9 @@ impl Writer<'_> {
         }
     }
 
-    /// A row that no packet can carry is a bad record, not a lost connection that is tried for ever. The limit is the session's, which is not used again: on the
-    /// next one it may have been raised.
+    /// Returns the failure for a row that does not fit into any packet. It is a bad record, and not a lost
+    /// connection that would be retried forever. The session is discarded, because a new one may have a
+    /// higher limit.
     fn too_large(&self) -> Failure {
         let table = self.work.table.display();
         let message = format!(
@@ -315,7 +325,7 @@ impl Writer<'_> {
         Ok(arguments)
     }
 
-    /// Adds what was being done, and the table where the server names none.
+    /// Converts a database error, and adds the operation and the table.
     fn failed(&self, verb: &str, error: sqlx::Error) -> SinkError {
         let table = self.work.table.display();
         match SinkError::from(error) {
@@ -330,7 +340,7 @@ impl Writer<'_> {
     }
 }
 
-/// A cell of a row by its column.
+/// Returns the value of a column in a row.
 fn cell<'c>(chosen: Chosen<'c>, row: usize, column: usize) -> Option<&'c [u8]> {
     let nth = chosen.group.columns.binary_search(&column).ok()?;
     chosen.cells(row).nth(nth).flatten()

@@ -1,27 +1,29 @@
-//! Character sets and collations, as far as a value has to be looked at before it is sent.
+//! The rules of character sets and collations that are needed to check a value before it is sent.
 //!
-//! Invariant: a text that passes [`Charset::check`] is stored as it is. Where we do not know a character set, the server refuses what is not in it (1366, an error in strict
-//! mode). Equality is only claimed where it is certain: what is not certain is asked.
+//! Invariants: text that passes [`Charset::check`] is stored unchanged. For a character set that we do not
+//! know, the server rejects invalid characters with error 1366 in strict mode. Two texts are treated as equal
+//! only if that is certain, and otherwise the server is asked.
 
 use oncesink_engine::Reason;
 use oncesink_sql::value::{Fault, characters};
 
-/// A character set.
+/// The character set of a text column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Charset {
-    /// Every character, one to four bytes.
+    /// All Unicode characters, in one to four bytes each.
     Utf8mb4,
-    /// The characters of up to three bytes: those below U+10000.
+    /// The characters below U+10000, in up to three bytes each.
     Utf8mb3,
-    /// Those below U+0080, one byte each.
+    /// The characters below U+0080, in one byte each.
     Ascii,
-    /// cp1252 with the holes filled, one byte each.
+    /// Windows-1252 with its five unassigned codes filled in, in one byte each.
     Latin1,
-    /// One that the server judges by itself.
+    /// Any other character set, which only the server checks.
     Other,
 }
 
-/// What MySQL's latin1 has between 0x80 and 0x9f where cp1252 has something; the other five are U+0081 and its like themselves.
+/// The characters that MySQL's latin1 takes from Windows-1252 for the bytes 0x80 to 0x9f. The five remaining
+/// bytes, such as 0x81, map to the code points with the same numbers.
 const LATIN1_HIGH: [u32; 27] = [
     0x20ac, 0x201a, 0x0192, 0x201e, 0x2026, 0x2020, 0x2021, 0x02c6, 0x2030, 0x0160, 0x2039, 0x0152, 0x017d,
     0x2018, 0x2019, 0x201c, 0x201d, 0x2022, 0x2013, 0x2014, 0x02dc, 0x2122, 0x0161, 0x203a, 0x0153, 0x017e,
@@ -30,7 +32,7 @@ const LATIN1_HIGH: [u32; 27] = [
 const LATIN1_HOLES: [u32; 5] = [0x81, 0x8d, 0x8f, 0x90, 0x9d];
 
 impl Charset {
-    /// By the catalog's name.
+    /// Returns the character set with this name in the catalog.
     pub(crate) fn of(name: &str) -> Self {
         match name {
             "utf8mb4" => Self::Utf8mb4,
@@ -41,7 +43,7 @@ impl Charset {
         }
     }
 
-    /// Whether the column can hold every character of a text in UTF-8.
+    /// Checks that the character set contains every character of a UTF-8 text.
     pub(crate) fn check(self, text: &[u8]) -> Result<(), Fault> {
         const TWO_BYTES: u8 = 0x80;
         const FOUR_BYTES: u8 = 0xf0;
@@ -60,7 +62,7 @@ impl Charset {
         ))
     }
 
-    /// Bytes that a text takes in the column; none where that is the server's to say.
+    /// Returns the length of a text in bytes in this character set, or `None` if only the server knows it.
     pub(crate) fn bytes(self, text: &[u8]) -> Option<usize> {
         match self {
             Self::Utf8mb4 | Self::Utf8mb3 => Some(text.len()),
@@ -77,30 +79,32 @@ fn latin1(text: &str) -> bool {
     })
 }
 
-/// How texts of a column are compared.
+/// The rules by which the server compares the values of a text column.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Collation {
-    /// The catalog's name.
+    /// The name of the collation in the catalog.
     pub(crate) name: String,
-    /// The character set's.
+    /// The name of its character set.
     pub(crate) charset: String,
-    /// Blanks at the end mean nothing.
+    /// Whether trailing spaces are ignored in comparisons (PAD SPACE).
     pub(crate) pads: bool,
     pub(crate) equality: Equality,
 }
 
-/// Which texts are equal, blanks at the end aside.
+/// What we know about which texts a collation considers equal, apart from trailing spaces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Equality {
-    /// The same bytes.
+    /// Texts are equal only if their bytes are.
     Bytes,
-    /// Of texts made of plain characters: the same but for case. Of others, the server knows.
+    /// Texts of simple ASCII characters are equal if they differ only in case. For other texts, the server
+    /// must be asked.
     Folded,
-    /// The server knows.
+    /// The server must always be asked.
     Asked,
 }
 
-/// Collations in which plain characters differ from each other by case only; without a language, which may have its own mind about v and w.
+/// The collations in which simple ASCII characters are equal only if they differ just in case.
+/// Language-specific ones are left out, because they may treat letters such as v and w as equal.
 pub(super) const FOLDED: [&str; 13] = [
     "utf8mb4_general_ci",
     "utf8mb4_general_nopad_ci",
@@ -118,7 +122,8 @@ pub(super) const FOLDED: [&str; 13] = [
 ];
 
 impl Collation {
-    /// By the catalog's names; none for names that we would not put into a statement.
+    /// Builds a collation from its names in the catalog. Returns `None` if a name is not safe to put into a
+    /// statement.
     pub(crate) fn of(charset: &str, name: &str) -> Option<Self> {
         let plain = |name: &str| {
             !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
@@ -131,12 +136,13 @@ impl Collation {
             _ if FOLDED.contains(&name.replace("utf8_", "utf8mb3_").as_str()) => Equality::Folded,
             _ => Equality::Asked,
         };
-        // MySQL 8: all of UCA 9.0.0 and none of the older ones; MariaDB says it in the name.
+        // In MySQL 8, exactly the UCA 9.0.0 collations are NO PAD. MariaDB says so in the name.
         let pads = !(name == "binary" || name.contains("_0900_") || name.contains("nopad"));
         Some(Self { name: name.to_owned(), charset: charset.to_owned(), pads, equality })
     }
 
-    /// Appends a form in which texts are the same bytes only if the server takes them for equal.
+    /// Appends a normalized form of a text. Two texts have the same form only if the server considers them
+    /// equal.
     pub(crate) fn form(&self, fixed: bool, text: &[u8], out: &mut Vec<u8>) {
         let start = out.len();
         out.extend_from_slice(if self.pads || fixed { trimmed(text) } else { text });
@@ -148,7 +154,8 @@ impl Collation {
         }
     }
 
-    /// Whether it holds the other way round, too: that a text of another form, of which this is certain as well, is another text.
+    /// Returns whether the normalized form of this text is conclusive. Two such texts with different forms
+    /// are also different for the server.
     pub(crate) fn is_certain(&self, text: &[u8]) -> bool {
         match self.equality {
             Equality::Bytes => true,
@@ -158,7 +165,7 @@ impl Collation {
     }
 }
 
-/// Without the blanks at its end.
+/// Removes trailing spaces.
 pub(crate) fn trimmed(text: &[u8]) -> &[u8] {
     let end = text.iter().rposition(|byte| *byte != b' ').map_or(0, |last| last + 1);
     text.get(..end).unwrap_or_default()

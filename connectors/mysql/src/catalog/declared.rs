@@ -1,4 +1,5 @@
-//! What the catalog would say of a table that is only declared. Text is taken for utf8mb4, and the server for MySQL.
+//! Builds the description of a table from its declaration, without reading the catalog of a server. It
+//! assumes MySQL and the character set utf8mb4.
 
 use oncesink_sql::plan::Takes;
 use oncesink_sql::plan::capability::Target;
@@ -7,7 +8,7 @@ use oncesink_sql::plan::dry::{Declared, DeclaredType, Declarer, Dry};
 use super::{Kind, Table, Unique};
 use crate::value::Wire;
 
-/// This connector without a server.
+/// The MySQL type rules for commands that map records without a database.
 pub const DRY: &dyn Dry = &DECLARER;
 
 pub(crate) const DECLARER: Declarer<Table> = Declarer { target: Target::Mysql, table, extended };

@@ -1,7 +1,8 @@
-//! The column types that this sink writes.
+//! The MySQL and MariaDB column types that the sink can write.
 //!
-//! Invariant: a kind says everything about its column that a value must be checked for, since MySQL in strict mode still rounds, folds, pads and cuts in silence:
-//! digits behind the point of a decimal, fractions of a second, labels of another case, short BINARY, blanks beyond a VARCHAR.
+//! Invariant: a type includes every limit that a value must be checked against, because even in strict mode
+//! MySQL silently changes some values. It rounds decimals and fractional seconds, changes the case of labels,
+//! pads a short BINARY, and trims spaces beyond the length of a VARCHAR.
 
 use std::sync::Arc;
 
@@ -10,101 +11,103 @@ use oncesink_sql::plan::capability::Class;
 
 use super::charset::{Charset, Collation, Equality};
 
-/// What a column takes.
+/// The type of a MySQL or MariaDB column, with its limits.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Kind {
-    /// Whole numbers of so many bits.
+    /// A signed integer with this many bits.
     Signed(u8),
-    /// The same from 0.
+    /// An unsigned integer with this many bits.
     Unsigned(u8),
-    /// `tinyint(1)`: true and false as 1 and 0, other whole numbers of eight bits as they are.
+    /// `tinyint(1)`, which stores true and false as 1 and 0, and other 8-bit integers unchanged.
     Boolean { unsigned: bool },
-    /// So many bits.
+    /// A bit field of this length.
     Bits(u8),
-    /// Numbers within precision and scale.
+    /// An exact decimal with a precision and a scale.
     Decimal { bounds: Bounds, unsigned: bool },
-    /// 32-bit floats.
+    /// A 32-bit float.
     Float { bounds: Option<Bounds>, unsigned: bool },
-    /// 64-bit floats.
+    /// A 64-bit float.
     Double { bounds: Option<Bounds>, unsigned: bool },
-    /// Text.
+    /// Any of the CHAR, VARCHAR and TEXT types.
     Text(Arc<Text>),
-    /// A JSON document: MySQL's own type, which takes it apart, or MariaDB's text.
+    /// A JSON document, in either MySQL's native binary type or MariaDB's checked text.
     Json { native: bool },
-    /// Exactly so many bytes.
+    /// Exactly this many bytes.
     Binary(u32),
-    /// At most so many bytes.
+    /// At most this many bytes.
     Bytes(u64),
-    /// `2026-11-30`
+    /// A date, such as `2026-11-30`.
     Date,
-    /// `23:59:59.123456`, with this many digits of a second.
+    /// A time of day, such as `23:59:59.123456`, with this many fractional digits.
     Time(u8),
-    /// A wall time, with this many digits of a second.
+    /// A date and time without a time zone, with this many fractional digits.
     Datetime(u8),
-    /// An instant, with this many digits of a second.
+    /// A point in time, with `digits` fractional digits.
     Timestamp {
         digits: u8,
-        /// Until 2106 instead of 2038.
+        /// Whether the server's TIMESTAMP range ends in 2106 instead of 2038.
         late: bool,
     },
-    /// 1901 to 2155.
+    /// A year from 1901 to 2155.
     Year,
     /// One of these labels.
     Enum(Arc<[String]>),
-    /// Any of these.
+    /// Any subset of these labels.
     Set(Arc<[String]>),
-    /// MariaDB's type.
+    /// MariaDB's native UUID type.
     Uuid,
-    /// MariaDB's type.
+    /// MariaDB's IPv4 address type.
     Inet4,
-    /// MariaDB's type.
+    /// MariaDB's IPv6 address type.
     Inet6,
-    /// A parameter of a statement, whose type the driver does not tell: each value brings its own.
+    /// A parameter of a custom statement. The driver does not report its type, so each value determines its
+    /// own.
     Any,
 }
 
-/// Decimal digits in all, and behind the point.
+/// The total number of digits of a numeric column, and the number after the decimal point.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Bounds {
     pub(crate) precision: u32,
     pub(crate) scale: u32,
 }
 
-/// A column of text.
+/// The length limits, character set and collation of a text column.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Text {
-    /// Most characters.
+    /// The maximum length in characters.
     pub(crate) characters: Option<u32>,
-    /// Most bytes, of the column's character set.
+    /// The maximum length in bytes, in the column's character set.
     pub(crate) bytes: Option<u64>,
     pub(crate) charset: Charset,
     pub(crate) collation: Option<Collation>,
-    /// CHAR, to which blanks at the end mean nothing.
+    /// Whether the column is a CHAR, in which trailing spaces are insignificant.
     pub(crate) fixed: bool,
 }
 
-/// What the catalog says of a column's type.
+/// The type of a column as `information_schema.COLUMNS` describes it.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Declared<'d> {
-    /// `decimal`
+    /// The name of the type, such as `decimal`.
     pub(crate) name: &'d str,
-    /// `decimal(10,2) unsigned`
+    /// The full type, such as `decimal(10,2) unsigned`.
     pub(crate) full: &'d str,
     pub(crate) characters: Option<i64>,
     pub(crate) bytes: Option<i64>,
     pub(crate) precision: Option<i64>,
     pub(crate) scale: Option<i64>,
-    /// Digits of a second.
+    /// The number of fractional digits of a second.
     pub(crate) digits: Option<i64>,
     pub(crate) charset: Option<&'d str>,
     pub(crate) collation: Option<&'d str>,
-    /// MariaDB checks every value with `json_valid`.
+    /// Whether the column has MariaDB's `json_valid` check.
     pub(crate) json: bool,
-    /// The server keeps instants until 2106.
+    /// Whether the server's TIMESTAMP range ends in 2106 instead of 2038.
     pub(crate) late: bool,
 }
 
-/// The types by the catalog's names, in the order of the documentation, and what they take.
+/// The catalog name of each supported type with the values that it accepts, in the order of the
+/// documentation.
 pub(crate) const NAMES: [(&str, Takes); 33] = [
     ("tinyint", Takes::Plain),
     ("smallint", Takes::Plain),
@@ -142,7 +145,7 @@ pub(crate) const NAMES: [(&str, Takes); 33] = [
 ];
 
 impl Kind {
-    /// The kind of a column; none for a type that this sink does not write.
+    /// Returns the type of a column, or `None` if the sink cannot write it.
     pub(crate) fn of(declared: &Declared<'_>) -> Option<Self> {
         let unsigned = declared.full.contains(" unsigned");
         let whole = |bits| if unsigned { Self::Unsigned(bits) } else { Self::Signed(bits) };
@@ -181,7 +184,7 @@ impl Kind {
         })
     }
 
-    /// What kind of values such a column takes, as far as the file's keys depend on it.
+    /// Returns the category of values that the column accepts, which decides the options that apply to it.
     pub(crate) const fn takes(&self) -> Takes {
         match self {
             Self::Date | Self::Time(_) | Self::Datetime(_) | Self::Timestamp { .. } => Takes::Time,
@@ -192,7 +195,7 @@ impl Kind {
         }
     }
 
-    /// The class of such a type.
+    /// Returns the database-independent class of the type.
     pub(crate) const fn class(&self) -> Class {
         match self {
             Self::Signed(_) => Class::Integer,
@@ -217,12 +220,13 @@ impl Kind {
         }
     }
 
-    /// Whether it is text of which only the server knows when two are equal, and in a way that we do not know either.
+    /// Returns whether this is a text type whose collation we cannot name in a statement, so that we cannot
+    /// even ask the server to compare two values.
     pub(crate) fn is_foreign(&self) -> bool {
         matches!(self, Self::Text(text) if text.collation.is_none())
     }
 
-    /// Whether values that differ for us may be equal for the server.
+    /// Returns whether the server may consider two values with different bytes equal.
     pub(crate) fn is_loose(&self) -> bool {
         match self {
             Self::Text(text) => {
@@ -232,7 +236,7 @@ impl Kind {
         }
     }
 
-    /// Whether a key's cell is equal to no other certain one that has another form.
+    /// Returns whether a key value can be compared by its normalized form, without asking the server.
     pub(crate) fn is_certain(&self, cell: &[u8]) -> bool {
         match self {
             Self::Text(text) => text.collation.as_ref().is_none_or(|collation| collation.is_certain(cell)),
@@ -242,7 +246,7 @@ impl Kind {
 }
 
 impl Declared<'_> {
-    /// Precision and scale; floats have both or none, as in `double(10,2)`.
+    /// Returns the precision and scale. A float has both, as in `double(10,2)`, or neither.
     fn bounds(&self) -> Option<Bounds> {
         Some(Bounds {
             precision: u32::try_from(self.precision?).ok()?,
@@ -264,7 +268,8 @@ impl Declared<'_> {
     }
 }
 
-/// The labels in `('a','it''s')`, which the server writes with escapes; none where the text is of another form.
+/// Parses a list of labels such as `('a','it''s')`, with the server's escapes. Returns `None` for any other
+/// form.
 fn labels(list: &str) -> Option<Arc<[String]>> {
     let inside = list.strip_prefix('(')?.split_at_checked(list.rfind(')')?.checked_sub(1)?)?.0;
     let mut labels = Vec::new();
@@ -373,7 +378,7 @@ mod tests {
             for name in class.types(Target::Mysql) {
                 assert_eq!(of(name), written.then_some(*class), "{name}");
             }
-            // What has no sign is the same type.
+            // An unsigned variant is not a separate type.
             let types =
                 class.types(Target::Mysql).iter().filter(|name| written && !name.ends_with(" unsigned"));
             listed.extend(types.copied());

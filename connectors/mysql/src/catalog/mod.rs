@@ -1,8 +1,9 @@
-//! The live catalog: the table behind a name, its columns, its keys, and what an account may do.
+//! Reads a table's columns, keys and privileges from the catalog of MySQL or MariaDB.
 //!
-//! Invariant: what was read is identified by the server's own definition of the table, which is compared again inside every transaction, before a row is sent and while
-//! our lock on the table's metadata shuts every ALTER out. Without it a column of fewer digits would round what was encoded for more of them, and say nothing; and
-//! a table that was given to an engine without transactions would keep rows that are rolled back.
+//! Invariant: each table description includes the output of SHOW CREATE TABLE, which is checked again in
+//! every transaction. The check runs before any row is sent, while our metadata lock blocks any ALTER.
+//! Without it, a column that lost digits would silently round our values. A table that was changed to a
+//! non-transactional engine would keep rows after a rollback.
 
 mod charset;
 pub(crate) mod declared;
@@ -27,55 +28,57 @@ pub(crate) use unique::Unique;
 use crate::quote;
 use crate::value::{self, Wire};
 
-/// The column types that this sink writes, in the order and by the names of the documentation, with what they take; for the test of it.
+/// Lists the supported column types with the values that they accept, for the test of the documentation. The
+/// names and the order match the documentation.
 #[doc(hidden)]
 pub fn column_types() -> impl Iterator<Item = (&'static str, plan::Takes)> {
     kind::NAMES.into_iter()
 }
 
-/// The collations of which we say that plain characters differ by case only; for the test of it.
+/// Lists the collations in which we assume that simple ASCII characters are compared only by ignoring case,
+/// so that a test can check this.
 #[doc(hidden)]
 pub fn folded_collations() -> impl Iterator<Item = &'static str> {
     charset::FOLDED.into_iter()
 }
 
-/// A table that rows can go to.
+/// The description of a MySQL or MariaDB table that a sink writes to.
 #[derive(Clone, Debug, Default)]
 pub struct Table {
     pub(crate) schema: String,
     pub(crate) name: String,
-    /// In the table's order.
+    /// The columns, in the table's order.
     pub(crate) columns: Vec<plan::Column>,
-    /// By column: its type, when this sink writes it.
+    /// For each column, its type if the sink can write it.
     pub(crate) kinds: Vec<Option<Kind>>,
-    /// By column: what it is sent as.
+    /// For each column, the protocol type in which its values are sent.
     pub(crate) wires: Vec<Wire>,
-    /// Of the column that the server numbers by itself where it is told 0.
+    /// The index of the AUTO_INCREMENT column, if the server would replace a 0 in it with a generated number.
     pub(crate) numbered: Option<usize>,
-    /// The server's own definition, without what changes with every row.
+    /// The output of SHOW CREATE TABLE, without the AUTO_INCREMENT counter.
     pub(crate) definition: String,
-    /// Our account may read it.
+    /// Whether our account may read the table.
     pub(crate) readable: bool,
-    /// What keeps rows apart.
+    /// The unique indexes, including the primary key.
     pub(crate) unique: Vec<Unique>,
-    /// Deleting a row may reach other rows of the table, by foreign keys that lead back to it.
+    /// Whether deleting a row can affect other rows of this table through foreign keys.
     pub(crate) cascades: bool,
-    /// Where it is no table, but stands for a statement of the file.
+    /// Set if this describes a custom statement from the configuration instead of a table.
     pub(crate) statement: Option<Statement>,
 }
 
 impl Table {
-    /// Database and table in SQL.
+    /// Returns the qualified and quoted name of the table.
     pub(crate) fn sql(&self) -> String {
         format!("{}.{}", quote::identifier(&self.schema), quote::identifier(&self.name))
     }
 
-    /// The type of a column that is written.
+    /// Returns the type of a column, if the sink can write it.
     pub(crate) fn kind(&self, column: usize) -> Option<&Kind> {
         self.kinds.get(column).and_then(Option::as_ref)
     }
 
-    /// The names of columns.
+    /// Returns the names of these columns.
     pub(crate) fn names<'t>(&'t self, columns: &'t [usize]) -> impl Iterator<Item = &'t str> + 't {
         columns.iter().filter_map(|index| self.columns.get(*index)).map(|column| column.name.as_str())
     }
@@ -187,7 +190,7 @@ impl plan::Table for Table {
     }
 }
 
-/// Whether a cell of a column of numbers is zero.
+/// Returns whether an encoded number is zero.
 fn is_zero(kind: &Kind, cell: &[u8]) -> bool {
     match kind {
         Kind::Signed(_) | Kind::Boolean { unsigned: false } => *cell == (i64::MIN).to_be_bytes(),

@@ -1,6 +1,8 @@
-//! The queries on the catalog, and the errors of a start: each names the object and the remedy.
+//! The catalog queries that describe a table, and the startup checks on it. Each error names the object and
+//! the fix.
 //!
-//! `information_schema` as MySQL 8 and MariaDB both have it; numbers are cast, since the two have them in different types.
+//! The queries use only the parts of `information_schema` that MySQL 8 and MariaDB share. Numbers are cast,
+//! because the two servers use different types for them.
 
 use oncesink_engine::{Failure, SinkError};
 use oncesink_sql::plan::{self, Column, Mode, Section, TableName, Takes};
@@ -14,18 +16,19 @@ use crate::quote;
 use crate::store::Tx;
 use crate::value::Wire;
 
-/// Where we are, how the server takes names, and whether 0 is a number of an AUTO_INCREMENT column.
+/// A query for the current database and account, the case sensitivity of table names, and whether 0 is a
+/// valid AUTO_INCREMENT value.
 const SESSION: &str = "
     SELECT DATABASE() AS here, CAST(@@lower_case_table_names AS SIGNED) AS folds, CURRENT_USER() AS account,
            CAST(FIND_IN_SET('NO_AUTO_VALUE_ON_ZERO', @@sql_mode) > 0 AS SIGNED) AS zero";
 
-/// The relation of a name; the server compares it in its own way, so it is compared again.
+/// Finds a table by name. The server may ignore case here, so the caller compares the names again.
 const RELATION: &str = "
     SELECT TABLE_SCHEMA AS db, TABLE_NAME AS name, TABLE_TYPE AS kind, ENGINE AS engine
       FROM information_schema.TABLES
      WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?";
 
-/// Columns in the table's order.
+/// Lists the columns in the table's order.
 const COLUMNS: &str = "
     SELECT COLUMN_NAME AS name, DATA_TYPE AS type, COLUMN_TYPE AS declared, IS_NULLABLE AS nullable, EXTRA AS extra, PRIVILEGES AS granted,
            CAST(CHARACTER_MAXIMUM_LENGTH AS SIGNED) AS characters, CAST(CHARACTER_OCTET_LENGTH AS SIGNED) AS bytes,
@@ -36,26 +39,26 @@ const COLUMNS: &str = "
      WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?
      ORDER BY ORDINAL_POSITION";
 
-/// The columns of unique indexes; an expression has none.
+/// Lists the columns of the unique indexes. The column name is NULL for an expression.
 const UNIQUE: &str = "
     SELECT INDEX_NAME AS name, COLUMN_NAME AS col, CAST(SUB_PART IS NOT NULL AS SIGNED) AS partly
       FROM information_schema.STATISTICS
      WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ? AND NON_UNIQUE = 0
      ORDER BY INDEX_NAME = 'PRIMARY' DESC, INDEX_NAME, SEQ_IN_INDEX";
 
-/// Triggers that see a row before it is written, as far as our account may see them.
+/// Counts the table's BEFORE triggers that our account can see. They may fill in columns.
 const FILLED: &str = "
     SELECT CAST(COUNT(*) AS SIGNED)
       FROM information_schema.TRIGGERS
      WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ? AND ACTION_TIMING = 'BEFORE'";
 
-/// The tables that rows of a table depend on: deleted there, they are changed or deleted here.
+/// Lists the parent tables whose deletes change or delete rows of this table.
 const PARENTS: &str = "
     SELECT UNIQUE_CONSTRAINT_SCHEMA AS db, REFERENCED_TABLE_NAME AS name
       FROM information_schema.REFERENTIAL_CONSTRAINTS
      WHERE CONSTRAINT_SCHEMA = ? AND TABLE_NAME = ? AND DELETE_RULE IN ('CASCADE', 'SET NULL', 'SET DEFAULT')";
 
-/// Names that differ by case only, for the message.
+/// Finds tables whose names differ only in case, to suggest them in an error message.
 const SIMILAR: &str = "
     SELECT TABLE_NAME AS name
       FROM information_schema.TABLES
@@ -63,7 +66,7 @@ const SIMILAR: &str = "
      ORDER BY TABLE_NAME
      LIMIT 3";
 
-/// What the file asks of a table.
+/// The SQL operations that a mapping performs on its table.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Needs {
     insert: bool,
@@ -73,41 +76,41 @@ pub(crate) struct Needs {
 }
 
 impl Needs {
-    /// What these keys will do to a table.
+    /// Returns the operations that a section's options require.
     pub(crate) fn of(config: &Section) -> Self {
         let delete = config.deletes();
         Self {
             insert: config.mode() != Mode::Update,
-            // insert-ignore sets a column to what it is, which the server takes for an UPDATE.
+            // `insert-ignore` sets a column to its own value, which requires the UPDATE privilege.
             update: config.mode() != Mode::Insert,
             delete,
             select: delete || config.mode() != Mode::Insert,
         }
     }
 
-    /// The ways by which its rows are written.
+    /// Returns the operations that can fire the table's triggers.
     fn ways(self) -> Vec<Does> {
         let ways = [(self.insert, Does::Insert), (self.update, Does::Update), (self.delete, Does::Delete)];
         ways.into_iter().filter(|(needed, _)| *needed).map(|(_, does)| does).collect()
     }
 }
 
-/// What a session says of itself.
+/// The settings of the current session that affect how the catalog is read.
 struct Here {
     database: Option<String>,
     folds: bool,
-    /// New names are stored in small letters.
+    /// Whether new table names are stored in lower case.
     lowers: bool,
     account: String,
     zero: bool,
-    /// Instants reach until 2106, as on MariaDB from 11.5 on.
+    /// Whether the TIMESTAMP range ends in 2106, as it does since MariaDB 11.5.
     late: bool,
 }
 
-/// Reads a table. `section` is the part of the file that named it.
+/// Reads a table from the catalog. `section` names the configuration section for error messages.
 ///
 /// # Errors
-/// `Fatal` for a table that is missing or cannot take rows exactly once, by name.
+/// Returns a `Fatal` failure if the table is missing, or if rows cannot be written to it exactly once.
 pub(crate) async fn read(
     tx: &mut Tx,
     name: &TableName,
@@ -148,14 +151,15 @@ pub(crate) async fn read(
     Ok(table)
 }
 
-/// The server's own definition of a table, but for the next number of an AUTO_INCREMENT column.
+/// Returns the output of SHOW CREATE TABLE, without the AUTO_INCREMENT counter.
 async fn definition(tx: &mut Tx, table: &Table) -> Result<String, sqlx::Error> {
     let show = format!("SHOW CREATE TABLE {}", table.sql());
     let row = tx.sql().fetch_one(show.as_str()).await?;
     Ok(unnumbered(row.try_get_unchecked(1)?))
 }
 
-/// Grants on single columns let an account write, but not ask what the table is.
+/// Explains a failed SHOW CREATE TABLE. Column-level grants let an account write to a table, but not read its
+/// definition.
 fn undefined(table: &Table, account: &str, error: sqlx::Error) -> SinkError {
     if !is_denied(&error) {
         return error.into();
@@ -171,7 +175,7 @@ fn undefined(table: &Table, account: &str, error: sqlx::Error) -> SinkError {
     )
 }
 
-/// Whether the server refused for want of a privilege.
+/// Returns whether an error is about a missing privilege.
 fn is_denied(error: &sqlx::Error) -> bool {
     const DENIED: [u16; 2] = [1142, 1143];
     let number = |error: &dyn sqlx::error::DatabaseError| {
@@ -180,13 +184,14 @@ fn is_denied(error: &sqlx::Error) -> bool {
     matches!(error, sqlx::Error::Database(error) if number(&**error).is_some_and(|number| DENIED.contains(&number)))
 }
 
-/// An account as GRANT takes it.
+/// Quotes an account for a GRANT statement.
 fn grantee(account: &str) -> String {
     account.split('@').map(quote::identifier).collect::<Vec<_>>().join("@")
 }
 
-/// The same, of a table that nobody alters, replaces or drops from here to the end of the transaction: a statement that touches no row takes the lock on its
-/// metadata, in the same trip. An account that may not read it asks how it would insert.
+/// Locks a table's metadata until the end of the transaction, and returns its definition. A statement that
+/// affects no rows takes the lock in the same round trip. If the account may not read the table, that
+/// statement is an EXPLAIN of an INSERT.
 pub(crate) async fn held_definition(tx: &mut Tx, table: &Table) -> Result<String, sqlx::Error> {
     let name = table.sql();
     let hold = if table.readable {
@@ -201,7 +206,8 @@ pub(crate) async fn held_definition(tx: &mut Tx, table: &Table) -> Result<String
 
 fn unnumbered(mut text: String) -> String {
     const NUMBER: &str = " AUTO_INCREMENT=";
-    // Behind the columns, whose comments have their line breaks escaped; in front of anything that somebody wrote, which is in quotes.
+    // Search only after the columns, in whose comments line breaks are escaped, and before any quoted text
+    // from the user.
     let options = text.find("\n) ").unwrap_or(text.len());
     let until =
         text.get(options..).and_then(|behind| behind.find('\'')).map_or(text.len(), |at| options + at);
@@ -226,19 +232,20 @@ async fn here(tx: &mut Tx) -> Result<Here, sqlx::Error> {
     })
 }
 
-/// Of a version of MariaDB, which may have another number in front of it for the sake of old clients: `5.5.5-11.8.2-MariaDB`.
+/// Returns whether a MariaDB version supports timestamps until 2106. The version may have a prefix for old
+/// clients, as in `5.5.5-11.8.2-MariaDB`.
 fn has_late_instants(version: &str) -> bool {
     let version = version.strip_prefix("5.5.5-").unwrap_or(version);
     let mut numbers = version.split(['.', '-']).map_while(|part| part.parse::<u32>().ok());
     (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0)) >= (11, 5)
 }
 
-/// A text of the catalog: MySQL 8 calls many of them binary.
+/// Reads a text column of the catalog without a type check, because MySQL 8 reports many of them as binary.
 fn text(row: &MySqlRow, column: &str) -> Result<Option<String>, sqlx::Error> {
     row.try_get_unchecked(column)
 }
 
-/// The relation of exactly this name; where the server folds the case of all names, whatever the case.
+/// Finds the table with exactly this name, or ignoring case if the server does so for all table names.
 async fn relation(
     tx: &mut Tx,
     schema: &str,
@@ -280,7 +287,7 @@ async fn missing(tx: &mut Tx, schema: &str, name: &TableName, section: &str) -> 
     )))
 }
 
-/// Rows and offsets must be committed together: everything that is no table of InnoDB is refused.
+/// Rejects anything other than an InnoDB table, because rows and offsets must commit together.
 fn refuse_unfit(table: &Table, relation: &MySqlRow) -> Result<(), SinkError> {
     let kind = text(relation, "kind")?.unwrap_or_default();
     let engine = text(relation, "engine")?.unwrap_or_default();
@@ -301,7 +308,8 @@ fn refuse_unfit(table: &Table, relation: &MySqlRow) -> Result<(), SinkError> {
     Err(unfit(table, &what))
 }
 
-/// A session's temporary table stands before the permanent one of its name, and the catalog shows the latter.
+/// Rejects a table that is hidden by a temporary table of the same name. Statements would use the temporary
+/// one, but the catalog shows the permanent one.
 fn refuse_shadow(table: &Table) -> Result<(), SinkError> {
     if !table.definition.starts_with("CREATE TEMPORARY") {
         return Ok(());
@@ -317,7 +325,8 @@ fn unfit(table: &Table, what: &str) -> SinkError {
     Failure::fatal(format!("table {} {what}", plan::Table::display(table))).into()
 }
 
-/// A grant that is missing is named with the others. Of DELETE the catalog does not tell us, so that the server is asked to prepare one.
+/// Reports all missing privileges at once. The catalog does not show DELETE, so that is checked by preparing
+/// a statement.
 async fn refuse_forbidden(
     tx: &mut Tx,
     table: &mut Table,
@@ -351,7 +360,8 @@ async fn refuse_forbidden(
     if lacking.is_empty() {
         return Ok(());
     }
-    // Not needed to write, but by a first start, which looks for rows: so it is named now, and not in a second round.
+    // Writing may not need SELECT, but the first start does to check for existing rows. Report it now, to
+    // save the operator a second attempt.
     if !lacking.contains(&"SELECT") && !table.readable {
         lacking.push("SELECT");
     }
@@ -380,7 +390,7 @@ async fn read_unique(tx: &mut Tx, table: &mut Table) -> Result<(), SinkError> {
     Ok(())
 }
 
-/// Whether foreign keys lead from a row of this table, parent by parent, to a row of it.
+/// Returns whether a chain of cascading foreign keys leads from this table back to itself.
 async fn cascades(tx: &mut Tx, table: &Table) -> Result<bool, SinkError> {
     let own = (table.schema.clone(), table.name.clone());
     let mut seen: Vec<(String, String)> = Vec::new();
@@ -410,7 +420,7 @@ fn add_column(
     let name = text(row, "name")?.unwrap_or_default();
     let (sort, declared) =
         (text(row, "type")?.unwrap_or_default(), text(row, "declared")?.unwrap_or_default());
-    // MySQL 8 has a shorter name for it than everybody else.
+    // MySQL 8 abbreviates the name of this type.
     let declared = if declared == "geomcollection" { "geometrycollection".to_owned() } else { declared };
     let (charset, collation) = (text(row, "charset")?, text(row, "collation")?);
     let (extra, granted) =
@@ -456,7 +466,8 @@ fn add_column(
     Ok(())
 }
 
-/// Whether MariaDB's definition of a column ends with the check by which its type JSON is known.
+/// Returns whether a column's definition ends with the `json_valid` check that marks a JSON column in
+/// MariaDB.
 fn checks_json(definition: &str, column: &str) -> bool {
     let name = quote::identifier(column);
     let (start, end) = (format!("  {name} longtext "), format!(" CHECK (json_valid({name}))"));

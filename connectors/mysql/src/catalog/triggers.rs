@@ -1,8 +1,9 @@
-//! Triggers that write where nothing is rolled back. A table of MyISAM, Aria or MEMORY keeps what a transaction wrote that was rolled back, and the next attempt
-//! writes it again.
+//! Detects triggers that write to non-transactional tables. A MyISAM, Aria or MEMORY table keeps the writes
+//! of a rolled-back transaction, so a retry would duplicate them.
 //!
-//! Invariant: refused is only what a trigger's text names as written, and whose engine says that it knows no transactions. What the text does not tell (a function, a
-//! prepared statement) or our account may not see is found by the store, at the first rollback.
+//! Invariant: a table is rejected only if the text of a trigger names a written table whose engine has no
+//! transactions. The store detects the remaining cases at the first rollback. These are writes in a function,
+//! in a prepared statement, or in an object that our account cannot see.
 
 use std::collections::HashSet;
 
@@ -30,11 +31,11 @@ const ENGINE: &str = "
       JOIN information_schema.ENGINES AS e ON e.ENGINE = t.ENGINE
      WHERE t.TABLE_SCHEMA = ? AND t.TABLE_NAME = ? AND t.TABLE_TYPE = 'BASE TABLE' AND e.TRANSACTIONS = 'NO'";
 
-/// What is done to an object.
+/// The operation that a statement performs on a table or procedure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Does {
     Insert,
-    /// An INSERT of a text: it may update the row that is there.
+    /// An INSERT in the body of a trigger or procedure, which may also update an existing row.
     Upsert,
     Replace,
     Update,
@@ -54,7 +55,7 @@ impl Does {
         })
     }
 
-    /// Whether triggers for this event may fire.
+    /// Returns whether this operation can fire a trigger for the given event.
     fn fires(self, event: &str) -> bool {
         match self {
             Self::Insert => event == "INSERT",
@@ -67,7 +68,7 @@ impl Does {
     }
 }
 
-/// A statement of a trigger or a procedure: what it does, and to which object.
+/// A statement in a trigger or procedure, reduced to its operation and its target.
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct Action {
     does: Does,
@@ -75,13 +76,14 @@ struct Action {
     name: String,
 }
 
-/// Follows the triggers that fire when rows of a table are written in these ways, from table to table.
+/// Follows the triggers that these operations fire from table to table, and fails if one writes to a
+/// non-transactional table.
 ///
 /// # Errors
-/// `Fatal`, naming the first trigger, the table that it reaches, and the remedy.
+/// Returns a `Fatal` failure that names the first trigger, the table that it reaches, and the fix.
 pub(super) async fn refuse_lasting(tx: &mut Tx, table: &Table, ways: &[Does]) -> Result<(), SinkError> {
     let mut seen: HashSet<(Does, String, String)> = HashSet::new();
-    // With the trigger of the target by which each was reached.
+    // Each entry also has the trigger on the target table through which it was reached.
     let start = |does: &Does| (*does, table.schema.clone(), table.name.clone(), None);
     let mut next: Vec<(Does, String, String, Option<String>)> = ways.iter().map(start).collect();
     while let Some((does, schema, name, by)) = next.pop() {
@@ -115,13 +117,14 @@ fn refusal(table: &Table, trigger: &str, schema: &str, name: &str, engine: &str)
     .into()
 }
 
-/// The engine of a table that knows no transactions.
+/// Returns the engine of a table if that engine has no transactions.
 async fn lasting(tx: &mut Tx, schema: &str, name: &str) -> Result<Option<String>, sqlx::Error> {
     let row = sqlx::query(ENGINE).bind(schema).bind(name).fetch_optional(tx.sql()).await?;
     row.map(|row| row.try_get_unchecked(0)).transpose()
 }
 
-/// Texts that run when this is done to an object, as far as our account may see them; a trigger's with its name.
+/// Returns the bodies of the triggers or the procedure that this operation runs, as far as our account can
+/// see them. A trigger comes with its name.
 async fn bodies(
     tx: &mut Tx,
     does: Does,
@@ -143,17 +146,17 @@ async fn bodies(
     Ok(bodies)
 }
 
-/// A piece of a statement: a name or a word, and whether it stands without quotes; or another character.
+/// A token of a trigger or procedure body: a quoted or unquoted word, or a punctuation character.
 #[derive(Debug, PartialEq, Eq)]
 enum Token {
     Word { text: String, plain: bool },
     Mark(char),
 }
 
-/// Words that may stand between a verb and its table.
+/// The keywords that can appear between a statement's first keyword and its table.
 const BETWEEN: [&str; 7] = ["INTO", "FROM", "IGNORE", "LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED", "QUICK"];
 
-/// What a text does to which objects. Of a statement on several tables the first one counts.
+/// Returns the writes and calls in a body. For a multi-table statement, only the first table counts.
 fn actions(body: &str) -> Vec<Action> {
     let tokens = tokens(body);
     let plain = |at: usize| match tokens.get(at) {
@@ -166,7 +169,7 @@ fn actions(body: &str) -> Vec<Action> {
     };
     let found = (0..tokens.len()).filter_map(|at| {
         let does = Does::of(plain(at)?)?;
-        // ON DUPLICATE KEY UPDATE goes on with a column.
+        // ON DUPLICATE KEY UPDATE is followed by a column, not a table.
         if at > 0 && plain(at - 1).is_some_and(|before| before.eq_ignore_ascii_case("KEY")) {
             return None;
         }
@@ -184,7 +187,7 @@ fn actions(body: &str) -> Vec<Action> {
     found.collect()
 }
 
-/// Without comments, blanks and what stands in single quotes.
+/// Splits a body into tokens, and drops comments, whitespace and single-quoted strings.
 fn tokens(body: &str) -> Vec<Token> {
     let mut tokens = Vec::new();
     let mut rest = body;
@@ -195,7 +198,7 @@ fn tokens(body: &str) -> Vec<Token> {
         } else if line {
             rest.split_once('\n').map_or("", |(_, rest)| rest)
         } else if let Some(run) = rest.strip_prefix("/*!") {
-            // Run by the server, from a version on.
+            // The server executes a versioned comment, so keep its content.
             run.trim_start_matches(|c: char| c == 'M' || c.is_ascii_digit())
         } else if rest.starts_with("/*") {
             rest.split_once("*/").map_or("", |(_, rest)| rest)
@@ -222,7 +225,8 @@ fn is_of_a_word(c: char) -> bool {
     c.is_alphanumeric() || matches!(c, '_' | '$')
 }
 
-/// What stands in quotes at the beginning, and what is behind them. A quote is doubled in it; a backslash escapes, but for names.
+/// Returns the content of the quoted text at the start, and the rest of the input. A doubled quote stands for
+/// one. A backslash escapes the next character, except within backticks.
 fn quoted(text: &str, quote: char) -> (String, &str) {
     let mut inside = String::new();
     let mut chars = text.char_indices().skip(1).peekable();

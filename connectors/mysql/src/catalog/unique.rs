@@ -1,35 +1,36 @@
-//! What keeps the rows of a table apart, and which of it the file's key is.
+//! Checks the configured key against the table's unique indexes.
 //!
-//! Invariant: rows are only written by key where one unique index stands on exactly the key's columns, whole; and where no other one could lead to a row with another key,
-//! unless a person accepted that by the index's name: ON DUPLICATE KEY UPDATE cannot name its index.
+//! Invariant: rows are written by key only if a unique index covers exactly the key's columns, without
+//! prefixes. ON DUPLICATE KEY UPDATE cannot name its index, so no other unique index may be able to match a
+//! row with a different key. An operator can accept such an index by name.
 
 use oncesink_sql::plan::{self, Mode};
 
 use super::{Kind, Table};
 use crate::quote;
 
-/// A unique index.
+/// A unique index or the primary key of a table.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Unique {
     pub(crate) name: String,
-    /// An expression has no column.
+    /// The indexed columns, with `None` for an expression.
     pub(crate) columns: Vec<Option<String>>,
-    /// Some column only counts up to a length.
+    /// Whether any column is indexed only by a prefix.
     pub(crate) partly: bool,
 }
 
 impl Unique {
-    /// Whether it stands on plain, whole columns.
+    /// Returns whether the index has no expressions or prefixes.
     fn is_whole(&self) -> bool {
         !self.partly && self.columns.iter().all(Option::is_some)
     }
 
-    /// Whether its columns are exactly these.
+    /// Returns whether the index has exactly these columns.
     fn is_on(&self, columns: &[&str]) -> bool {
         self.is_whole() && self.columns.len() == columns.len() && self.covers(columns)
     }
 
-    /// Whether all of these are among its columns.
+    /// Returns whether the index contains all of these columns.
     fn covers(&self, columns: &[&str]) -> bool {
         self.is_whole()
             && columns.iter().all(|name| self.columns.iter().flatten().any(|column| column == name))
@@ -43,7 +44,7 @@ impl Unique {
     }
 }
 
-/// The index that a key is.
+/// Returns the unique index on exactly the key's columns.
 pub(crate) fn of_key<'t>(table: &'t Table, key: &[usize]) -> Option<&'t Unique> {
     let names: Vec<&str> = table.names(key).collect();
     table.unique.iter().find(|index| index.is_on(&names))
@@ -120,7 +121,7 @@ pub(super) fn check_accepted(
         };
     }
     let names: Vec<&str> = table.names(key).collect();
-    // A row that is in the way through an index that contains the key is the row with that key.
+    // A conflict on an index that contains the whole key can only be with the row that has this key.
     let other = table.unique.iter().find(|index| !index.covers(&names) && !accepted.contains(&index.name));
     let Some(index) = other else { return Ok(()) };
     let (what, otherwise) = match mode {

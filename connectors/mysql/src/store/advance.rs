@@ -1,6 +1,7 @@
-//! Moving the offsets: where the row is mine and stands at the offset expected.
+//! Advances the stored offsets. A row is updated only if it has our fence and the expected offset.
 //!
-//! These servers tell how many rows a statement matched, not which. As many as wanted: all. Fewer: the rows that this very statement wrote bear its mark.
+//! MySQL reports how many rows a statement matched, but not which. If it matched fewer than expected, the
+//! updated rows are found by a unique marker that the statement wrote.
 
 use std::collections::HashSet;
 use std::fmt::Write;
@@ -15,7 +16,7 @@ use super::names::literal;
 use super::places::{by_topic, list, place};
 use super::tx::Tx;
 
-/// Moves all offsets, a statement for each topic (and for each 200 partitions of it), in order.
+/// Advances all offsets in sorted order, with one statement for every 200 partitions of a topic.
 pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<Vec<bool>, Failure> {
     let mark = frozen_sessions::mark(&tx.session_id(), &Uuid::new_v4().simple().to_string());
     tx.places.extend(steps.iter().map(|step| step.place.clone()));
@@ -67,7 +68,7 @@ fn statement(offsets: &str, group: &str, topic: &str, steps: &[&Step], mark: &st
     )
 }
 
-/// The rows that this transaction has just written, without a lock.
+/// Returns the partitions whose rows have this transaction's marker. It takes no locks.
 async fn marked(
     tx: &mut Tx,
     group: &str,
@@ -89,8 +90,8 @@ async fn marked(
     Ok(moved)
 }
 
-/// A record's time as text, within what `datetime` is said to hold, the years 1000 to 9999 (but for its last two days); producers may write any number, and that
-/// must not stop an offset.
+/// Formats a record's timestamp if it is in the supported range of `datetime`, the years 1000 to 9999 without
+/// the very end. Producers can write any number, and that must not prevent an offset from advancing.
 pub(super) fn storable(milliseconds: i64) -> Option<String> {
     if !(-30_610_224_000_000..253_402_207_200_000).contains(&milliseconds) {
         return None;

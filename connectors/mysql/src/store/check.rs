@@ -1,4 +1,5 @@
-//! The checks before a start: our tables exist, are ours, keep their rows, and may be used.
+//! The startup checks that oncesink's tables exist, have the right form, are transactional and are
+//! accessible.
 
 use oncesink_engine::Failure;
 use oncesink_engine::store::operator_rules::Preflight;
@@ -11,7 +12,7 @@ use super::storage::storage;
 use super::tables::{DIALECT, MIGRATIONS};
 use super::{Mysql, classify};
 
-/// What a sink of this account needs on our tables, as statements.
+/// Returns the GRANT statements that give an account the privileges of a sink on oncesink's tables.
 pub(super) fn grants(names: &Names, account: &str) -> String {
     let grants = bookkeeping::granted(&names.table).map(|(table, needed)| {
         let table = DIALECT.qualified(&names.schema, table);
@@ -21,10 +22,11 @@ pub(super) fn grants(names: &Names, account: &str) -> String {
 }
 
 impl Mysql {
-    /// Looks at our tables, and changes nothing.
+    /// Checks oncesink's own tables without changing anything.
     ///
     /// # Errors
-    /// Those of connecting and of the questions; what a person must mend is no error but a problem.
+    /// Fails if connecting or a query fails. Problems that an operator must fix are listed in the result
+    /// instead.
     pub async fn preflight(&self) -> Result<Preflight, Failure> {
         let mut control = self.control().await?;
         let server = control.session().server().clone();
@@ -41,7 +43,7 @@ impl Mysql {
         } else {
             match offsets::present(&mut control).await?.problem(&found.offsets, &applied) {
                 Some(problem) => {
-                    // What an account has no privilege on it does not see either.
+                    // A table looks missing to an account that has no privileges on it.
                     let hidden = lacking(control.sql(), &self.names.offsets, &["SELECT"]).await?;
                     found.problems.push(if hidden.is_empty() {
                         problem
@@ -93,13 +95,14 @@ fn grant(found: &Preflight, table: &str, lacking: &[&str]) -> String {
     )
 }
 
-/// `user@host` as GRANT takes it.
+/// Quotes `user@host` for a GRANT statement.
 pub(super) fn quoted(account: &str) -> String {
     let (user, host) = account.rsplit_once('@').unwrap_or((account, "%"));
     format!("'{}'@'{}'", user.replace('\'', "''"), host.replace('\'', "''"))
 }
 
-/// Privileges of ours that are not there: asked of the server by statements that touch no row, since they may come by many ways, roles among them.
+/// Returns the privileges in `needed` that the account lacks on a table. It tries statements that affect no
+/// rows, because privileges can be granted in many ways, including through roles.
 pub(super) async fn lacking(
     connection: &mut MySqlConnection,
     table: &str,
@@ -117,7 +120,8 @@ pub(super) async fn lacking(
             Ok(_) => {}
             Err(error) => match classify::number(&error) {
                 Some(1142 | 1143 | 1044) => lacking.push(*privilege),
-                // Allowed, and refused for another reason: a column without a default, no such table.
+                // The statement was allowed, and failed for another reason such as a missing default or
+                // table.
                 Some(_) => {}
                 None => return Err(error.into()),
             },

@@ -1,7 +1,10 @@
-//! Claims: the row lock, the comparison under it, the new epoch and token.
+//! Claims partitions. A claim locks the offset row, checks its identity, and writes a new epoch and token.
 //!
-//! Invariant: nothing is raised before the identity was compared under the row's lock, and every position to read from comes out of here. A lock is asked for by
-//! SKIP LOCKED or one row a statement, never by a list of partitions: on a small table the server reads more rows than are in the list, and waits for them.
+//! Invariants: a fence is raised only after the identity was checked under the row lock. Every position from
+//! which a sink reads comes from a claim.
+//!
+//! Rows are locked either with SKIP LOCKED or one at a time, and never by a plain list of partitions. On a
+//! small table, the server would scan rows outside the list and wait for their locks.
 
 use std::collections::HashMap;
 use std::fmt::Write;
@@ -18,10 +21,10 @@ use super::own_transaction::OwnTransaction;
 use super::places::{CHUNK, by_topic, in_order, list, maybe_text, place, table, text};
 use super::{Mysql, classify, frozen_sessions};
 
-/// What is read of a row under its lock.
+/// The columns that are read from a locked offset row.
 const COLUMNS: &str = "o.topic, o.partition_id, o.last_offset, o.owner_epoch, o.owner_token, o.cluster_id, o.topic_id, o.sink, o.leader_epoch, o.owner, o.state";
 
-/// Claims all rows that are free.
+/// Claims the wanted partitions whose rows are not locked.
 pub(super) async fn claim(
     store: &Mysql,
     identity: &Identity,
@@ -34,7 +37,7 @@ pub(super) async fn claim(
     finish(store, control, identity, wanted, absent, locked).await
 }
 
-/// Claims one row, waiting for its lock.
+/// Claims one partition, and waits for the lock on its row.
 pub(super) async fn claim_waiting(
     store: &Mysql,
     identity: &Identity,
@@ -61,7 +64,7 @@ pub(super) async fn claim_waiting(
     claims.into_iter().next().ok_or_else(|| Failure::fatal("claiming a partition returned no result"))
 }
 
-/// Compares, raises, commits.
+/// Checks the locked rows, raises the fences of those that can be claimed, and commits.
 async fn finish(
     store: &Mysql,
     mut control: OwnTransaction,
@@ -81,7 +84,8 @@ async fn finish(
     Ok(claims)
 }
 
-/// Wanted partitions without a row, and what that means. Read in one snapshot with the recorded count, before the lock: a row that comes later is found there.
+/// Returns the claim results for the wanted partitions that have no row. The rows and the recorded partition
+/// count are read in one snapshot before locking. A row that is inserted later is found by the locking query.
 async fn absent(
     store: &Mysql,
     control: &mut OwnTransaction,
@@ -127,12 +131,13 @@ fn read(row: &MySqlRow) -> Result<Locked, sqlx::Error> {
     })
 }
 
-/// A token, which stands there as text.
+/// Reads a fence token from a text column.
 pub(super) fn token(row: &MySqlRow, index: usize) -> Result<Uuid, sqlx::Error> {
     Uuid::parse_str(&text(row, index)?).map_err(|error| sqlx::Error::Decode(error.into()))
 }
 
-/// Locks those of the wanted rows that are free, in the order in which rows are locked everywhere.
+/// Locks the wanted rows that nobody else has locked. It uses topic and partition order, as all other
+/// statements do.
 async fn lock_free(
     store: &Mysql,
     control: &mut OwnTransaction,
@@ -159,7 +164,7 @@ async fn lock_free(
     Ok(locked)
 }
 
-/// Locks one row by its whole key, waiting for it.
+/// Locks one row by its full primary key, and waits for the lock.
 async fn lock_one(
     store: &Mysql,
     control: &mut OwnTransaction,
@@ -177,9 +182,12 @@ async fn lock_one(
     row.iter().map(|row| Ok((place(row)?, read(row)?))).collect()
 }
 
-/// Writes the new fences and fills what the identity lacked. A pause, ordered by a person, stays; and so does what its own process notes of a partition that does not
-/// flow, and tries again and again. The server sets from left to right: the owner and the state come behind what looks at them. The rows are locked: no list waits for anything here that is
-/// not ours but for rows that the server reads on its way, which an UPDATE under READ COMMITTED does not wait for.
+/// Writes the new fences and fills in missing identity columns. The state `paused` is kept. So is `blocked`
+/// if this process set it, because a blocked partition is claimed again on every retry.
+///
+/// MySQL evaluates assignments from left to right, so `owner` and `state` come after those that read them. A
+/// list of partitions is safe here: we have locked these rows, and under READ COMMITTED an UPDATE does not
+/// wait for other rows that it scans.
 async fn raise(
     store: &Mysql,
     control: &mut OwnTransaction,

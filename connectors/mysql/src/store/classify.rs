@@ -10,7 +10,7 @@ use sqlx::mysql::MySqlDatabaseError;
 
 use super::ignored::Hidden;
 
-/// The number of a server's answer.
+/// Returns the error number if the error came from the server.
 pub(super) fn number(error: &sqlx::Error) -> Option<u16> {
     match error {
         sqlx::Error::Database(error) => {
@@ -20,7 +20,7 @@ pub(super) fn number(error: &sqlx::Error) -> Option<u16> {
     }
 }
 
-/// The same for an error that somebody else will return, or swallow.
+/// Classifies a borrowed error, which the caller will return or ignore.
 pub(super) fn of_reference(error: &sqlx::Error) -> Failure {
     match error {
         sqlx::Error::Database(error) => match error.try_downcast_ref::<MySqlDatabaseError>() {
@@ -30,7 +30,7 @@ pub(super) fn of_reference(error: &sqlx::Error) -> Failure {
                 None => Failure::new(Class::Transient, "an error from another database driver"),
             },
         },
-        // What cannot be bound is data, and its words may tell it.
+        // A value that cannot be bound is a data error, and the driver's message may quote it.
         sqlx::Error::Encode(_) | sqlx::Error::InvalidArgument(_) => {
             Failure::new(Class::BadRecord, "a value cannot be sent to the database")
         }
@@ -38,7 +38,7 @@ pub(super) fn of_reference(error: &sqlx::Error) -> Failure {
     }
 }
 
-/// An error of this driver.
+/// Classifies an error if it comes from the MySQL driver.
 pub(super) fn translated(error: &(dyn DatabaseError + 'static)) -> Option<Failure> {
     if let Some(hidden) = error.try_downcast_ref::<Hidden>() {
         return Some(hidden.failure());
@@ -46,7 +46,7 @@ pub(super) fn translated(error: &(dyn DatabaseError + 'static)) -> Option<Failur
     error.try_downcast_ref::<MySqlDatabaseError>().map(answered)
 }
 
-/// An error that the server sent.
+/// Classifies an error that the server sent.
 fn answered(error: &MySqlDatabaseError) -> Failure {
     judged(error.number(), error.code().unwrap_or_default(), error.message())
 }
@@ -65,7 +65,7 @@ pub(super) fn judged(number: u16, state: &str, words: &str) -> Failure {
     failure.session_alive = !ends_the_session(number);
     if class == Class::BadRecord {
         let Place { table, column, constraint } = place;
-        // A broken constraint has its name where a column would stand, so that dead letters can be counted by it.
+        // Report a violated constraint in place of a column, so that dead letters can be grouped by it.
         let column = column.or(constraint);
         failure.data = Some(Box::new(DataError { reason: reason(number, state), table, column }));
     }
@@ -77,7 +77,7 @@ pub(super) fn judged(number: u16, state: &str, words: &str) -> Failure {
     failure.suspecting(suspicion, &number.to_string(), redacted)
 }
 
-/// Whether the server closes the connection behind this answer.
+/// Returns whether the server closes the connection after this error.
 fn ends_the_session(number: u16) -> bool {
     matches!(
         number,
@@ -86,7 +86,8 @@ fn ends_the_session(number: u16) -> bool {
     )
 }
 
-/// Whether these are the state of whoever raised an error by SIGNAL, with words of his own, often the row.
+/// Returns whether the error was raised by SIGNAL. Its author chooses the message, which often includes the
+/// row.
 fn is_raised(number: u16, state: &str) -> bool {
     number == 1644 || state.starts_with("45")
 }
@@ -104,7 +105,8 @@ fn class(number: u16, state: &str, words: &str) -> (Class, Option<Suspicion>) {
         1037 | 1038 | 1041 | 1206 => return unexplained(Class::Transient),
         // A function rejects its arguments.
         1210 => return unexplained(Class::StaleCatalog),
-        // Deadlock, a snapshot overtaken, rolled back within XA: the transaction is gone. Too many of something, shutting down, killed: it may be gone.
+        // After a deadlock, a snapshot conflict or an XA rollback, the transaction is gone. After an
+        // exhausted limit, a shutdown or a KILL, it may be gone.
         1213
         | 1020
         | 1613
@@ -126,12 +128,12 @@ fn class(number: u16, state: &str, words: &str) -> (Class, Option<Suspicion>) {
         | 1637
         | 1927
         | 4031 => Class::Transient,
-        // Read-only, or taken out of service: another of the URL's servers may do, or this one later.
+        // The server is read-only or offline. Another server in the URL may work, or this one later.
         1792 | 1836 | 3032 => Class::WrongServer,
         1290 if words.contains("read-only") || words.contains("read_only") => Class::WrongServer,
-        // Too long, or interrupted by somebody.
+        // The statement timed out or was interrupted.
         1317 | 1907 | 1969 | 3024 => Class::Timeout,
-        // A lock that was not to be had, a privilege that is gone, one table or its space in trouble.
+        // A lock was not granted, a privilege is missing, or a table or tablespace has a problem.
         1205
         | 3572
         | 1030
@@ -148,10 +150,10 @@ fn class(number: u16, state: &str, words: &str) -> (Class, Option<Suspicion>) {
         | 1467
         | 1812
         | 1932 => Class::SickObject,
-        // Tables and columns are not what the statement was written for.
+        // The tables or columns differ from those that the statement was written for.
         1051 | 1054 | 1060 | 1061 | 1064 | 1066 | 1091 | 1109 | 1136 | 1146 | 1149 | 1243 | 1288 | 1305
         | 1347 | 1356 | 1412 | 1415 | 1442 | 1471 | 1615 => Class::StaleCatalog,
-        // What this server has not got, in a statement or behind it, it will not have when it is asked again.
+        // The server lacks a feature or rejects the login, which retrying cannot fix.
         1045
         | 1049
         | 1130
@@ -185,7 +187,7 @@ fn class(number: u16, state: &str, words: &str) -> (Class, Option<Suspicion>) {
     (class, None)
 }
 
-/// Numbers that say of data that it does not fit; their states differ between the servers.
+/// Returns whether an error number means invalid data. The SQLSTATEs of these errors differ between servers.
 pub(super) fn is_data(number: u16) -> bool {
     matches!(
         number,
@@ -235,7 +237,7 @@ pub(super) fn is_data(number: u16) -> bool {
     )
 }
 
-/// The stable code of a bad record.
+/// Returns the reason code of a bad record for an error.
 fn reason(number: u16, state: &str) -> Reason {
     match number {
         _ if is_raised(number, state) => Reason::Trigger,
@@ -251,7 +253,7 @@ fn reason(number: u16, state: &str) -> Reason {
     }
 }
 
-/// Our words where the server's may quote a value; none where they may not.
+/// Returns our own text for an error whose message may quote a value, and `None` for all others.
 fn condition(number: u16, state: &str) -> Option<&'static str> {
     if is_raised(number, state) {
         return Some(RAISED);
@@ -286,10 +288,10 @@ fn condition(number: u16, state: &str) -> Option<&'static str> {
     })
 }
 
-/// Instead of the words of whoever raised it.
+/// The message that replaces the text of a SIGNAL.
 const RAISED: &str = "raised by a trigger or a procedure (the message may quote the row, so it is not shown)";
 
-/// Numbers whose words name objects, settings and accounts, and no values.
+/// Returns whether an error's message is known to name only objects, settings and accounts, and never values.
 fn is_known(number: u16) -> bool {
     matches!(
         number,
@@ -301,7 +303,7 @@ fn is_known(number: u16) -> bool {
     )
 }
 
-/// What helps, where the server's words do not say so.
+/// Returns the fix for an error whose own message does not suggest one.
 fn remedy(number: u16) -> &'static str {
     match number {
         1399 | 1400 => {
@@ -324,7 +326,7 @@ fn remedy(number: u16) -> &'static str {
     }
 }
 
-/// How words begin that name an index over the values of a document, and no value.
+/// The prefixes of messages that name an index on a JSON document, and quote no value.
 const OF_INDEXES: [&str; 5] = [
     "Exceeded max ",
     "Cannot store an array or an object ",
@@ -333,7 +335,7 @@ const OF_INDEXES: [&str; 5] = [
     "Data too long for functional ",
 ];
 
-/// Where in the target an error stands.
+/// The table, column and constraint that a server error refers to.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Place {
     table: Option<String>,
@@ -342,7 +344,8 @@ struct Place {
 }
 
 impl Place {
-    /// From the server's words. A value stands before the place in them, so that the last mention counts; what is not exactly of the form gives nothing.
+    /// Parses the location from the server's message. A quoted value comes before the location, so the last
+    /// match is used. A message in any other form gives an empty location.
     fn of(words: &str) -> Self {
         if let Some((_, rest)) = words.rsplit_once(" for column ")
             && let Some((names, _)) = rest.rsplit_once(" at row ")
@@ -387,7 +390,7 @@ impl Place {
         Self::default()
     }
 
-    /// `'c'`, or `db`.`t`.`c` in backquotes.
+    /// Parses a column in the form `'c'`, or a database, table and column in backticks.
     fn column(names: &str) -> Self {
         if let Some((table, column)) = names.rsplit_once(".`") {
             return Self {
@@ -399,7 +402,7 @@ impl Place {
         Self { column: Some(unquoted(names)), ..Self::default() }
     }
 
-    /// `'PRIMARY'`, or `'t.PRIMARY'` with the table.
+    /// Parses an index name in the form `'PRIMARY'` or `'t.PRIMARY'`.
     fn key(name: &str) -> Self {
         let name = unquoted(name);
         match name.split_once('.') {
@@ -410,7 +413,7 @@ impl Place {
         }
     }
 
-    /// `db`.`t` in backquotes as db.t.
+    /// Converts a database and table in backticks to the form `db.t`.
     fn dotted(names: &str) -> Option<String> {
         let names = names.strip_prefix('`')?.strip_suffix('`')?;
         Some(names.replace("`.`", "."))

@@ -1,32 +1,35 @@
-//! What the store is told: where the database is, which table holds the offsets, how long anything may take.
+//! The settings of the MySQL store: the connection, the offsets table and the timeouts.
 //!
-//! Must not: let a URL or a password reach a log line.
+//! Invariant: neither the URL nor the password ever appears in a log.
 
 use std::fmt;
 use std::time::Duration;
 
 use oncesink_engine::config::Secret;
 
-/// The connection's keys of `[sinks.<name>.target]`. Secrets from files are read again at every connect, so that a rotated password needs no restart.
+/// The connection options in `[sinks.<name>.target]`. Secrets in files are read again for each connection, so
+/// a rotated password needs no restart.
 #[derive(Clone)]
 pub struct MysqlConfig {
-    /// `mysql://user@host:port/database?ssl-mode=...`; `mariadb://` means the same.
+    /// The connection URL, in the form
+    /// `mysql://user@host:port/database?ssl-mode=...`. The scheme `mariadb://` is equivalent.
     pub url: Secret,
-    /// Instead of a password in the URL.
+    /// The password, as an alternative to one in the URL.
     pub password: Option<Secret>,
-    /// `database.table`, or a table in the URL's database; default `kafka_offsets`. The tables named `oncesink_...` stand in the same database.
+    /// The offsets table, as `database.table` or as a table in the URL's database. The default is
+    /// `kafka_offsets`. The `oncesink_...` tables are in the same database.
     pub offsets: Option<String>,
-    /// Time limits.
+    /// The timeouts for connections, statements and locks.
     pub timeouts: Timeouts,
 }
 
 impl MysqlConfig {
-    /// The database behind a URL, everything else by default.
+    /// Creates a configuration with this URL and defaults for everything else.
     pub fn new(url: impl Into<Secret>) -> Self {
         Self { url: url.into(), password: None, offsets: None, timeouts: Timeouts::default() }
     }
 
-    /// Names the table of the offsets, see [`offsets`](Self::offsets).
+    /// Sets the name of the offsets table. See [`offsets`](Self::offsets).
     #[must_use]
     pub fn with_offsets(mut self, offsets: impl Into<String>) -> Self {
         self.offsets = Some(offsets.into());
@@ -43,16 +46,20 @@ impl fmt::Debug for MysqlConfig {
     }
 }
 
-/// Time limits. All but `connect` are kept by the server, so that they hold for a frozen client too. The server counts in seconds: parts of one are rounded up.
+/// The timeouts of the MySQL store. The server enforces all but `connect`, so they also apply to a frozen
+/// client. It counts whole seconds, so fractions are rounded up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timeouts {
-    /// One statement. Only MariaDB keeps it; on MySQL our own timer ends the session instead.
+    /// The maximum duration of one statement. Only MariaDB enforces it. On MySQL, our own timer ends the
+    /// session instead.
     pub statement: Duration,
-    /// Waiting for a lock: below the statement's, so that a contended row is told from a slow server.
+    /// The maximum wait for a lock. It should be below `statement`, so that a locked row can be distinguished
+    /// from a slow server.
     pub lock: Duration,
-    /// Connecting, TLS, the pins and their verification.
+    /// The time allowed for connecting, the TLS handshake, and applying and checking the session settings.
     pub connect: Duration,
-    /// A session from which nothing comes, within a transaction or not: what a frozen client leaves behind.
+    /// How long a session may be idle, inside or outside a transaction. This releases the locks of a frozen
+    /// client.
     pub idle: Duration,
 }
 

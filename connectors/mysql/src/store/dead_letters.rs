@@ -1,7 +1,7 @@
-//! Dead letters: bad records with their bytes, upserted within the transaction that passes over them.
+//! Stores bad records as dead letters, in the transaction that advances the offset past them.
 //!
-//! Invariant: on the transaction's own connection, all of them or an error. Must not: let a byte of a record into an error; the server's own words about data
-//! are replaced before they come here.
+//! Invariants: all dead letters are stored on the transaction's own connection, or the call fails. No error
+//! contains any part of a record. The server's messages about data are replaced before they get here.
 
 use oncesink_engine::store::LetterRoom;
 use oncesink_engine::{Class, DeadLetter, Failure};
@@ -11,14 +11,14 @@ use sqlx::{MySql, QueryBuilder};
 use super::advance::storable;
 use super::tx::Tx;
 
-/// Bytes of keys and values in one statement, about at most: one letter is never cut.
+/// The target size of the keys and values in one statement. A larger dead letter gets a statement of its own.
 const CHUNK_BYTES: usize = 1 << 20;
-/// Letters in one statement.
+/// The maximum number of dead letters in one statement.
 const CHUNK_LETTERS: usize = 500;
-/// What a letter takes beside its key and value.
+/// The bytes that are reserved for a dead letter in addition to its key and value.
 const LETTER_BESIDE: usize = 8 << 10;
 
-/// A letter is sent whole, in one packet.
+/// Returns the size limit for one dead letter, which must fit into a single packet.
 pub(super) fn room(tx: &Tx) -> LetterRoom {
     LetterRoom {
         bytes: tx.server().max_allowed_packet.saturating_sub(LETTER_BESIDE),
@@ -26,7 +26,7 @@ pub(super) fn room(tx: &Tx) -> LetterRoom {
     }
 }
 
-/// Keeps them, in statements of bounded size.
+/// Stores dead letters, using statements of bounded size.
 pub(super) async fn keep(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
     let packet = tx.server().max_allowed_packet;
     let table = tx.names.shown(bookkeeping::DEAD_LETTERS);
@@ -39,7 +39,7 @@ pub(super) async fn keep(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -
     Ok(())
 }
 
-/// How many of these go into one statement; at least one.
+/// Returns how many of these dead letters go into the next statement, which is at least one.
 fn chunk(letters: &[DeadLetter<'_>], most: usize) -> usize {
     let mut bytes = 0;
     let fits = letters.iter().take(CHUNK_LETTERS).take_while(|letter| {
@@ -93,7 +93,7 @@ async fn upsert(tx: &mut Tx, group: &str, table: &str, letters: &[DeadLetter<'_>
         .await
         .map_err(|error| Failure::from(error).context(table))?
         .rows_affected();
-    // One for each that is new, two for each that came again.
+    // The server counts 1 for each inserted row and 2 for each updated row.
     if kept < letters.len() as u64 {
         let told = format!(
             "{table}: stored only {kept} of {} dead letters; check whether a trigger on it drops rows",

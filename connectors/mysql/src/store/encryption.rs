@@ -1,7 +1,7 @@
-//! Why a connection with TLS to the database failed: the cause and the parameter of the url to mend.
+//! Diagnoses a failed TLS connection to MySQL, and names the URL parameter to fix.
 //!
-//! Looked for after a failure only. The driver reads certificate, key and authority anew for each connection, so that files which were replaced are used
-//! at the next one; so does this. Must not: put the url or anything of a key into words.
+//! The diagnosis runs only after a failure. Like the driver, it reads the certificate, key and CA files again
+//! each time, so replaced files take effect. Its messages must not include the URL or any part of a key.
 
 use std::io::{Read, Write};
 use std::os::unix::net::UnixStream;
@@ -12,27 +12,28 @@ use oncesink_engine::diagnose::{self, Files, Keys, Met, Verify};
 use sqlx::ConnectOptions;
 use sqlx::mysql::{MySqlConnectOptions, MySqlSslMode};
 
-/// The parameters of the url.
+/// The names of the URL's TLS parameters, for messages.
 const KEYS: Keys =
     Keys { address: "the target's url", ca: "ssl-ca", certificate: "ssl-cert", key: "ssl-key" };
 
-/// By which a client asks for TLS once the server has greeted it: flags (protocol 4.1, TLS, secure authentication), largest packet, character set.
+/// The SSLRequest packet, with which a client asks for TLS after the server's greeting. It has the capability
+/// flags, the maximum packet size and the character set.
 const SSL_REQUEST: [u8; 36] = {
     let mut packet = [0; 36];
     packet[0] = 32;
     packet[3] = 1;
-    // 0x200 protocol 4.1, 0x800 TLS, 0x8000 secure authentication.
+    // The flags are 0x200 for protocol 4.1, 0x800 for TLS and 0x8000 for secure authentication.
     packet[5] = 0x8a;
     packet[10] = 1;
     packet[12] = 45;
     packet
 };
-/// How long a server on this machine may take to greet.
+/// How long to wait for the greeting of a server on a local socket.
 const GREETING_MAX: Duration = Duration::from_secs(5);
-/// The flag of TLS, in the lower half of what a server says it can.
+/// The TLS bit in the lower half of the server's capability flags.
 const CAN_TLS: u16 = 0x800;
 
-/// What cannot be mended by waiting; none when the reason is another one.
+/// Returns the cause if it is a TLS problem that retrying cannot fix.
 pub(super) async fn cause(error: &sqlx::Error, options: &MySqlConnectOptions) -> Option<String> {
     let mode = options.get_ssl_mode();
     if matches!(mode, MySqlSslMode::Disabled) || options.get_socket().is_some() {
@@ -57,17 +58,18 @@ pub(super) async fn cause(error: &sqlx::Error, options: &MySqlConnectOptions) ->
     diagnose::cause(attempt).await
 }
 
-/// What is wrong with the client's files. The driver shows no certificate without its key, and says nothing.
+/// Returns a problem with the client's TLS files. For example, the driver silently ignores a certificate
+/// without a key.
 pub(super) fn flaw(options: &MySqlConnectOptions) -> Option<String> {
     diagnose::flaw(&files(options), &KEYS)
 }
 
-/// Whether we come with a certificate, which takes TLS.
+/// Returns whether a client certificate is configured and TLS is not disabled.
 pub(super) fn has_certificate(options: &MySqlConnectOptions) -> bool {
     !matches!(options.get_ssl_mode(), MySqlSslMode::Disabled) && files(options).certificate.is_some()
 }
 
-/// From the url: the driver tells only all of it in one.
+/// Returns the TLS files from the URL. The driver exposes them only as part of a whole URL.
 fn files(options: &MySqlConnectOptions) -> Files {
     let mut files = Files::default();
     for (name, value) in options.to_url_lossy().query_pairs() {
@@ -77,13 +79,14 @@ fn files(options: &MySqlConnectOptions) -> Files {
             "ssl-key" => &mut files.key,
             _ => continue,
         };
-        // The driver shows what kind of source it is.
+        // The driver adds the prefix `file: ` to a path.
         *file = Some(PathBuf::from(value.strip_prefix("file: ").unwrap_or(&value)));
     }
     files
 }
 
-/// What lets a password through that was refused on a local socket; none where that is not it. MySQL takes it there as it is, and the driver sends it so with TLS only.
+/// Returns the fix if a password was rejected on a local socket for lack of TLS. MySQL expects the plain
+/// password there, but the driver sends it that way only over TLS.
 pub(super) async fn over_socket(options: &MySqlConnectOptions) -> Option<&'static str> {
     let path = options.get_socket()?.clone();
     let is_disabled = matches!(options.get_ssl_mode(), MySqlSslMode::Disabled);
@@ -124,7 +127,7 @@ fn meet(host: &str, port: u16, files: &Files, verify: Verify) -> Met {
     }
 }
 
-/// Reads the server's greeting whole, so that the handshake comes next.
+/// Reads the server's entire greeting, so that the TLS handshake can follow.
 fn greeting(stream: &mut impl Read) -> Option<Vec<u8>> {
     let mut head = [0; 4];
     stream.read_exact(&mut head).ok()?;
@@ -134,7 +137,8 @@ fn greeting(stream: &mut impl Read) -> Option<Vec<u8>> {
     Some(packet)
 }
 
-/// What the server says it can, by the lower sixteen flags: behind the version, a zero, four bytes of the session's number, eight of a challenge and another zero.
+/// Returns the lower 16 capability flags of a greeting. They follow the zero-terminated version, the 4-byte
+/// connection id, 8 bytes of the challenge and a filler byte.
 fn flags(packet: &[u8]) -> Option<u16> {
     if packet.first() != Some(&10) {
         return None;

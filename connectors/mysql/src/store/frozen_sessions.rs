@@ -1,8 +1,12 @@
-//! Ending sessions of our own group that hold a row and do not move, or that go on after their connection was dropped.
+//! Terminates sessions of our own consumer group that are frozen with a lock on an offset row, or that keep
+//! running after their connection was dropped.
 //!
-//! Who holds a row, an ordinary account may not ask these servers. But every advance writes its session's name into the row, and a read of what is not committed
-//! shows it: a name that differs from the committed one is that of an open transaction. Invariant: only a session that bears a name of our group, and still holds
-//! the lock of that name, is ended; who holds a row without having moved it, a person or another program, never is.
+//! An ordinary account cannot ask the server who has locked a row. But every offset update writes its
+//! session's name into the row, and a READ UNCOMMITTED query shows it. A name that differs from the committed
+//! one belongs to an open transaction.
+//!
+//! Invariant: a session is terminated only if it has a name of our group and still holds the lock with that
+//! name. An operator or another program that locks a row without advancing it is never terminated.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
@@ -18,23 +22,25 @@ use super::names::literal;
 use super::places::maybe_text;
 use super::session::{Session, SessionId, names_begin};
 
-/// A transaction that is seen to hold a row for this long while a claim waits for it is taken for frozen, once the framework says that it waited long enough.
+/// A transaction that blocks a claim is considered frozen once it has been seen to lock the row for this
+/// long. This applies only after the framework has decided that the claim has waited long enough.
 pub(super) const FROZEN_AFTER: Duration = Duration::from_secs(1);
 
-/// Between a session's name and what tells its transactions apart.
+/// The separator between the session name and the transaction id in a marker.
 const MARK: char = '#';
 
-/// What an advance leaves in its rows.
+/// Returns the marker that an offset update writes into the column `holder`.
 pub(super) fn mark(id: &SessionId, unique: &str) -> String {
     format!("{}{MARK}{unique}", id.name.as_deref().unwrap_or_default())
 }
 
-/// Open transactions that held a row when it was looked at, and since when.
+/// For each partition, the open transaction that was last seen locking its row, and when it was first seen.
 #[derive(Default)]
 pub(super) struct Suspects(Mutex<HashMap<TopicPartition, (String, Instant)>>);
 
 impl Suspects {
-    /// Notes who holds the row now. Answers whether it is the same transaction as this long ago.
+    /// Records the transaction that locks a row now. Returns whether the same one has locked it for at least
+    /// `age`.
     fn has_long(&self, place: &TopicPartition, holder: Option<&str>, age: Duration) -> bool {
         let mut suspects = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(holder) = holder else {
@@ -51,7 +57,8 @@ impl Suspects {
     }
 }
 
-/// Ends the sessions that hold these rows, if they are ours and have been seen to hold them for this long. A look that fails is only a look.
+/// Terminates our own sessions that have been seen to lock these rows for at least `age`. A failure is only
+/// logged.
 pub(super) async fn look(store: &Mysql, places: &[TopicPartition], age: Duration) {
     if let Err(failure) = end_holders(store, places, age).await {
         debug!(%failure, "cannot check for sessions that lock an offset row");
@@ -73,7 +80,7 @@ async fn end_holders(store: &Mysql, places: &[TopicPartition], age: Duration) ->
     Ok(())
 }
 
-/// What an open transaction has written into the row as its holder.
+/// Returns the marker that an open transaction has written into a row, if there is one.
 async fn uncommitted(
     session: &mut Session,
     store: &Mysql,
@@ -95,9 +102,9 @@ async fn uncommitted(
     Ok(seen.filter(|seen| Some(seen) != committed.as_ref()))
 }
 
-/// Ends the session of this name. Answers whether it was there.
+/// Terminates the session with this name. Returns whether it existed.
 async fn end(store: &Mysql, session: &mut Session, name: &str) -> Result<bool, Failure> {
-    // The name goes into a statement, and comes from a row that others may write.
+    // Validate the name, because it goes into a statement and comes from a row that others can write.
     let ours = name.strip_prefix(&names_begin(store.group()));
     if !ours.is_some_and(|rest| rest.len() == 32 && rest.bytes().all(|byte| byte.is_ascii_hexdigit())) {
         return Ok(false);
@@ -109,13 +116,13 @@ async fn end(store: &Mysql, session: &mut Session, name: &str) -> Result<bool, F
             store.count_ended();
             Ok(true)
         }
-        // Gone meanwhile, or of another account.
+        // The session has already ended, or belongs to another account.
         Err(error) if matches!(classify::number(&error), Some(1094 | 1095)) => Ok(false),
         Err(error) => Err(error.into()),
     }
 }
 
-/// Ends exactly this session, if it is still there and ours. Answers whether it was.
+/// Terminates this session if it still exists and is ours. Returns whether it was terminated.
 pub(super) async fn end_session(store: &Mysql, id: &SessionId) -> Result<bool, Failure> {
     let Some(name) = &id.name else { return Ok(false) };
     let mut session = store.session().await?;

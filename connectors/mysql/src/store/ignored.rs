@@ -1,8 +1,11 @@
-//! What IGNORE hides in a connector's statement, found by the server's warnings.
+//! Uses the server's warnings to find the errors that IGNORE hides in a connector's statement.
 //!
-//! Why: under IGNORE these servers pass over a duplicate key, which may be meant, and just as silently store '0000-00-00' for a bad date, cut a text, clamp a
-//! number, and leave out a row whose foreign key or check fails. Invariant: of all that only the duplicate passes; the rest is the data error that it is without
-//! IGNORE, so that the record is found and the file's policy decides.
+//! With IGNORE, the server skips duplicate keys, which may be intended. But it also silently stores
+//! '0000-00-00' for an invalid date, truncates text, clamps numbers, and skips rows that violate a foreign
+//! key or check.
+//!
+//! Invariant: only duplicate keys are ignored. Everything else becomes the data error that it would be
+//! without IGNORE, so that the record is found and the configured policy applies.
 
 use std::borrow::Cow;
 use std::error::Error;
@@ -14,11 +17,13 @@ use sqlx::{Executor, MySqlConnection, Row};
 
 use super::classify;
 
-/// As many as the server keeps: with its default of 64 or 1024, duplicates could hide what follows them.
+/// Makes the server keep as many warnings as it can. With the default of 64 or 1,024, duplicates could hide
+/// later warnings.
 const KEEP_ALL: &str = "SET SESSION max_error_count = 65535";
 const WORD: &[u8] = b"ignore";
 
-/// Whether a statement has the word IGNORE, wherever. One that has it within a text costs a look at no warnings.
+/// Returns whether the word IGNORE appears anywhere in a statement. A false match inside a string only costs
+/// a query for warnings.
 pub(crate) fn may_hide(sql: &str) -> bool {
     let text = sql.as_bytes();
     let is_name = |at: Option<usize>| {
@@ -30,7 +35,8 @@ pub(crate) fn may_hide(sql: &str) -> bool {
     })
 }
 
-/// Before such a statement. MySQL lets few accounts set this (1227): there it keeps what it keeps, and [`look`] counts.
+/// Raises the warning limit before a statement with IGNORE. MySQL denies this to most accounts with
+/// error 1227. The default then applies, and [`look`] detects lost warnings by their count.
 pub(super) async fn keep_warnings(connection: &mut MySqlConnection) -> Result<(), sqlx::Error> {
     match connection.execute(KEEP_ALL).await {
         Err(error) if classify::number(&error) != Some(1227) => Err(error),
@@ -38,14 +44,15 @@ pub(super) async fn keep_warnings(connection: &mut MySqlConnection) -> Result<()
     }
 }
 
-/// After it: the first of its warnings that is no duplicate.
+/// Returns the first hidden error of the last statement, other than a duplicate key. Lost warnings are an
+/// error too.
 pub(super) async fn look(connection: &mut MySqlConnection) -> Result<(), sqlx::Error> {
     let rows = connection.fetch_all("SHOW COUNT(*) WARNINGS; SHOW WARNINGS").await?;
     let Some((count, warnings)) = rows.split_first() else { return Err(sqlx::Error::RowNotFound) };
     for warning in warnings {
         let (level, number, words): (String, String, String) =
             (warning.try_get_unchecked(0)?, warning.try_get_unchecked(1)?, warning.try_get_unchecked(2)?);
-        // What is a note under IGNORE is one without it, too.
+        // A note would not have been an error without IGNORE either.
         if let Some(hidden) = number.parse().ok().filter(|_| level != "Note").and_then(|n| hidden(n, &words))
         {
             return Err(sqlx::Error::Database(Box::new(hidden)));
@@ -73,7 +80,8 @@ fn hidden(number: u16, words: &str) -> Option<Hidden> {
     Some(Hidden { message, data: failure.data.map_or(data, |data| *data), lacks_partition })
 }
 
-/// A warning as the error that it would have been. Its text is ours: the server's words quote values.
+/// A warning that would have been an error without IGNORE. The message is our own, because the server's
+/// quotes values.
 #[derive(Debug)]
 pub(super) struct Hidden {
     message: String,

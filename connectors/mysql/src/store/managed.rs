@@ -1,4 +1,4 @@
-//! The lock and the rights for tables that a sink makes and extends.
+//! The MySQL locks and privilege checks for tables that a sink creates and alters.
 
 use async_trait::async_trait;
 use oncesink_engine::tables::Alteration;
@@ -15,14 +15,15 @@ use super::own_transaction::OwnTransaction;
 use super::row_size::Server;
 use super::tables::DIALECT;
 
-// Error numbers of the server.
+// These are error numbers of the server.
 const ROW_TOO_LARGE: u16 = 1118;
 const ACCESS_DENIED: u16 = 1142;
 const NO_SUCH_TABLE: u16 = 1146;
 
 #[async_trait]
 impl Alters for OwnTransaction {
-    /// Where the server knows no such locks, the second of two equal statements fails, which is as good.
+    /// A server without named locks is accepted. The second of two identical statements then fails, which has
+    /// the same effect.
     async fn lock_name(&mut self, table: &str) -> Result<(), Failure> {
         let lock = format!(
             "SELECT GET_LOCK(CONCAT('oncesink_table/', CRC32({})), @@lock_wait_timeout)",
@@ -36,7 +37,8 @@ impl Alters for OwnTransaction {
         }
     }
 
-    /// The server looks at the rights for a CREATE TABLE when it prepares one; at those for an ALTER TABLE only when it runs.
+    /// The server checks the privileges for CREATE TABLE when it prepares the statement, but those for ALTER
+    /// TABLE only when it runs.
     async fn forbids(&mut self, alteration: &Alteration) -> Result<Option<String>, Failure> {
         match self.sql().prepare(&alteration.sql).await.map(drop).map_err(Failure::from) {
             Err(failure) if (DIALECT.may_not_create)(&failure) => Ok(Some(failure.message)),

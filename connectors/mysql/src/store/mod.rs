@@ -1,7 +1,11 @@
-//! The store for MySQL and MariaDB: offsets, claims and the transaction that rows share with them.
+//! The store for MySQL and MariaDB. It keeps offsets and claims, and provides the transaction that covers
+//! both rows and offsets.
 //!
-//! Only what MySQL 8 and MariaDB 10.11 both take is said to a server. Invariant: plain connections, never a pool. A session lives in one hand at a time, so that
-//! dropping a call in mid-statement closes its connection; what the server may still do for it is ended from another one.
+//! All SQL must work on both MySQL 8 and MariaDB 10.11.
+//!
+//! Invariant: the store uses plain connections and no pool. A session has one owner at a time, so cancelling
+//! a call in the middle of a statement closes its connection. If the server keeps running the statement,
+//! another session terminates it.
 
 mod config;
 pub use config::{MysqlConfig, Timeouts};
@@ -64,7 +68,7 @@ use uuid::Uuid;
 use self::frozen_sessions::Suspects;
 use self::own_transaction::OwnTransaction;
 
-/// Offsets of one group in one database of MySQL or MariaDB.
+/// Stores the offsets of one consumer group in a MySQL or MariaDB database.
 pub struct Mysql {
     config: MysqlConfig,
     timeouts: Timeouts,
@@ -72,31 +76,34 @@ pub struct Mysql {
     writable: Writable,
     group: Arc<str>,
     who: Arc<str>,
-    /// A session for looks, which come every second. Taken out while in use, so that a dropped call drops it too.
+    /// An idle session for the short queries that run every second. It is taken out while in use, so a
+    /// cancelled call drops it too.
     spare: Mutex<Option<Session>>,
-    /// Sessions on which COMMIT was sent and to which no answer came, with what they moved: a settle ends them first.
+    /// The sessions that sent COMMIT and got no reply, with their partitions. A settlement terminates them
+    /// first.
     unanswered: Mutex<HashMap<SessionId, Vec<TopicPartition>>>,
     suspects: Suspects,
     sessions_ended: AtomicU64,
-    /// A rollback left something behind: nothing more is begun.
+    /// Set once a rollback could not undo a write to a non-transactional table. No transaction is begun after
+    /// that.
     left_behind: AtomicBool,
 }
 
-/// Has the errors of this driver read as what they are, also for who asks the database before there is a store.
+/// Registers the MySQL error classifier. Call it before running a query without a store.
 #[doc(hidden)]
 pub fn know_errors() {
     translate_errors_of("mysql", classify::translated);
 }
 
 impl Mysql {
-    /// The store of a group. Nothing is contacted yet.
+    /// Creates the store for a consumer group, without connecting.
     ///
     /// # Errors
-    /// `Fatal` for a URL, a table name or a group that cannot be.
+    /// Returns a `Fatal` failure for an invalid URL, table name or group name.
     pub fn new(config: MysqlConfig, group: &str) -> Result<Self, Failure> {
         know_errors();
         bookkeeping::check_group(group)?;
-        // A flaw is found here; the options themselves are made anew for every connection.
+        // Validate the URL now. The connection options are built again for each connection.
         let servers = url::servers(&config)?;
         let database = servers.first().and_then(|options| options.get_database());
         let names = names::parse(config.offsets.as_deref(), database)?;
@@ -115,19 +122,19 @@ impl Mysql {
         })
     }
 
-    /// Names who acts, for `oncesink_events`.
+    /// Sets the name that is recorded as the author of events in `oncesink_events`.
     #[must_use]
     pub fn acting_as(mut self, who: &str) -> Self {
         self.who = who.into();
         self
     }
 
-    /// Frozen sessions of this group that this store has ended.
+    /// Returns the number of frozen sessions that this store has terminated.
     pub fn sessions_ended(&self) -> u64 {
         self.sessions_ended.load(Ordering::Relaxed)
     }
 
-    /// `database.table` of the offsets, for people.
+    /// Returns the name of the offsets table as `database.table`.
     pub fn offsets_table(&self) -> String {
         self.names.display()
     }
@@ -140,12 +147,12 @@ impl Mysql {
         &self.group
     }
 
-    /// One store is one group: its sessions bear the group's name.
+    /// Checks that `group` is this store's consumer group, whose name its sessions carry.
     fn same_group(&self, group: &str) -> Result<(), Failure> {
         bookkeeping::same_group(&self.group, group)
     }
 
-    /// A new session.
+    /// Opens a new session on the primary.
     async fn session(&self) -> Result<Session, Failure> {
         let connect = |server, options| async move {
             session::connect(server, &options, &self.timeouts, &self.group).await
@@ -153,7 +160,7 @@ impl Mysql {
         self.writable.find(url::servers(&self.config)?, connect).await
     }
 
-    /// Whether a session is on the server that all are on now.
+    /// Returns whether a session is on the current primary.
     fn is_current(&self, session: &Session) -> bool {
         self.writable.is(session.server.place_in_url)
     }
@@ -163,12 +170,12 @@ impl Mysql {
         tx::begin_snapshot(self.session().await?, Arc::clone(&self.names)).await
     }
 
-    /// A transaction of our own on a new session.
+    /// Begins a control transaction on a new session.
     async fn control(&self) -> Result<OwnTransaction, Failure> {
         OwnTransaction::begin(self.session().await?, Arc::clone(&self.names)).await
     }
 
-    /// A transaction of our own on the spare session, if that still answers.
+    /// Begins a control transaction on the spare session, or on a new one if that no longer works.
     async fn light(&self) -> Result<OwnTransaction, Failure> {
         let spare = self.spare.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some(session) = spare.filter(|session| self.is_current(session))
@@ -179,30 +186,31 @@ impl Mysql {
         self.control().await
     }
 
-    /// Keeps a session for the next look.
+    /// Keeps a session as the spare for the next short query.
     fn keep(&self, session: Session) {
         *self.spare.lock().unwrap_or_else(PoisonError::into_inner) = Some(session);
     }
 
-    /// COMMIT is about to be sent for these, on this session.
+    /// Records that COMMIT is about to be sent for this transaction.
     fn sent(&self, tx: &Tx) {
         let mut unanswered = self.unanswered.lock().unwrap_or_else(PoisonError::into_inner);
         unanswered.insert(tx.session_id(), tx.places.clone());
     }
 
-    /// The server has said what became of it.
+    /// Records that the result of a session's COMMIT is known.
     fn answered(&self, id: &SessionId) {
         self.unanswered.lock().unwrap_or_else(PoisonError::into_inner).remove(id);
     }
 
-    /// Sessions from which no answer to COMMIT came that moved any of these.
+    /// Returns the sessions with an unanswered COMMIT for any of these partitions.
     fn unanswered_of(&self, steps: &[Step]) -> Vec<SessionId> {
         let unanswered = self.unanswered.lock().unwrap_or_else(PoisonError::into_inner);
         let moved = |places: &[TopicPartition]| steps.iter().any(|step| places.contains(&step.place));
         unanswered.iter().filter(|(_, places)| moved(places)).map(|(id, _)| id.clone()).collect()
     }
 
-    /// A lock on rows of these was had: whatever transaction moved them is over.
+    /// Forgets the unanswered commits of these partitions. We have just locked their rows, so those
+    /// transactions have ended.
     fn over<'a>(&self, places: impl Iterator<Item = &'a TopicPartition>) {
         let mut unanswered = self.unanswered.lock().unwrap_or_else(PoisonError::into_inner);
         for place in places {

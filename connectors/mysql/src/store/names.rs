@@ -1,16 +1,17 @@
-//! Names of our tables: qualified and quoted once, used in every statement.
+//! Parses, qualifies and quotes the names of oncesink's tables.
 //!
-//! Must not: let a name into a statement unquoted, or one that the server would refuse or cut.
+//! Invariant: a name enters a statement only in quotes, and only if the server would neither reject nor
+//! truncate it.
 
 use oncesink_engine::Failure;
 use oncesink_sql::offsets::Names;
 
 use super::tables::DIALECT;
 
-/// Longest identifier of both servers, in characters.
+/// The maximum length of an identifier in characters, on both MySQL and MariaDB.
 const IDENTIFIER_MAX: usize = 64;
 
-/// The table of the offsets when none is named.
+/// The default name of the offsets table.
 const DEFAULT_OFFSETS: &str = "kafka_offsets";
 
 /// Quotes an identifier.
@@ -18,17 +19,18 @@ pub(super) fn quote(identifier: &str) -> String {
     format!("`{}`", identifier.replace('`', "``"))
 }
 
-/// Whether the servers take a name as it is.
+/// Returns whether a name is short enough for the server.
 pub(super) fn fits(name: &str) -> bool {
     name.chars().count() <= IDENTIFIER_MAX
 }
 
-/// Text as a literal of bytes: compared byte by byte with the columns of groups and topics, whatever the connection's collation, and never in need of escapes.
+/// Formats text as a hexadecimal literal, which needs no escaping. It is compared byte by byte with the group
+/// and topic columns, whatever the connection's collation is.
 pub(super) fn literal(text: &str) -> String {
     format!("X'{}'", hex::encode(text))
 }
 
-/// Reads `database.table` or `table`, which stands in the database of the URL then.
+/// Parses `database.table`, or a `table` in the database of the URL.
 pub(super) fn parse(offsets: Option<&str>, of_url: Option<&str>) -> Result<Names, Failure> {
     let text = offsets.unwrap_or(DEFAULT_OFFSETS);
     let (database, table) = match text.split_once('.') {

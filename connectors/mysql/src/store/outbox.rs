@@ -1,4 +1,4 @@
-//! An outbox on MySQL and MariaDB.
+//! The MySQL-specific SQL of the outbox relay.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use super::names::{literal, quote};
 use super::tables::row;
 use super::{Mysql, Tx, check, classify, storage_of};
 
-/// Rows of one DELETE. MariaDB makes a join of a list of a thousand.
+/// The maximum number of rows in one DELETE. MariaDB turns a list of 1,000 values into a join.
 const CHUNK: usize = 900;
 
 /// Each column comes with an index that begins with it, preferably a unique index of this column alone. The
@@ -131,7 +131,8 @@ impl OutboxStore for Mysql {
         Ok(())
     }
 
-    /// Row by row of the index: a scan, which the optimizer likes for most of a table, would wait for each insert that is not committed.
+    /// Deletes through the index. The optimizer prefers a table scan when most rows match, but a scan would
+    /// wait for every uncommitted insert.
     async fn delete(tx: &mut Tx, table: &Table, entries: &[Entry<'_>]) -> Result<u64, Failure> {
         let Table { name, position, index, id, .. } = table;
         let mut deleted = 0;
@@ -150,7 +151,8 @@ impl OutboxStore for Mysql {
         Ok(deleted)
     }
 
-    /// The list is a copy that the server renews only when nobody has read it for 0.1 s. It is new where it has this very question.
+    /// `INNODB_TRX` is a cache that the server refreshes only after nobody has read it for 0.1 s. The result
+    /// is known to be current only if it includes this very query.
     async fn writers(tx: &mut Tx, _: &Table) -> Result<Option<Vec<String>>, Failure> {
         let question = format!(
             "SELECT trx_id, COALESCE(trx_query LIKE '%{}%', 0) FROM information_schema.INNODB_TRX

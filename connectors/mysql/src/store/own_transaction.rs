@@ -1,6 +1,8 @@
-//! A transaction of our own: claims, settles, looks and verbs, which hold no rows of a sink.
+//! Control transactions, which write no rows of a sink. They are used for claims, settlements, queries and
+//! operator commands.
 //!
-//! Invariant: every statement runs inside an explicit transaction of a pinned session. Dropping one closes the connection, which the server takes for a rollback.
+//! Invariant: every statement runs in an explicit transaction with our session settings. Dropping the
+//! transaction closes the connection, and the server rolls it back.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,11 +13,11 @@ use sqlx::{Executor, MySqlConnection};
 
 use super::session::Session;
 
-/// An open transaction of our own.
+/// An open transaction on oncesink's own tables, which writes no rows of a sink.
 pub struct OwnTransaction {
     session: Session,
     names: Arc<Names>,
-    /// Its session has another patience than others, and does not rest for one of them.
+    /// Whether the session has a custom lock timeout, so that it must not be kept for reuse.
     is_patient: bool,
 }
 
@@ -26,7 +28,7 @@ impl OwnTransaction {
         Ok(Self { session, names, is_patient: false })
     }
 
-    /// The same with another patience for locks, for a session that is closed afterwards.
+    /// Begins a transaction with a custom lock timeout. The session must be closed afterwards.
     pub(super) async fn patient(
         mut session: Session,
         names: Arc<Names>,
@@ -57,14 +59,14 @@ impl OwnTransaction {
         &self.session
     }
 
-    /// Commits. Whoever calls this may call again from the start when it fails: everything done here can be done twice.
+    /// Commits. These transactions are idempotent, so the caller may start again after any failure.
     pub(super) async fn commit(mut self) -> Result<Session, Failure> {
         self.session.connection.execute("COMMIT").await?;
         self.session.answered();
         Ok(self.session)
     }
 
-    /// Rolls back.
+    /// Rolls back and returns the session.
     pub(super) async fn rollback(mut self) -> Result<Session, Failure> {
         self.session.connection.execute("ROLLBACK").await?;
         self.session.answered();

@@ -1,6 +1,7 @@
-//! Partitions in statements, and rows put back into the order asked for.
+//! Formats lists of partitions as SQL, and indexes result rows by partition.
 //!
-//! Names of topics stand in statements as literals of bytes, so that any number of partitions takes one trip and no place in the cache of prepared statements.
+//! Topic names are written as hexadecimal literals. A list of any length then takes one round trip and no
+//! entry in the prepared statement cache.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt::Write;
@@ -11,10 +12,11 @@ use sqlx::mysql::MySqlRow;
 
 use super::names::literal;
 
-/// Partitions in one statement, at most.
+/// The maximum number of partitions in one statement.
 pub(super) const CHUNK: usize = 200;
 
-/// A derived table `(topic, partition_id)`, of at least one row, in this order.
+/// Returns a derived table `(topic, partition_id)` with these partitions in order. There must be at least
+/// one.
 pub(super) fn table<'a>(places: impl IntoIterator<Item = &'a TopicPartition>) -> String {
     let mut text = String::new();
     for place in places {
@@ -28,7 +30,7 @@ pub(super) fn table<'a>(places: impl IntoIterator<Item = &'a TopicPartition>) ->
     text
 }
 
-/// Things of partitions by topic, sorted, in lists of bounded length: one statement each.
+/// Groups items by topic, sorts them by partition, and splits them into lists that fit one statement each.
 pub(super) fn by_topic<'a, T>(
     things: &'a [T],
     place: impl Fn(&T) -> &TopicPartition,
@@ -47,27 +49,27 @@ pub(super) fn by_topic<'a, T>(
         .collect()
 }
 
-/// Numbers, or other things that need no quotes, as a list.
+/// Formats numbers, or other values that need no quotes, as a comma-separated list.
 pub(super) fn list(things: impl IntoIterator<Item = impl ToString>) -> String {
     things.into_iter().map(|thing| thing.to_string()).collect::<Vec<_>>().join(", ")
 }
 
-/// Text of a column, also of one of bytes.
+/// Reads a text or binary column as a string.
 pub(super) fn text(row: &MySqlRow, index: usize) -> Result<String, sqlx::Error> {
     row.try_get_unchecked(index)
 }
 
-/// The same where it may be NULL.
+/// Reads a nullable text or binary column as a string.
 pub(super) fn maybe_text(row: &MySqlRow, index: usize) -> Result<Option<String>, sqlx::Error> {
     row.try_get_unchecked(index)
 }
 
-/// Topic and partition in the first two columns.
+/// Reads a topic and a partition from the first two columns.
 pub(super) fn place(row: &MySqlRow) -> Result<TopicPartition, sqlx::Error> {
     Ok(TopicPartition::new(text(row, 0)?, row.try_get_unchecked(1)?))
 }
 
-/// Rows by partition, which stands in the first two columns.
+/// Collects result rows into a map by the partition in their first two columns.
 pub(super) fn in_order<T>(
     rows: &[MySqlRow],
     read: impl Fn(&MySqlRow) -> Result<T, sqlx::Error>,

@@ -1,4 +1,5 @@
-//! Foresees whether InnoDB refuses a table because its largest possible row does not fit into half a page.
+//! Predicts whether InnoDB will reject a table because its largest possible row does not fit into half a
+//! page.
 //!
 //! Invariant: the size is never overestimated, so that `check` accepts every table that the server accepts.
 
@@ -20,7 +21,8 @@ impl Server {
     /// Returns the size of the largest row and the limit, if the server refuses the table.
     pub(super) fn excess(self, table: &Declared, is_new: bool) -> Option<(usize, usize)> {
         let limit = (self.page_size.saturating_sub(132) / 2).min(16_383);
-        // The record header, the transaction id and the undo pointer. A table without a key gets a row id.
+        // The header has the record header, the transaction id and the undo pointer. A table without a key
+        // also gets a row id.
         let header = 5 + 6 + 7 + if table.primary.is_empty() { 6 } else { 0 };
         let null_flags = table.columns.len().saturating_sub(table.primary.len()).div_ceil(8);
         // An existing column may have a character set with one byte per character.

@@ -1,4 +1,4 @@
-//! The table of event ids as MySQL and MariaDB take it, see [`oncesink_sql::offsets::seen`].
+//! The MySQL-specific SQL for the inbox table. See [`oncesink_sql::offsets::seen`].
 
 use async_trait::async_trait;
 use oncesink_engine::Failure;
@@ -15,9 +15,9 @@ use super::tables::DIALECT;
 use super::tx::Tx;
 use super::{Mysql, check};
 
-/// Bytes of a row in a statement beside its group, at most.
+/// The maximum size of one row in an INSERT in bytes, not counting the group name.
 const ROW_MAX: usize = 600;
-/// Rows in one statement, where the server takes so large a packet.
+/// The maximum number of rows in one statement, if `max_allowed_packet` permits that many.
 const CHUNK: usize = 5_000;
 
 #[async_trait]
@@ -61,7 +61,7 @@ impl SeenTable for Mysql {
             return Ok(None);
         }
         let account = &control.session().server().account;
-        // What an account has no privilege on it does not see either.
+        // A table looks missing to an account that has no privileges on it.
         Ok(Some(if stored == Storage::Missing {
             let print = oncesink_engine::command_hints::command("migrate --print");
             format!(

@@ -1,36 +1,36 @@
-//! Which server this is: its kind, its version, and what it tells of itself.
+//! Identifies the server's product and version.
 //!
-//! Invariant: nothing older than what the statements here were written for is used.
+//! Invariant: a server that is older than our SQL requires is rejected.
 
 use oncesink_engine::Failure;
 
-/// A server, as a session found it.
+/// The facts about a MySQL or MariaDB server that a session read when it connected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Server {
-    /// The version as the server tells it: `10.11.19-MariaDB-0+deb12u1`, `8.0.36`.
+    /// The version that the server reports, such as `10.11.19-MariaDB-0+deb12u1` or `8.0.36`.
     pub version: String,
-    /// MariaDB; MySQL otherwise.
+    /// Whether the server is MariaDB and not MySQL.
     pub is_mariadb: bool,
-    /// Largest packet that the server takes, in bytes: a statement with its values must stay below it.
+    /// The server's `max_allowed_packet` in bytes. A statement with its values must be smaller.
     pub max_allowed_packet: usize,
-    /// The account as the server knows it, `user@host`.
+    /// The account that the server matched, as `user@host`.
     pub account: String,
-    /// How this session is protected, for people: `TLSv1.3`, `not encrypted`, `local socket`.
+    /// A description of the session's encryption, such as `TLSv1.3`, `not encrypted` or `local socket`.
     pub encryption: String,
-    /// Some settings bear their names of before MySQL 8.
+    /// Whether some settings have their names from before MySQL 8, such as `tx_isolation`.
     pub(super) has_old_names: bool,
-    /// Which of the URL's servers it is.
+    /// The index of the server among the hosts of the URL.
     pub(super) place_in_url: usize,
 }
 
-/// Oldest versions.
+/// The oldest supported versions.
 const MYSQL: (u32, u32) = (8, 0);
 const MARIADB: (u32, u32) = (10, 11);
 
-/// Whether a version is MariaDB's.
+/// Checks that a version is supported, and returns whether it is one of MariaDB.
 ///
 /// # Errors
-/// `Fatal` for a server that is too old or only imitates MySQL.
+/// Returns a `Fatal` failure for a server that is too old or only imitates MySQL.
 pub(super) fn is_mariadb(version: &str) -> Result<bool, Failure> {
     if version.contains("TiDB") {
         return Err(Failure::fatal(format!(
@@ -40,7 +40,7 @@ pub(super) fn is_mariadb(version: &str) -> Result<bool, Failure> {
         )));
     }
     let is_mariadb = version.contains("MariaDB");
-    // Some put a number before it for the sake of old clients: 5.5.5-10.11.6-MariaDB.
+    // MariaDB may add a prefix for old clients, as in `5.5.5-10.11.6-MariaDB`.
     let own = version.strip_prefix("5.5.5-").filter(|_| is_mariadb).unwrap_or(version);
     let mut numbers = own.split(|c: char| !c.is_ascii_digit()).map(str::parse::<u32>);
     let (major, minor) = match (numbers.next(), numbers.next()) {

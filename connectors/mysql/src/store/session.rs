@@ -1,7 +1,7 @@
-//! A connection between transactions, and its identity on the server.
+//! Opens connections, and identifies their sessions on the server.
 //!
-//! Invariant: only sessions that are pinned, on a server that may be written to, come out of here, within the connect timeout. Dropping a session closes its
-//! connection; nothing is pooled.
+//! Invariant: a session is returned only if it has our settings, its server is writable, and all this took
+//! less than the connect timeout. Dropping a session closes its connection, because there is no pool.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -17,18 +17,20 @@ use super::config::Timeouts;
 use super::server::{self, Server};
 use super::{encryption, session_settings};
 
-/// A session that rested longer is asked whether it is still there: the server closes one that is silent for the idle timeout.
+/// A session that has been idle for longer than this is pinged before use, because the server closes it after
+/// the idle timeout.
 const RESTED: Duration = Duration::from_secs(3);
 
-/// A session on the server. Told apart from a later one of the same number, also after a restart or on another server, by a lock that the session holds as
-/// long as it lives, and whose name nobody can guess.
+/// Identifies a session on the server by a lock with a random name, which the session holds for as long as it
+/// exists. Unlike a connection id, it cannot match a later session after a restart or on another server.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct SessionId {
-    /// The lock; its name begins with that of the group. None where the server knows no such locks: such a session is never ended, its timeouts end it.
+    /// The name of the lock, which starts with a prefix for the group. It is `None` if the server has no
+    /// named locks. Such a session cannot be terminated, and ends only by its timeouts.
     pub(super) name: Option<Arc<str>>,
 }
 
-/// A connection between transactions.
+/// A MySQL or MariaDB connection that has no open transaction.
 pub struct Session {
     pub(super) connection: MySqlConnection,
     pub(super) id: SessionId,
@@ -36,26 +38,28 @@ pub struct Session {
     used: Instant,
 }
 
-/// What the first question on a new connection brings. Read-only by the server, or by default: both mean that others are to write elsewhere.
+/// The first query on a new connection.
 const INTRODUCTION: &str = "SELECT VERSION(), CURRENT_USER(), @@max_allowed_packet";
-/// The limit first: MySQL keeps to one of the server's here, too, and would hide that it is read-only.
+/// Reads the read-only settings. Any of them means that the server is not the primary. `sql_select_limit` is
+/// lifted first, because MySQL applies it to SHOW as well, which could hide these rows.
 const VARIABLES: &str = "SET sql_select_limit = 18446744073709551615; SHOW SESSION VARIABLES WHERE Variable_name IN
     ('read_only', 'super_read_only', 'innodb_read_only', 'tx_read_only', 'transaction_read_only', 'tx_isolation', 'transaction_isolation')";
 const CIPHER: &str = "SHOW SESSION STATUS LIKE 'Ssl_version'";
 
-/// What the name of a group's sessions begins with; a whole name has 58 characters, of the 64 that a lock's may have.
+/// Returns the prefix of the lock names of a group's sessions. A full name has 58 of the allowed 64
+/// characters.
 pub(super) fn names_begin(group: &str) -> String {
     format!("oncesink/{:016x}/", fnv1a(group.as_bytes()))
 }
 
-/// FNV-1a: the same in every release, which the standard library's hasher does not promise.
+/// Computes the FNV-1a hash. Unlike the standard library's hasher, it is the same in every release.
 fn fnv1a(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
         (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3)
     })
 }
 
-/// Connects, pins, and accepts the session only when it can write.
+/// Opens a session and applies our settings. It rejects a read-only server.
 pub(super) async fn connect(
     place_in_url: usize,
     options: &MySqlConnectOptions,
@@ -88,8 +92,9 @@ pub(super) async fn connect(
     }
 }
 
-/// Connections that may be encrypted are made one after the other to each server. Each costs the processor up to a tenth of a second, so that on a busy machine
-/// all that begin together would run out of their time together, again and again. Whoever waited as long as a connection may take goes on by itself.
+/// Waits for our turn to connect, so that connections that may use TLS are made one at a time for each
+/// server. Each handshake takes up to 0.1 s of CPU. On a busy machine, concurrent attempts would all time out
+/// together, again and again. After waiting for one connect timeout, a caller goes ahead anyway.
 async fn turn(options: &MySqlConnectOptions, place: &str, patience: Duration) -> Option<OwnedMutexGuard<()>> {
     static TURNS: Mutex<BTreeMap<String, Arc<tokio::sync::Mutex<()>>>> = Mutex::new(BTreeMap::new());
     if matches!(options.get_ssl_mode(), MySqlSslMode::Disabled) {
@@ -156,7 +161,8 @@ async fn introduced(
     Ok(Session { connection, id, server: Arc::new(server), used: Instant::now() })
 }
 
-/// A server that refuses a setting outright.
+/// Classifies a failure to apply the session settings. It is fatal unless it is transient or the server is
+/// read-only.
 fn unpinned(failure: Failure) -> Failure {
     let class = match failure.class {
         Class::Transient | Class::WrongServer => failure.class,
@@ -165,7 +171,7 @@ fn unpinned(failure: Failure) -> Failure {
     Failure { class, ..failure.context("the server rejects oncesink's session settings") }
 }
 
-/// Takes the lock by which the session is known.
+/// Takes the named lock that identifies the session.
 async fn named(connection: &mut MySqlConnection, group: &str) -> Result<SessionId, Failure> {
     let name = format!("{}{}", names_begin(group), Uuid::new_v4().simple());
     match connection.fetch_one(&*format!("SELECT GET_LOCK('{name}', 0)")).await {
@@ -180,7 +186,8 @@ async fn named(connection: &mut MySqlConnection, group: &str) -> Result<SessionI
 
 const CHECK_ADDRESS: &str = "Check host and port in the target's url";
 
-/// What was answered, with the remedy. What TLS fails of, or a file that cannot be used, has answered and refused: waiting mends nothing.
+/// Converts a connection error to a failure that includes the fix. A TLS problem or an unusable file is
+/// fatal, because retrying cannot fix it.
 async fn refused(error: sqlx::Error, options: &MySqlConnectOptions) -> Failure {
     let unreachable = matches!(&error, sqlx::Error::Io(_));
     if matches!(&error, sqlx::Error::Tls(_) | sqlx::Error::Io(_))
@@ -196,7 +203,7 @@ async fn refused(error: sqlx::Error, options: &MySqlConnectOptions) -> Failure {
         failure.message = format!("{}. {flaw}", failure.message);
         return failure;
     }
-    // By a login that it has not got MySQL asks whom it does not know, so that nobody learns which accounts there are.
+    // To hide which accounts exist, MySQL may challenge an unknown user with a plugin that is not loaded.
     if number == Some(1524) {
         let user = options.get_username();
         failure.message = format!(
@@ -207,8 +214,8 @@ async fn refused(error: sqlx::Error, options: &MySqlConnectOptions) -> Failure {
         );
         return failure;
     }
-    // Of one table it is a sick object; the database itself is what a person must mend. So is an account that MariaDB has blocked or locked, by numbers that
-    // MySQL has for something else, though never at a login.
+    // At login, a denied database (1044) needs an operator. So does an account that MariaDB has blocked or
+    // locked (4150, 4151). MySQL uses these two numbers for other errors, but never at login.
     if matches!(number, Some(1044 | 4150 | 4151)) {
         failure.class = Class::Fatal;
     }
@@ -239,22 +246,22 @@ async fn refused(error: sqlx::Error, options: &MySqlConnectOptions) -> Failure {
 }
 
 impl Session {
-    /// After a transaction whose end the server has just answered.
+    /// Rebuilds the session after the server has confirmed the end of its transaction.
     pub(super) fn again(connection: MySqlConnection, id: SessionId, server: Arc<Server>) -> Self {
         Self { connection, id, server, used: Instant::now() }
     }
 
-    /// The identity by which the session can be ended on the server.
+    /// Returns the id by which the session can be terminated on the server.
     pub fn id(&self) -> SessionId {
         self.id.clone()
     }
 
-    /// What is known of the server.
+    /// Returns the facts about the session's server.
     pub fn server(&self) -> &Server {
         &self.server
     }
 
-    /// Whether it has answered lately, or answers now.
+    /// Returns whether the session has replied recently, or replies to a ping now.
     pub(super) async fn is_there(&mut self) -> bool {
         if self.used.elapsed() < RESTED {
             return true;
@@ -264,14 +271,15 @@ impl Session {
         answers
     }
 
-    /// It has just answered.
+    /// Records that the server has just replied.
     pub(super) fn answered(&mut self) {
         self.used = Instant::now();
     }
 
-    /// Says goodbye to the server, so that what the session held goes at once. Dropping the session closes the connection as well.
+    /// Closes the connection gracefully, so that its locks are released at once. Dropping the session also
+    /// closes it.
     pub(super) async fn close(self) {
-        // The connection is gone either way.
+        // The error is ignored, because the connection is closed either way.
         let _ = self.connection.close().await;
     }
 }

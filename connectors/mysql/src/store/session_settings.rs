@@ -1,8 +1,11 @@
-//! What every session is pinned to, whatever the server's defaults are, and the proof that it took.
+//! Applies the settings that every session needs, whatever the server's defaults are, and checks that they
+//! took effect.
 //!
-//! Why at the session and not in the transaction: these servers know no SET LOCAL. Invariant: no session comes into use whose settings, read back, are not
-//! these. `autocommit = 0`, so that nothing that follows a transaction which the server ended by itself is kept; `wait_timeout`, by which the server frees what a
-//! frozen client holds, between statements and in the middle of a packet.
+//! The settings apply to the whole session, because MySQL has no `SET LOCAL`. With `autocommit = 0`, nothing
+//! is committed after the server has ended a transaction by itself. With `wait_timeout`, the server releases
+//! the locks of a client that freezes between statements or within a packet.
+//!
+//! Invariant: a session is used only after its settings have been read back and found correct.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -13,13 +16,14 @@ use sqlx::{Executor, MySqlConnection, Row};
 use super::config::Timeouts;
 use super::server::Server;
 
-/// Values of a session that hold on both servers. Those of the first column that a server does not know are named by another, see [`Pin::other`].
+/// A session variable and the value that it must have. Some servers know it only by the name in
+/// [`Pin::other`].
 struct Pin {
     name: &'static str,
-    /// The name on MariaDB, where it differs.
+    /// The name of the variable on MariaDB, if it differs.
     other: Option<&'static str>,
     value: String,
-    /// As it is written in the statement.
+    /// The value as it is written in the SET statement.
     literal: String,
 }
 
@@ -32,7 +36,8 @@ fn word(name: &'static str, value: &str) -> Pin {
     Pin { name, other: None, literal: format!("'{value}'"), value: value.to_owned() }
 }
 
-/// Strict, and nothing that changes how statements are read.
+/// The SQL modes that we set. They make the server strict, and none of them changes how statements are
+/// parsed.
 const SQL_MODE: [&str; 6] = [
     "STRICT_TRANS_TABLES",
     "STRICT_ALL_TABLES",
@@ -42,7 +47,8 @@ const SQL_MODE: [&str; 6] = [
     "NO_ENGINE_SUBSTITUTION",
 ];
 
-/// Whole seconds, as the server counts, at least one: no time at all is another thing to it.
+/// Rounds a duration up to whole seconds. The result is at least 1, because 0 has a special meaning for the
+/// server.
 fn seconds(duration: Duration) -> u64 {
     duration.as_millis().div_ceil(1000).max(1).try_into().unwrap_or(u64::MAX)
 }
@@ -60,7 +66,8 @@ fn pins(server: &Server, timeouts: &Timeouts) -> Vec<Pin> {
         pin("net_write_timeout", seconds(timeouts.idle)),
         pin("innodb_lock_wait_timeout", seconds(timeouts.lock)),
         pin("lock_wait_timeout", seconds(timeouts.lock)),
-        // Defaults of a server that would end a transaction otherwise than we say, or hide rows or faults from us.
+        // These override server defaults that would change how a transaction ends, or would hide rows or
+        // errors.
         word("completion_type", "NO_CHAIN"),
         pin("foreign_key_checks", "1"),
         pin("unique_checks", "1"),
@@ -73,7 +80,7 @@ fn pins(server: &Server, timeouts: &Timeouts) -> Vec<Pin> {
     pins
 }
 
-/// The text that sets them all, in one trip.
+/// Returns the statement that applies all settings in one round trip.
 pub(super) fn statement(server: &Server, timeouts: &Timeouts) -> String {
     let pins = pins(server, timeouts);
     let sets = pins.iter().map(|pin| {
@@ -83,10 +90,10 @@ pub(super) fn statement(server: &Server, timeouts: &Timeouts) -> String {
     format!("SET SESSION {}", sets.collect::<Vec<_>>().join(", "))
 }
 
-/// Reads them back.
+/// Reads the settings back and checks them.
 ///
 /// # Errors
-/// `Fatal`, naming each setting that the server did not take.
+/// Returns a `Fatal` failure that names each setting that did not take effect.
 pub(super) async fn verify(
     connection: &mut MySqlConnection,
     server: &Server,
@@ -120,7 +127,8 @@ pub(super) async fn verify(
     )))
 }
 
-/// Whether a setting reads as it was written: switches are told as words, numbers of seconds with decimals, lists in an order of the server's own.
+/// Returns whether a setting has the wanted value. The server reports switches as ON or OFF, seconds with
+/// decimals, and lists in its own order.
 fn same(wanted: &str, stands: &str) -> bool {
     let switch = match stands {
         "ON" => "1",

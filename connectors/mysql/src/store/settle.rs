@@ -1,7 +1,7 @@
-//! Settling a transaction in doubt, and looking which rows are held.
+//! Settles a commit in doubt, and finds out which offset rows are locked.
 //!
-//! Invariant: after a settle the old session can change nothing, whatever becomes of it: its fence is no longer the row's. Called again with the same
-//! token, it gives the same verdict.
+//! Invariant: after a settlement, the old session can change nothing, because the row no longer has its
+//! fence. Repeating the call with the same token gives the same result.
 
 use std::collections::HashMap;
 use std::fmt::Write;
@@ -18,11 +18,12 @@ use super::own_transaction::OwnTransaction;
 use super::places::{CHUNK, by_topic, in_order, list, table};
 use super::{Mysql, frozen_sessions};
 
-/// An old session of which nothing is known here may take this long to end its transaction before it is ended.
+/// How long an old session that this store does not know may lock a row before it is terminated.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// See [`oncesink_engine::store::Store::settle`]. Our own old session is ended first: a statement of it may still run, and keep the rows. Waits for it up to the lock
-/// timeout; the framework calls again.
+/// See [`oncesink_engine::store::Store::settle`]. It first terminates our own old session, whose statement
+/// may still be running and locking the rows. It then waits up to the lock timeout, after which the framework
+/// calls it again.
 pub(super) async fn settle(store: &Mysql, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, Failure> {
     for id in store.unanswered_of(steps) {
         frozen_sessions::end_session(store, &id).await.map_err(|failure| failure.context("settle"))?;
@@ -44,7 +45,8 @@ pub(super) async fn settle(store: &Mysql, steps: &[Step], token: Uuid) -> Result
     Ok(verdicts)
 }
 
-/// Raises the rows that are mine, in order, then reads what stands there: under READ COMMITTED what was committed until now, and what was just written.
+/// Raises the fences that are still ours, in order, and then reads the rows. Under READ COMMITTED, the read
+/// sees everything committed so far and our own update.
 async fn shut(
     control: &mut OwnTransaction,
     store: &Mysql,
@@ -88,7 +90,8 @@ async fn shut(
             Ok((fence, offset))
         })?);
     }
-    // Mine, and not raised: it was not when it was raised, and is now. Nothing but a restored row is like that.
+    // A row with our old fence did not have it during the update, but has it now. Only a restore can cause
+    // that.
     if steps.iter().any(|step| found.get(&step.place).is_some_and(|(fence, _)| *fence == step.fence)) {
         return Err(Failure::new(
             Class::Transient,
@@ -98,8 +101,9 @@ async fn shut(
     Ok(steps.iter().map(|step| claim_rules::settled(step, token, found.get(&step.place))).collect())
 }
 
-/// Which of these rows another transaction holds now. Both servers take SKIP LOCKED with an exclusive lock only, so that of two looks at the same time one may
-/// take the other for a holder; it is gone when it answers.
+/// Returns the partitions whose rows another transaction has locked. The only form of SKIP LOCKED that both
+/// servers support takes exclusive locks, so two concurrent checks may report each other. The locks are
+/// released before it returns.
 pub(super) async fn locked(store: &Mysql, steps: &[Step]) -> Result<Vec<TopicPartition>, Failure> {
     let group = literal(store.group());
     let mut control = store.light().await?;

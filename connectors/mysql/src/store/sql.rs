@@ -1,8 +1,9 @@
-//! The connection as a connector sees it: it runs statements and remembers what became of them.
+//! Wraps the connection for a connector, and records the errors of its statements.
 //!
-//! Why: after most errors these servers leave the transaction open, with everything before the failed statement in it. A connector that passes over such an
-//! error would commit a part. So every error is remembered here, and the guard lets no transaction pass that had one; what IGNORE hides is made an error here.
-//! Must not: give away the connection itself, past this memory.
+//! After most errors, MySQL keeps the transaction open with all earlier changes. A connector that ignored the
+//! error would commit a partial batch. Every error is therefore recorded here, including those that IGNORE
+//! hides, and the guard rejects a transaction that had one. A connector must never get the raw connection,
+//! which would bypass this.
 
 use std::fmt;
 use std::pin::Pin;
@@ -17,22 +18,24 @@ use sqlx::{Either, Execute, Executor, MySql, MySqlConnection};
 
 use super::ignored;
 
-/// Runs statements of a connector within an open transaction: `sqlx::query(..).execute(tx.sql())`, and all its `fetch` forms.
+/// Runs a connector's statements in an open transaction. Use it as in `sqlx::query(..).execute(tx.sql())`, or
+/// with any of the `fetch` methods.
 ///
-/// Transactions within ours are savepoints, by hand: `SAVEPOINT x`, `ROLLBACK TO x`, `RELEASE SAVEPOINT x`.
+/// For nested transactions, use savepoints directly: `SAVEPOINT x`, `ROLLBACK TO x` and
+/// `RELEASE SAVEPOINT x`.
 ///
-/// An error of a statement is remembered, and so is a statement whose answer was not read to its end; either keeps the transaction from being committed.
+/// The transaction cannot commit after a statement has failed, or if a result was not read to its end.
 pub struct Sql {
     connection: MySqlConnection,
     memory: Memory,
 }
 
-/// What became of the statements.
+/// Tracks whether a connector's statements have failed or are still unfinished.
 #[derive(Default)]
 struct Memory {
-    /// The first error.
+    /// The first error that occurred.
     failed: Option<Failure>,
-    /// A statement was begun whose answer has not been read to its end.
+    /// Whether the result of a statement has not been read to its end.
     open: bool,
 }
 
@@ -50,7 +53,7 @@ impl Sql {
         Self { connection, memory: Memory::default() }
     }
 
-    /// For statements of our own, whose errors are returned.
+    /// Returns the raw connection for oncesink's own statements, whose errors are always propagated.
     pub(super) fn connection(&mut self) -> &mut MySqlConnection {
         &mut self.connection
     }
@@ -59,7 +62,7 @@ impl Sql {
         self.connection
     }
 
-    /// What a connector did that must not be committed.
+    /// Returns a failure if the connector ignored an error or left a result unread.
     pub(super) fn flaw(&mut self) -> Option<Failure> {
         if let Some(failure) = self.memory.failed.take() {
             let said = failure.to_string();
@@ -87,7 +90,7 @@ impl fmt::Debug for Sql {
 
 type Item = Result<Either<MySqlQueryResult, MySqlRow>, sqlx::Error>;
 
-/// A statement's answer on its way through the memory.
+/// A stream of results that records an error or its own end in the tracker.
 struct Remembered<'e> {
     answer: BoxStream<'e, Item>,
     memory: &'e mut Memory,
@@ -108,7 +111,7 @@ impl Stream for Remembered<'_> {
     }
 }
 
-/// The answer of a statement with IGNORE, and behind it the error that it hid.
+/// Runs a statement with IGNORE. Returns its results, followed by the error that it hid, if any.
 async fn looked_at<'q, E: Execute<'q, MySql> + 'q>(
     connection: &mut MySqlConnection,
     query: E,
@@ -145,7 +148,8 @@ impl<'c> Executor<'c> for &'c mut Sql {
         Remembered { answer, memory }.boxed()
     }
 
-    /// Reads on behind the first row: an error may come after it, and the answer of a procedure has several parts.
+    /// Keeps reading after the first row, because an error may follow and a procedure returns several
+    /// results.
     fn fetch_optional<'e, 'q, E>(self, query: E) -> BoxFuture<'e, Result<Option<MySqlRow>, sqlx::Error>>
     where
         'c: 'e,

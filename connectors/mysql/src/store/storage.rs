@@ -1,25 +1,26 @@
-//! Whether a table keeps its rows through a crash, and rolls them back together with the offsets.
+//! Checks that a table's rows survive a crash and roll back together with the offsets.
 //!
-//! Why: MyISAM, Aria, MEMORY and their like know no transaction: their rows stay when the offsets are rolled back.
+//! Engines such as MyISAM, Aria and MEMORY have no transactions, so their rows remain when the offsets are
+//! rolled back.
 
 use oncesink_engine::Failure;
 use sqlx::{MySqlConnection, Row};
 
 use super::tx::Tx;
 
-/// How a table is stored.
+/// Whether a table stores its rows as durably and transactionally as the offsets table does.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Storage {
-    /// A permanent table of InnoDB.
+    /// A permanent InnoDB table.
     Permanent,
     /// There is no such table, or the account has no privilege on it.
     Missing,
-    /// Anything else: why it cannot hold rows that belong to offsets, and what helps.
+    /// The table cannot keep rows consistent with the offsets. The text gives the reason and the fix.
     Unfit(String),
 }
 
 impl Storage {
-    /// What is wrong, for people; none for a permanent table.
+    /// Describes the problem, or returns `None` for a permanent table.
     pub fn problem(&self, database: &str, table: &str) -> Option<String> {
         match self {
             Self::Permanent => None,
@@ -29,15 +30,15 @@ impl Storage {
     }
 }
 
-/// How a target is stored. Names as the catalog spells them.
+/// Checks how a target table is stored. The names must be spelled as in the catalog.
 ///
 /// # Errors
-/// As the driver's, by class.
+/// Returns the classified database error.
 pub async fn storage_of(tx: &mut Tx, database: &str, table: &str) -> Result<Storage, Failure> {
     storage(tx.connection(), database, table).await
 }
 
-/// The same on any connection.
+/// Checks how a table is stored, using any connection.
 pub(super) async fn storage(
     connection: &mut MySqlConnection,
     database: &str,

@@ -1,7 +1,8 @@
-//! Our tables as MySQL and MariaDB take them, for all that is written once for every database, see [`oncesink_sql::offsets`].
+//! The MySQL dialect and transactions for the shared statements in [`oncesink_sql::offsets`].
 //!
-//! Values stand in statements as literals of bytes, so that any number of partitions takes one trip and no place in the cache of prepared statements; and so that
-//! they are compared byte by byte, whatever the connection's collation.
+//! Text values are written as hexadecimal literals. A list of any length then takes one round trip and no
+//! entry in the prepared statement cache. The values are also compared byte by byte, whatever the
+//! connection's collation is.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +27,7 @@ pub(super) const DIALECT: Dialect = Dialect {
     form: "database.table",
     now: "CURRENT_TIMESTAMP(6)",
     lock: "FOR UPDATE",
-    // Not INSERT IGNORE, which deadlocks and cuts what is too long.
+    // INSERT IGNORE is avoided, because it deadlocks and truncates long values.
     or_keep: |column| format!("ON DUPLICATE KEY UPDATE {column} = {column}"),
     milliseconds: |column| format!("TIMESTAMPDIFF(MICROSECOND, '1970-01-01 00:00:00', {column}) DIV 1000"),
     same_table: "offsets_table = CONVERT($1 USING utf8mb4) COLLATE utf8mb4_general_ci",
@@ -53,15 +54,16 @@ pub(super) const MIGRATIONS: &Migrations = &Migrations {
 oncesink_sql::operator_methods!(Mysql, MIGRATIONS);
 
 impl Mysql {
-    /// All statements, for a DBA who applies them by hand. Nothing is contacted.
+    /// Returns a script with which a DBA can create oncesink's tables. It does not connect.
     pub fn print(&self) -> String {
         format!("{}COMMIT;\n", offsets::migration_text::<OwnTransaction>(&self.names, MIGRATIONS))
     }
 
-    /// The same, with what our account needs then. Only the server knows by which host it takes us; where that does not answer, it is any.
+    /// Returns the script for a DBA, followed by the grants for our account. Only the server knows which host
+    /// pattern the account has, so `%` is assumed if it cannot be reached.
     ///
     /// # Errors
-    /// A URL that cannot be read any more.
+    /// Fails if the URL can no longer be read.
     pub async fn print_with_grants(&self) -> Result<String, Failure> {
         let account = self.grantee().await?;
         let text = self.print();
@@ -155,12 +157,13 @@ impl SqlTransaction for OwnTransaction {
 
     async fn rename_offsets(&mut self, to: &str) -> Result<(), Failure> {
         let names = Self::names(self);
-        // A bare name would stand in the database of the connection.
+        // An unqualified name would move the table to the connection's default database.
         let to = DIALECT.qualified(&names.schema, to);
         self.script(&format!("RENAME TABLE {} TO {to}", names.offsets)).await
     }
 
-    /// One migration of a database at a time, until the session ends. Where the server knows no such locks, its statements are safe beside each other all the same.
+    /// Allows one migration of a database at a time, until the session ends. A server without named locks is
+    /// accepted, because the statements are safe to run concurrently.
     async fn lock_migrations(&mut self) -> Result<(), Failure> {
         let question = format!(
             "SELECT GET_LOCK(CONCAT('oncesink_migrations/', MD5({})), @@innodb_lock_wait_timeout)",
@@ -174,7 +177,7 @@ impl SqlTransaction for OwnTransaction {
         }
     }
 
-    /// Statements that make tables end the transaction.
+    /// DDL commits implicitly, so commit explicitly and begin a new transaction.
     async fn checkpoint(&mut self) -> Result<(), Failure> {
         self.script("COMMIT; START TRANSACTION").await
     }

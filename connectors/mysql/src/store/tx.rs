@@ -1,11 +1,14 @@
-//! The open transaction: begin, advance, guard, commit.
+//! The transaction that a sink writes its rows in, with its steps begin, advance, guard and commit.
 //!
-//! Two forms, by whose statements run in it. Ours and the bundled sinks', which are known: a savepoint with a name that nobody can guess, released in the same
-//! trip as COMMIT is sent, so that a transaction which is not the one begun here is not committed. Anybody's: XA, inside of which the server itself refuses whatever
-//! would end the transaction, before anything is committed, and goes on with nothing after a deadlock; and a count of the statements that the server rolled back,
-//! which also sees an error that a procedure swallowed.
+//! A transaction with only known statements, ours and those of the built-in sinks, is protected by a
+//! savepoint with a random name. The savepoint is released in the same round trip as COMMIT, so no other
+//! transaction can be committed in its place.
 //!
-//! Invariant: COMMIT is sent once, only by [`commit`], and never for a transaction in which a statement failed.
+//! A transaction with arbitrary statements uses XA. The server then rejects anything that would end the
+//! transaction, and any statement after a deadlock. We also compare the server's count of rolled-back
+//! statements, which reveals an error that a procedure has ignored.
+//!
+//! Invariant: COMMIT is sent once, only by [`commit`], and never after a statement has failed.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,24 +24,26 @@ use super::session::{Session, SessionId};
 use super::sql::Sql;
 use super::{Timeouts, classify, session_settings};
 
-/// An open transaction. Owns its connection: dropping it closes the connection, which the server takes for a rollback. It never goes back to a pool.
+/// An open MySQL or MariaDB transaction that covers both rows and offsets. It owns its connection. Dropping
+/// it closes the connection, and the server rolls it back.
 pub struct Tx {
     sql: Sql,
     id: SessionId,
     server: Arc<Server>,
     pub(crate) names: Arc<Names>,
     form: Form,
-    /// What this transaction moves.
+    /// The partitions whose offsets this transaction advances.
     pub(super) places: Vec<TopicPartition>,
 }
 
-/// How the transaction is known again.
+/// The mechanism that detects whether a transaction was ended or partly rolled back.
 #[derive(Clone, Debug)]
 enum Form {
     Known {
         savepoint: String,
     },
-    /// Where the server refuses XA. `undone`: the count at the beginning.
+    /// The fallback for a server that rejects XA. `rollbacks` is the number of rolled-back statements at the
+    /// start.
     Watched {
         savepoint: String,
         undone: u64,
@@ -51,40 +56,42 @@ enum Form {
 }
 
 impl Tx {
-    /// For statements: `sqlx::query(..).execute(tx.sql())`. An error of any of them keeps the transaction from being committed, whether it is passed on or not.
+    /// Returns the executor for statements, as in `sqlx::query(..).execute(tx.sql())`. Any error prevents the
+    /// commit, whether or not you propagate it.
     pub fn sql(&mut self) -> &mut Sql {
         &mut self.sql
     }
 
-    /// The identity by which the session can be ended on the server.
+    /// Returns the id by which the session can be terminated on the server.
     pub fn session_id(&self) -> SessionId {
         self.id.clone()
     }
 
-    /// What is known of the server: its kind, and the largest packet that it takes.
+    /// Returns the facts about the server, such as its product and its packet size limit.
     pub fn server(&self) -> &Server {
         &self.server
     }
 
-    /// The database in which the offsets stand.
+    /// Returns the name of the database that contains the offsets table.
     pub fn database(&self) -> &str {
         &self.names.schema
     }
 
-    /// For statements of our own, whose errors are returned.
+    /// Returns the raw connection for oncesink's own statements, whose errors are always propagated.
     pub(super) fn connection(&mut self) -> &mut MySqlConnection {
         self.sql.connection()
     }
 }
 
-/// How many statements of the session the server has rolled back.
+/// A query for the number of statements that the server has rolled back in this session.
 const UNDONE: &str = "SHOW SESSION STATUS LIKE 'Handler_rollback'";
 
 fn random_name() -> String {
     format!("oncesink_{}", Uuid::new_v4().simple())
 }
 
-/// Begins in one trip. With foreign statements the pins are set anew: what ran before may have changed them.
+/// Begins the transaction in one round trip. With foreign statements it also applies the session settings
+/// again, because earlier statements may have changed them.
 pub(super) async fn begin(
     mut session: Session,
     names: Arc<Names>,
@@ -136,7 +143,7 @@ fn begin_failed(error: sqlx::Error) -> Failure {
     Failure::from(error).context("begin")
 }
 
-/// Runs a text whose only row is that count.
+/// Runs a script whose only result row is the count of rolled-back statements, and returns that count.
 async fn undone(connection: &mut MySqlConnection, text: &str) -> Result<u64, sqlx::Error> {
     let rows = connection.fetch_all(text).await?;
     let row = rows.first().ok_or(sqlx::Error::RowNotFound)?;
@@ -144,13 +151,15 @@ async fn undone(connection: &mut MySqlConnection, text: &str) -> Result<u64, sql
     count.parse().map_err(|_| sqlx::Error::Decode("a count that is not a number".into()))
 }
 
-/// Numbers by which a server says that it has no XA, or none for us: not understood, not supported, switched off, no privilege.
+/// Returns whether an error means that XA is unavailable: it is unknown, unsupported, disabled or not
+/// permitted.
 fn refuses_xa(number: u16) -> bool {
     matches!(number, 1064 | 1047 | 1105 | 1178 | 1227 | 1235 | 1289 | 1398)
 }
 
-/// Proves that no statement failed and, where anything may have run, that this is still the transaction that [`begin`] opened. Where all is known, the latter is
-/// proved by [`commit`], in the trip of COMMIT.
+/// Checks that no statement has failed. With foreign statements, it also checks that this is still the
+/// transaction that [`begin`] opened. With known statements, [`commit`] checks that in the same round trip as
+/// COMMIT.
 pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
     if let Some(flaw) = tx.sql.flaw() {
         return Err(flaw);
@@ -165,7 +174,7 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
         *ended = true;
     }
     if after != before {
-        // XA would have refused it.
+        // Only without XA can the connector have rolled back by itself.
         let or = match tx.form {
             Form::Watched { .. } => "the connector rolled the transaction back by itself, or ",
             _ => "",
@@ -181,7 +190,8 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
     Ok(())
 }
 
-/// What a statement of ours finds that the connector did to the transaction.
+/// Converts an error, and makes it fatal if it shows that the connector ended the transaction or ignored a
+/// deadlock.
 fn broken(error: sqlx::Error) -> Failure {
     let found = match classify::number(&error) {
         Some(1402 | 1613 | 1614) => {
@@ -201,7 +211,8 @@ fn broken(error: sqlx::Error) -> Failure {
     Failure { class: Class::Fatal, data: None, message: format!("{found}: {}", failure.message), ..failure }
 }
 
-/// Sends COMMIT, once. Only the server's own verdicts count as rolled back; everything else is in doubt.
+/// Sends COMMIT exactly once. A failure counts as a rollback only if the server says so. Any other failure is
+/// in doubt.
 pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
     let text = match &tx.form {
         Form::Known { savepoint } | Form::Watched { savepoint, .. } => {
@@ -220,19 +231,20 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
     }
 }
 
-/// Numbers by which the server says that nothing was committed by this: a deadlock, rolled back within XA, no such savepoint, which comes before COMMIT.
+/// Returns whether an error proves that this COMMIT committed nothing. That holds for a deadlock, an XA
+/// rollback, and a missing savepoint, whose release precedes COMMIT.
 fn is_rollback(number: u16) -> bool {
     matches!(number, 1213 | 1305 | 1402 | 1613 | 1614)
 }
 
-/// Rolls back. The session is given back only if it answers a question of ours with the right answer: a statement that was dropped half-way may leave an answer
-/// in the line. Notes when the server says that it could not roll back everything.
+/// Rolls back, and sets the flag if the server could not undo everything. The session is returned only if it
+/// replies correctly to a test query, because an interrupted statement may leave an unread reply.
 pub(super) async fn rollback(mut tx: Tx, left_behind: &AtomicBool) -> Option<Session> {
     let end = match tx.form.clone() {
         Form::Known { .. } | Form::Watched { .. } => "ROLLBACK".to_owned(),
         Form::Xa { name, ended, .. } => {
             if !ended {
-                // Refused where the server has rolled back already; the next one is what counts.
+                // XA END fails if the server has already rolled back. Only the result of XA ROLLBACK matters.
                 let _ = tx.connection().execute(&*format!("XA END '{name}'")).await;
             }
             format!("XA ROLLBACK '{name}'")
@@ -248,18 +260,19 @@ pub(super) async fn rollback(mut tx: Tx, left_behind: &AtomicBool) -> Option<Ses
     (answer == question.to_string()).then(|| tx.into_session())
 }
 
-/// What the server warns of behind a rollback, and whether the session has made temporary tables: MariaDB has the same warning for these, and says so in its counts.
+/// Reads the warnings of a rollback, and the number of temporary tables that the session has created. MariaDB
+/// gives the same warning for those as for non-transactional tables.
 const UNDONE_IN_PART: &str = "SHOW WARNINGS; SHOW SESSION STATUS LIKE 'Com_create_temporary_table'";
 
-/// Whether a table without transactions keeps what was written into it.
+/// Returns whether a non-transactional table has kept changes after the rollback.
 fn is_left_behind(told: &[MySqlRow]) -> bool {
-    // Level, number and words of a warning; name and value of a count.
+    // A warning has the columns level, code and message. A status row has a name and a value.
     let second = |row: &MySqlRow| row.try_get_unchecked::<String, _>(1).unwrap_or_default();
     let warned = told.iter().any(|row| row.len() == 3 && second(row) == "1196");
     warned && !told.iter().any(|row| row.len() == 2 && second(row) != "0")
 }
 
-/// Each further attempt would write it again.
+/// Returns the failure for an incomplete rollback. It is fatal, because each retry would repeat the write.
 pub(super) fn left_behind() -> Failure {
     Failure::fatal(
         "a trigger or a procedure wrote to a table without transactions (MyISAM, Aria, MEMORY): those \
@@ -281,7 +294,7 @@ mod tests {
     #[test]
     fn only_the_servers_own_verdicts_are_rollbacks() {
         assert!([1213, 1614, 1305].into_iter().all(is_rollback));
-        // Timed out or ended by somebody while it committed, shutting down, a read-only server: no verdicts.
+        // A timeout, a KILL, a shutdown or a read-only server does not prove a rollback.
         assert!(![1205, 1317, 1969, 1180, 1053, 1927, 4031, 1290, 1062].into_iter().any(is_rollback));
     }
 

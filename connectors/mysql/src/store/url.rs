@@ -1,7 +1,8 @@
-//! The URL of the database, read by the driver after a look of our own.
+//! Validates the database URL before the driver parses it.
 //!
-//! Why the look: the driver takes any scheme, and ignores parameters that it does not know. One that is misspelt must not be ignored
-//! (`ssl-mod=VERIFY_IDENTITY`), and those that would change what every session is pinned to (`charset`, `timezone`) must not seem to have an effect.
+//! The driver accepts any scheme and ignores unknown parameters. But a typo such as `ssl-mod=VERIFY_IDENTITY`
+//! must not be ignored. Parameters that our session settings override, such as `charset` and `timezone`, must
+//! not appear to work.
 
 use std::str::FromStr;
 
@@ -13,16 +14,17 @@ use sqlx::mysql::MySqlConnectOptions;
 
 use super::config::MysqlConfig;
 
-/// Schemes, the usual one first.
+/// The accepted URL schemes, starting with the usual one.
 const SCHEMES: [&str; 2] = ["mysql", "mariadb"];
 
-/// Parameters that the driver knows, by their usual names.
+/// The accepted URL parameters, under their usual names.
 const KNOWN: [&str; 5] = ["ssl-mode", "ssl-ca", "ssl-cert", "ssl-key", "socket"];
 
 const FORM: &str = "mysql://user@host:port/database?ssl-mode=...";
 
-/// Everything needed to connect to each server of the URL, with the secrets as they are now. Statements are not logged: a connector may write values into them. What
-/// the driver would set by itself is left to the pins.
+/// Returns the connection options for each server in the URL, with the current secrets. Statement logging is
+/// off, because a connector may put values into its SQL. The driver's own session setup is off too, because
+/// we apply our own settings.
 pub(super) fn servers(config: &MysqlConfig) -> Result<Vec<MySqlConnectOptions>, Failure> {
     let read = |secret: &Secret| secret.current().map_err(Failure::fatal);
     let url = read(&config.url)?;
@@ -44,10 +46,10 @@ pub(super) fn servers(config: &MysqlConfig) -> Result<Vec<MySqlConnectOptions>, 
     Ok(pinned.collect())
 }
 
-/// Looks at a URL without connecting, so that a flaw is found where it is written.
+/// Validates a URL without connecting, so that an error can be reported with the configuration.
 ///
 /// # Errors
-/// What is wrong with it, without quoting it.
+/// Returns a description of the problem that does not quote the URL.
 pub fn check_url(url: &str) -> Result<(), String> {
     parse(url).map(drop)
 }
@@ -74,7 +76,7 @@ fn parse(url: &str) -> Result<Vec<MySqlConnectOptions>, String> {
             }
         }
     }
-    // The driver's message may quote; it names nothing that the form does not.
+    // Drop the driver's message. It may quote the URL, and adds nothing to our description of the format.
     let servers = hosts::each(url).into_iter().map(|url| MySqlConnectOptions::from_str(&url));
     servers.collect::<Result<_, _>>().map_err(|_| format!("this is not of the form {FORM}, with an ssl-mode of DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY; {}", address::CURE))
 }
