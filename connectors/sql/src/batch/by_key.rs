@@ -1,6 +1,6 @@
-//! A map whose keys are bytes, which all lie in one buffer.
+//! A map with byte-string keys, which are all stored in one buffer.
 //!
-//! Must not: allocate for a key, but to grow.
+//! Inserting a key must not allocate, except when a buffer has to grow.
 
 use std::hash::{BuildHasher, RandomState};
 use std::ops::Range;
@@ -10,11 +10,11 @@ use hashbrown::HashTable;
 #[derive(Debug, Default)]
 pub(crate) struct ByKey<V> {
     bytes: Vec<u8>,
-    /// In the order in which their keys came.
+    /// The entries in insertion order, each with the range of its key in `bytes`.
     entries: Vec<(Range<usize>, V)>,
     /// The hash of each key, and the index of its entry.
     index: HashTable<(u64, usize)>,
-    /// Producers choose the keys, so it is one with a secret.
+    /// A randomly seeded hasher, because producers choose the keys and could otherwise force collisions.
     hasher: RandomState,
 }
 
@@ -23,7 +23,7 @@ impl<V: Default> ByKey<V> {
         self.find(self.hasher.hash_one(key), key).is_some()
     }
 
-    /// The value of a key; the default for a new one.
+    /// Returns the value of a key. A new key gets the default value.
     pub(crate) fn entry(&mut self, key: &[u8]) -> &mut V {
         let hash = self.hasher.hash_one(key);
         let nth = self.find(hash, key).unwrap_or_else(|| {
@@ -36,7 +36,7 @@ impl<V: Default> ByKey<V> {
         &mut self.entries[nth].1
     }
 
-    /// The values in the order of their keys.
+    /// Returns the values, sorted by key.
     pub(crate) fn into_sorted(mut self) -> impl Iterator<Item = V> {
         self.order().into_iter().map(move |nth| std::mem::take(&mut self.entries[nth].1))
     }

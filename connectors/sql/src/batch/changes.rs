@@ -1,18 +1,19 @@
-//! What is to be written into one target, as connectors read it.
+//! The changes that a batch makes to one target table, in the form that connectors read.
 
 use super::merge::Merge;
 use super::rows::{Group, Groups, RowAt};
 
-/// A record's place in the batch.
+/// The position of a record in its batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RecordAt {
-    /// Index of the part.
+    /// The index of the batch part that contains the record.
     pub part: usize,
     /// The record's offset.
     pub offset: i64,
 }
 
-/// Some rows of a group, and where somebody asks, the records behind each.
+/// A selection of rows from a group. The source records of each row are kept only if an error may have to
+/// name them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Picked {
     pub(crate) rows: Vec<usize>,
@@ -25,16 +26,18 @@ impl Picked {
     }
 }
 
-/// What is to be written into one target: first the deletes, then the rows of each group. A truncate, updates beside the mode and a [`Merge`] come only of keys that
-/// a [`TableConfig`](crate::plan::TableConfig) does not have.
+/// The changes to write to one target table: first the deletes, then the rows of each group.
+///
+/// A truncate, [`Changes::updates`] and a [`Merge`] result only from options that
+/// [`TableConfig`](crate::plan::TableConfig) does not have.
 #[derive(Debug)]
 pub struct Changes {
     pub(crate) groups: Groups,
-    /// By group.
+    /// The rows to write, indexed by group.
     pub(crate) rows: Vec<Picked>,
     pub(crate) updates: Vec<Picked>,
     pub(crate) deletes: (Group, Picked),
-    /// Of the deletes, those whose rows were to be changed before, and by which records.
+    /// The deleted rows that earlier records of the batch updated, with those records.
     pub(crate) before: Picked,
     pub(crate) order: Vec<RowAt>,
     pub(crate) truncate: Option<RecordAt>,
@@ -45,33 +48,33 @@ pub struct Changes {
 /// The rows of a group that are to be written.
 #[derive(Clone, Copy, Debug)]
 pub struct Chosen<'c> {
-    /// The group.
+    /// The group that holds the encoded rows.
     pub group: &'c Group,
-    /// Indices of its rows, in the order of writing.
+    /// The indices of the rows within the group, in the order in which they are written.
     pub rows: &'c [usize],
-    /// The records behind each of these rows; empty where nobody asks.
+    /// The source records of each row. The slice is empty if no error can have to name them.
     pub sources: &'c [Vec<RecordAt>],
 }
 
 impl<'c> Chosen<'c> {
-    /// The cells of the n-th row.
+    /// Returns the cells of the `nth` row.
     pub fn cells(&self, nth: usize) -> super::rows::Cells<'c> {
         self.group.cells(self.rows.get(nth).copied().unwrap_or(usize::MAX))
     }
 
-    /// Number of rows.
+    /// Returns the number of rows.
     pub fn len(&self) -> usize {
         self.rows.len()
     }
 
-    /// Whether there is no row.
+    /// Returns whether there are no rows.
     pub fn is_empty(&self) -> bool {
         self.rows.is_empty()
     }
 }
 
 impl Changes {
-    /// Nothing yet, of these rows.
+    /// Returns empty changes, for which the caller then selects rows from `groups`.
     pub(crate) fn none(groups: Groups) -> Self {
         Self {
             rows: vec![Picked::default(); groups.groups().len()],
@@ -86,7 +89,8 @@ impl Changes {
         }
     }
 
-    /// Every row of every group, in the order in which it came. Where somebody asks, `order` is that of all groups together, and `sources` are those of the only one.
+    /// Returns changes that write every row of every group in record order. `order` is the order across all
+    /// groups, and `sources` belongs to the rows of the first group. Both may be empty.
     pub(crate) fn all(groups: Groups, order: Vec<RowAt>, mut sources: Vec<Vec<RecordAt>>) -> Self {
         let rows = groups
             .groups()
@@ -95,7 +99,7 @@ impl Changes {
         Self { rows: rows.collect(), order, is_one_each: true, ..Self::none(groups) }
     }
 
-    /// Takes out what deletes, as changes of their own.
+    /// Removes the truncate and the deletes, and returns them as separate changes.
     pub(crate) fn take_deletes(&mut self) -> Self {
         let mut taken = Self {
             truncate: self.truncate.take(),
@@ -107,43 +111,51 @@ impl Changes {
         taken
     }
 
-    /// The record by which all rows of the table are deleted, before anything else.
+    /// Returns the record that truncates the table, if there is one. The truncate must run before all other
+    /// changes.
     pub fn truncate(&self) -> Option<RecordAt> {
         self.truncate
     }
 
-    /// How rows and deletes meet the rows that are there.
+    /// Returns how the rows and deletes are combined with existing rows.
     pub fn merge(&self) -> &Merge {
         &self.merge
     }
 
-    /// Whether no record of the batch has more than one row, and the rows of a group stand in the order of their records.
+    /// Returns whether every record of the batch has at most one row, and the rows of each group are in
+    /// record order.
     pub fn is_one_each(&self) -> bool {
         self.is_one_each
     }
 
-    /// Rows that are deleted, but that records before the deleting one were to change: the mode wants them to be there. To be looked for before the deletes.
+    /// Returns the deleted rows that earlier records of the batch updated. Those updates require the rows to
+    /// exist, so the connector must check for them before it runs the deletes.
     pub fn changed_before_deletes(&self) -> Chosen<'_> {
         self.before.of(&self.deletes.0)
     }
 
-    /// The rows of all groups one by one, in the order of their records: for `insert-ignore` without a key, where the first of two rows that exclude each other
-    /// is the one that stays. Empty in all other modes.
+    /// Returns the rows of all groups in record order.
+    ///
+    /// This order is needed for `insert-ignore` without a key, where the first of two conflicting rows wins.
+    /// The iterator is empty in all other modes.
     pub fn in_order(&self) -> impl Iterator<Item = (&Group, usize)> {
         self.order.iter().filter_map(|at| Some((self.groups.groups().get(at.group)?, at.row)))
     }
 
-    /// The keys whose rows are deleted first. The group's columns are the key columns, and that of [`Merge::version`], which is null for a delete that has none.
+    /// Returns the keys of the rows to delete, before any row is written. The group has the key columns and
+    /// the [`Merge::version`] column, which is null for a delete without a version.
     pub fn deletes(&self) -> Chosen<'_> {
         self.deletes.1.of(&self.deletes.0)
     }
 
-    /// The rows that are written then, by the columns that they carry.
+    /// Returns the rows to write after the deletes, grouped by the columns that they have values for.
     pub fn groups(&self) -> impl Iterator<Item = Chosen<'_>> {
         self.chosen(&self.rows)
     }
 
-    /// Rows of other keys that are written as in mode `update`, although the mode is `upsert`. Where one is not there its sources are bad; a soft delete has none.
+    /// Returns the rows that must be written as in `update` mode although the mode is `upsert`. Their keys
+    /// differ from those in [`Changes::groups`]. If such a row does not exist, its source records are bad
+    /// records. A soft delete has no source records, so its row may be missing.
     pub fn updates(&self) -> impl Iterator<Item = Chosen<'_>> {
         self.chosen(&self.updates)
     }

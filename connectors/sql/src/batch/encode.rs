@@ -1,7 +1,8 @@
-//! A batch into encoded rows, before its transaction begins and without the database.
+//! Encodes a batch as rows. This happens before the transaction begins and does not use the database.
 //!
-//! Invariant: a pure function of the batch and of the catalog as it was read. Either every record of the batch is accounted for, or all of its bad records are
-//! reported. Folding happens here, after the parts of the batch are chosen, and again whenever one of them leaves.
+//! Invariant: the result depends only on the batch and on the catalog as it was read. Either every record of
+//! the batch is counted, or all of its bad records are reported. Records are folded by key here, after the
+//! parts of the batch have been chosen, so a batch is folded again whenever a part is removed.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -16,14 +17,14 @@ use crate::compat::table_config::Mode;
 use crate::map::mapping::Mapping;
 use crate::route::topic::{Taker, Topic};
 
-/// A table, and how it is written: topics that share all of this are written together.
+/// A table with a write mode and a key. Topics that have all three in common are written together.
 #[derive(Debug)]
 pub struct Target<T> {
     /// The table.
     pub table: Arc<T>,
     /// How rows are written.
     pub mode: Mode,
-    /// Indices of the key columns.
+    /// The indices of the key columns.
     pub key: Vec<usize>,
 }
 
@@ -43,12 +44,13 @@ impl<T> Default for Mappings<T> {
 }
 
 impl<T: Table> Mappings<T> {
-    /// Adds a topic.
+    /// Adds a topic with a single table mapping.
     pub fn add(&mut self, topic: &str, mapping: Mapping<T>) {
         self.add_sections(topic, vec![Taker::Write(Box::new(mapping))]);
     }
 
-    /// Adds a topic with all its sections. Targets are written in the order of their indices, so a topic with several has them for itself.
+    /// Adds a topic with all its table mappings. Targets are written in the order of their indices, so a
+    /// topic with several mappings does not share targets with other topics.
     pub(crate) fn add_sections(&mut self, topic: &str, sections: Vec<Taker<T>>) {
         let mut targets: Vec<usize> = Vec::new();
         for section in &sections {
@@ -76,12 +78,12 @@ impl<T: Table> Mappings<T> {
         self.by_topic.insert(topic.to_owned(), Topic { sections, targets });
     }
 
-    /// The mapping of a topic; the first, where it has several sections.
+    /// Returns the mapping of a topic, or the first one if the topic has several.
     pub fn of(&self, topic: &str) -> Option<&Mapping<T>> {
         self.topic(topic).ok()?.mappings().next()
     }
 
-    /// All mappings of a topic; none for one that is not known.
+    /// Returns all mappings of a topic, or `None` if the topic is unknown.
     pub(crate) fn all_of(&self, topic: &str) -> Option<Vec<&Mapping<T>>> {
         Some(self.topic(topic).ok()?.mappings().collect())
     }
@@ -90,7 +92,7 @@ impl<T: Table> Mappings<T> {
         self.by_topic.get(topic).ok_or_else(|| not_opened(topic))
     }
 
-    /// The targets.
+    /// Returns the target tables of all topics.
     pub fn targets(&self) -> &[Target<T>] {
         &self.targets
     }
@@ -98,15 +100,16 @@ impl<T: Table> Mappings<T> {
     /// Encodes a batch.
     ///
     /// # Errors
-    /// All bad records of the batch; `StaleCatalog` for a topic that was not there when the sink was opened.
+    /// Returns all bad records of the batch, or a `StaleCatalog` failure for a topic that did not exist when
+    /// the sink was opened.
     pub fn encode(&self, batch: &Batch) -> Result<Planned, SinkError> {
         self.encode_same(batch, &Same::default())
     }
 
-    /// The same, where the database was asked which keys of the batch it takes for one.
+    /// Encodes a batch, and treats the keys in `same` as equal because the database does.
     ///
     /// # Errors
-    /// As [`Mappings::encode`].
+    /// Returns the same errors as [`Mappings::encode`].
     pub fn encode_same(&self, batch: &Batch, same: &Same) -> Result<Planned, SinkError> {
         let mut stages = Stages::new(self.targets.len(), batch, same);
         for (index, part) in batch.parts().iter().enumerate().filter(|(_, part)| !part.is_empty()) {
@@ -116,7 +119,8 @@ impl<T: Table> Mappings<T> {
     }
 }
 
-/// The bad records of a mode that needs their rows to be there: of these places in the batch, in the order of its records.
+/// Returns a `MissingRow` bad record for each of `records`, in batch order. Call it for the updates whose
+/// rows do not exist.
 pub fn missing_rows<'r>(
     batch: &Batch,
     table: &str,
@@ -125,10 +129,11 @@ pub fn missing_rows<'r>(
     without_rows(batch, table, format!("no row of {table} has this key"), records)
 }
 
-/// The same for the records for which a statement of the file found no row.
+/// Checks that the custom `UPDATE` statement of every record matched a row. `records` are those for which it
+/// did not.
 ///
 /// # Errors
-/// These records, if there are any.
+/// Returns `records` as bad records, unless there are none.
 pub fn none_unmatched<'r>(
     batch: &Batch,
     records: impl Iterator<Item = &'r RecordAt>,
@@ -164,17 +169,19 @@ fn not_opened(topic: &str) -> Failure {
     Failure::new(Class::StaleCatalog, format!("topic {topic:?} did not exist when the sink was opened"))
 }
 
-/// What `write` does for a batch.
+/// An encoded batch: the changes that the sink's `write` method has to apply.
 #[derive(Debug)]
 pub struct Planned {
-    /// Index of the target in [`Mappings::targets`], and what is to be written into it, in this order. A target comes more than once where its records
-    /// cannot be folded into one change for each key.
+    /// The changes in the order in which they must be written, each with the index of its target in
+    /// [`Mappings::targets`]. A target appears more than once if its records cannot be folded into one change
+    /// per key.
     pub targets: Vec<(usize, Changes)>,
-    /// The books.
+    /// The counts of written, deleted, skipped and collapsed records.
     pub written: Written,
 }
 
-/// Appends a key column so that keys are equal exactly when the database takes them for the same.
+/// Appends one column to a key, in a form in which two keys are equal exactly when the database considers
+/// them equal.
 pub(crate) fn append_key<T: Table>(table: &T, column: usize, encoded: &[u8], key: &mut Vec<u8>) {
     let start = key.len();
     key.extend_from_slice(&[0; 4]);

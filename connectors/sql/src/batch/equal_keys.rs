@@ -1,6 +1,7 @@
-//! Keys that differ in every form that we know and are one key for the database all the same, since only it knows its collations.
+//! Records the keys that differ in their bytes but are equal for the database. Only the database can find
+//! them, because only it knows its collations.
 //!
-//! Invariant: what was found here is valid for the batch that was asked about, with the catalog of that moment, and kept no longer.
+//! Invariant: the result is valid only for one batch and the catalog at that moment, so it is never reused.
 
 use std::collections::HashMap;
 
@@ -8,27 +9,27 @@ use super::encode::{Target, append_key};
 use super::rows::Group;
 use crate::compat::column::Table;
 
-/// Keys by the key that stands for them.
+/// Maps a key to the representative of the keys that are equal to it.
 type Keys = HashMap<Box<[u8]>, Box<[u8]>>;
 
-/// Keys by the key that stands for them, for each target.
+/// The keys of a batch that the database considers equal although their bytes differ, for each target.
 #[derive(Debug, Default)]
 pub struct Same {
     by_target: HashMap<usize, Keys>,
 }
 
 impl Same {
-    /// From now on `key` is `other`, which stands for itself; both as [`Target::key_of`] gives them.
+    /// Records that `key` equals `other`, which represents both. The keys must come from [`Target::key_of`].
     pub fn add(&mut self, target: usize, key: &[u8], other: &[u8]) {
         self.by_target.entry(target).or_default().insert(key.into(), other.into());
     }
 
-    /// Whether every key is only itself.
+    /// Returns whether no equal keys were recorded.
     pub fn is_empty(&self) -> bool {
         self.by_target.is_empty()
     }
 
-    /// Puts the key that stands for this one in its place.
+    /// Replaces a key with its representative, if it has one.
     pub(crate) fn replace(&self, target: usize, key: &mut Vec<u8>) {
         if let Some(other) = self.by_target.get(&target).and_then(|keys| keys.get(key.as_slice())) {
             key.clear();
@@ -38,7 +39,8 @@ impl Same {
 }
 
 impl<T: Table> Target<T> {
-    /// The key of a row, in the form in which keys of a batch are compared. Appends nothing for a target without a key.
+    /// Appends the key of a row, in the form in which the keys of a batch are compared. Nothing is appended
+    /// if the target has no key.
     pub fn key_of(&self, group: &Group, row: usize, key: &mut Vec<u8>) {
         for column in &self.key {
             let nth = group.columns.binary_search(column).unwrap_or(usize::MAX);

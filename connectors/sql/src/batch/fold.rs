@@ -1,8 +1,9 @@
-//! The net effect of a stage on each key.
+//! Folds the records of a stage into one net change per key.
 //!
-//! Invariant: what is left, deletes first and then rows, ends in the same table as applying the records one by one would: a row that was deleted and made again
-//! is deleted and made again, a column that no record carried is not touched, and no key occurs twice. Every record is counted once: as written, as
-//! deleted, or as collapsed into another one of its key.
+//! Invariant: applying the folded deletes and then the folded rows gives the same table as applying the
+//! records one by one. A row that was deleted and recreated is deleted and recreated, a column that no record
+//! sets is not touched, and no key occurs twice. Every record is counted once: as written, as deleted, or as
+//! collapsed into another record with the same key.
 
 use oncesink_engine::Counts;
 
@@ -16,84 +17,87 @@ use crate::map::mapping::Mapping;
 use crate::map::row::RowReader;
 use crate::value::{self, Form, Sum};
 
-/// Whether a row has to be there before it is written.
+/// What a write does if its row does not exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Need {
-    /// It is made otherwise.
+    /// The row is inserted.
     Make,
-    /// Its record is bad otherwise.
+    /// The record is a bad record.
     Must,
-    /// Nothing happens otherwise.
+    /// Nothing is written.
     IfThere,
 }
 
-/// How a record stands in the books.
+/// How a record has been counted, so that the count can be corrected if the record is collapsed.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Counted {
     pub(crate) part: usize,
     pub(crate) deletes: bool,
 }
 
-/// One more step for a key.
+/// One write or delete to fold into the change of its key.
 pub(crate) struct Entry<'e, 'b, T> {
     pub(crate) key: &'e [u8],
     pub(crate) from: RecordAt,
-    /// None where its record has other steps, and stays written whatever becomes of this one.
+    /// `None` if the record has other steps, in which case it counts as written even if this step is
+    /// collapsed.
     pub(crate) counted: Option<Counted>,
     pub(crate) mapping: &'e Mapping<T>,
     pub(crate) row: &'e RowReader<'b>,
 }
 
-/// What became of a step.
+/// The result of folding one step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Folded {
     In,
-    /// What it comes to with those before it depends on what the table holds. Nothing was changed.
+    /// The combined effect of this step and earlier ones depends on the table's content, so the step needs a
+    /// new stage. The fold is unchanged.
     Apart,
-    /// Its row must be there, and was deleted.
+    /// The step updates a row that an earlier step deleted.
     Gone,
 }
 
-/// What is left of the records of one key.
+/// The net change that the records with one key make.
 #[derive(Debug, Default)]
 struct Net {
-    /// The row with this key is deleted first: index into the group of deletes, and whether that depends on its version.
+    /// The delete that runs first: its index in the group of deletes, and whether it has a version.
     deleted: Option<(usize, bool)>,
-    /// Then this row is written, for this last record.
+    /// The row that is written after the delete, with the count of the last record that contributed to it.
     put: Option<(RowAt, Need, Option<Counted>)>,
-    /// A record has made the row, so that it is there for those behind it.
+    /// Whether an earlier record has created the row, so that later updates are sure to find it.
     is_made: bool,
-    /// Boxed, since plain upserts have none of it.
+    /// The remaining state. It is boxed because plain upserts do not need it.
     more: Option<Box<More>>,
 }
 
 #[derive(Debug, Default)]
 struct More {
-    /// The records of `put` that are bad without a row.
+    /// The records in `put` that are bad records if the row does not exist.
     sources: Vec<RecordAt>,
-    /// The records that changed the row before it was deleted: it had to be there for them, too.
+    /// The records that updated the row before it was deleted. They also require the row to have existed.
     sources_before: Vec<RecordAt>,
     version: Option<Version>,
-    /// By column of the sums: the amounts so far and, once there are several, the cell of their sum.
+    /// For each `add` column, the running total and, once there are several amounts, the encoded total.
     sums: Vec<(Option<Sum>, Vec<u8>)>,
-    /// Earlier rows of which `put` leaves something. They are merged once, at the end: else a large value would be copied for each small change behind it.
+    /// The earlier rows that `put` does not overwrite completely. They are merged once at the end, because a
+    /// large value would otherwise be copied for each small change after it.
     beneath: Vec<RowAt>,
-    /// Under [`Rule::All`], instead of `put`.
+    /// The rows to write under [`Rule::All`], which does not use `put`.
     rows: Vec<RowAt>,
 }
 
-/// What several rows of one key come to.
+/// How several rows with the same key are combined.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Rule {
-    /// A later one changes what it carries.
+    /// A later row overwrites the columns that it has values for.
     Last,
-    /// The first one counts; later ones are left out.
+    /// The first row wins, and later ones are dropped.
     First,
-    /// All of them since the last delete.
+    /// All rows since the last delete are kept.
     All,
 }
 
-/// Folds the steps of one target as they come.
+/// Folds the writes and deletes of one target by key, in the order in which they arrive.
 #[derive(Debug)]
 pub(crate) struct Fold {
     by_key: ByKey<Net>,
@@ -102,7 +106,7 @@ pub(crate) struct Fold {
 }
 
 impl Fold {
-    /// None where rows have no key.
+    /// Returns `None` if the mapping does not write by key.
     pub(crate) fn of<T: Table>(mapping: &Mapping<T>) -> Option<Self> {
         let rule = match mapping.mode {
             Mode::Upsert | Mode::Update => Rule::Last,
@@ -111,7 +115,7 @@ impl Fold {
             Mode::InsertIgnore | Mode::Insert => return None,
         };
         let mut columns: Vec<usize> = mapping.key.iter().copied().chain(mapping.merge.version).collect();
-        // As in every group: in the table's order, whatever the file's.
+        // Every group has its columns in table order, regardless of their order in the configuration.
         columns.sort_unstable();
         Some(Self { by_key: ByKey::default(), deletes: Group::new(columns, 0), rule })
     }
@@ -120,12 +124,12 @@ impl Fold {
         self.by_key.has(key)
     }
 
-    /// The columns of which a delete has cells.
+    /// Returns the columns for which a delete has cells.
     pub(crate) fn delete_columns(&self) -> &[usize] {
         &self.deletes.columns
     }
 
-    /// A row for this key.
+    /// Folds a written row into the change of its key.
     pub(crate) fn put<T: Table>(
         &mut self,
         entry: &Entry<'_, '_, T>,
@@ -150,7 +154,8 @@ impl Fold {
                 let covers = covers(groups, row, earlier);
                 let is_older = match (version, net.more.as_ref().and_then(|more| more.version.as_ref())) {
                     (None, None) => false,
-                    // The table's version may lie between the two: then nothing of the earlier one is to be written.
+                    // The stored version may lie between these two. In that case nothing of the earlier row
+                    // may be written, so the later row has to cover it.
                     (Some(new), Some(old)) if need == needed && (new < old || covers) => new < old,
                     _ => return Folded::Apart,
                 };
@@ -159,7 +164,8 @@ impl Fold {
                 }
                 collapse(counts, if is_older { entry.counted } else { counted });
                 if !is_older {
-                    // With another spelling of the same key, too: a row keeps the one that it was made with.
+                    // The earlier row is also kept if its key is spelled differently, because a row keeps the
+                    // spelling with which it was inserted.
                     if !covers || (needed != Need::IfThere && groups.differ(earlier, row, &mapping.key)) {
                         net.more().beneath.push(earlier);
                     }
@@ -177,7 +183,7 @@ impl Fold {
         Folded::In
     }
 
-    /// A delete of this key, with its cells.
+    /// Folds a delete into the change of its key. `cells` are the encoded values of the delete columns.
     pub(crate) fn delete<T>(
         &mut self,
         entry: &Entry<'_, '_, T>,
@@ -207,7 +213,8 @@ impl Fold {
         Folded::In
     }
 
-    /// What is left, sorted by key, so that transactions that write the same keys lock them in the same order.
+    /// Returns the net changes. They are sorted by key, so that transactions that write the same keys lock
+    /// them in the same order.
     pub(crate) fn finish<T: Table>(self, mapping: &Mapping<T>, groups: Groups) -> Changes {
         let mut changes = Changes::none(groups);
         changes.deletes.0 = self.deletes;
@@ -260,7 +267,8 @@ impl Net {
         }
     }
 
-    /// Adds a row's amounts to those before it. Changes nothing, and says so, where a sum is more than its column holds: added to the table's value it may not be.
+    /// Adds a row's amounts to the running totals. Returns false and changes nothing if a total does not fit
+    /// its column, because it may still fit once it is added to the stored value.
     fn add<T: Table>(&mut self, entry: &Entry<'_, '_, T>) -> bool {
         let (columns, form) = (&entry.mapping.merge.sums, Form::default());
         if !columns.iter().any(|column| entry.row.carries(*column)) {
@@ -290,7 +298,7 @@ fn covers(groups: &Groups, later: RowAt, earlier: RowAt) -> bool {
     columns(earlier).iter().all(|column| columns(later).binary_search(column).is_ok())
 }
 
-/// A record that was counted as written or deleted is collapsed into another one.
+/// Recounts a written or deleted record as collapsed into another one.
 fn collapse(counts: &mut [Counts], counted: Option<Counted>) {
     let Some(Counted { part, deletes }) = counted else { return };
     let counts = &mut counts[part];

@@ -1,6 +1,7 @@
-//! How a record meets the row that is there, where it does not just overwrite it: `add` and `newer`.
+//! Implements the options `add` and `newer`, with which a record does not simply overwrite the existing row.
 //!
-//! Invariant: two versions compare in a batch as they do in the table, so that it does not matter where a batch ends.
+//! Invariant: two versions compare in the same way within a batch and in the table, so batch boundaries do
+//! not affect the result.
 
 use std::cmp::Ordering;
 
@@ -17,13 +18,14 @@ use crate::map::source::Source;
 use crate::value::{self, Fault};
 use oncesink_engine::path::Path;
 
-/// What statements by key do beside setting columns.
+/// What a write by key does in addition to setting columns.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Merge {
-    /// Columns whose values are added to those of the row; NULL there counts as 0.
+    /// The columns whose values are added to the stored ones. A stored NULL counts as 0.
     pub sums: Vec<usize>,
-    /// A row that has a greater value in this column than the change is left alone. Texts compare as in [`text_version`].
+    /// The version column. A stored row whose version is greater than that of the change is not modified.
+    /// Text versions are compared as in [`text_version`].
     pub version: Option<usize>,
 }
 
@@ -67,7 +69,7 @@ impl Merge {
         Ok(merge)
     }
 
-    /// The column of the version, where it is among these.
+    /// Returns the version column if it is one of `columns`.
     pub fn version_among(&self, columns: &[usize]) -> Option<usize> {
         self.version.filter(|version| columns.contains(version))
     }
@@ -79,7 +81,8 @@ fn is_binlog_offset<T: Table>(mapping: &Mapping<T>, column: usize) -> bool {
         && matches!(&mapping.sources[column], Some(Source::Value(path)) if *path == ["source", "pos"])
 }
 
-/// A column that records change, unless there is a reason against it.
+/// Checks that records can update a column, and returns its index. `against` is a reason to refuse it that
+/// the caller has found.
 fn changing<T: Table>(mapping: &Mapping<T>, index: usize, against: Option<&str>) -> Result<usize, String> {
     let column = &mapping.table.columns()[index];
     let why = match against {
@@ -96,7 +99,7 @@ fn changing<T: Table>(mapping: &Mapping<T>, index: usize, against: Option<&str>)
     Err(format!("column {}.{} is {}: {why}", mapping.table.display(), column.name, column.type_name))
 }
 
-/// The column of this name, or the one that takes this place.
+/// Returns the column that `newer` refers to, either by its name or by the field path that is mapped to it.
 fn version_column<T: Table>(mapping: &Mapping<T>, word: &str) -> Result<usize, String> {
     let named = column_of(&*mapping.table, "it is not a field path", word);
     let (Err(_), Ok(place)) = (&named, Place::try_from(word.to_owned())) else { return named };
@@ -105,7 +108,7 @@ fn version_column<T: Table>(mapping: &Mapping<T>, word: &str) -> Result<usize, S
         return column_of(&*mapping.table, "columns", name);
     }
     let names = match &place {
-        // A flattened event is its row.
+        // In a flattened event, the top-level fields are those of the row.
         Place::Record(Path::Value(names)) if mapping.section.is_debezium && names.len() == 1 => {
             Some(&names[..])
         }
@@ -125,11 +128,12 @@ fn version_column<T: Table>(mapping: &Mapping<T>, word: &str) -> Result<usize, S
     })
 }
 
-/// A record's version, as its column keeps it.
+/// The version of a record, at the precision with which its column stores it.
 #[derive(Clone, Debug, PartialEq, PartialOrd)]
 pub(crate) enum Version {
     Least,
-    /// Of a number: its sign, then the number of its digits before the point and these and all others, each with that sign.
+    /// A decimal number in a form that sorts correctly: 1, the number of integer digits, and then all digits,
+    /// each multiplied by the sign.
     Digits(Vec<i64>),
     Float(f64),
     Time(i64),
@@ -179,7 +183,7 @@ impl Version {
                 };
                 let digits = (-low..high).rev().map(|power| i64::from(number.digit(power)));
                 let sign = if number.negative { -1 } else { 1 };
-                // The last one lets -1.2 stand behind -1.25.
+                // The final -1 marks the end of the digits, so that -1.2 sorts after -1.25.
                 Self::Digits(
                     [1, high].into_iter().chain(digits).chain([-1]).map(|part| part * sign).collect(),
                 )
@@ -187,7 +191,8 @@ impl Version {
         })
     }
 
-    /// Whether it is what Debezium puts into `before` for a NOT NULL column that the source's log does not have.
+    /// Returns whether this is the placeholder that Debezium puts in `before` for a NOT NULL column that is
+    /// missing from the source's log.
     pub(crate) fn is_filler(&self) -> bool {
         match self {
             Self::Text(text) => text.0.is_empty(),

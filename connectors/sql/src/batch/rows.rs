@@ -1,17 +1,18 @@
-//! Encoded rows, grouped by the columns that they carry.
+//! Stores encoded rows, grouped by the columns that they have values for.
 //!
-//! A row is a tuple: a 16-bit number of cells, then each cell as a 32-bit length (-1 for null) and that many bytes, all big-endian. That is the form of a
-//! binary COPY of Postgres, which can thus send rows as they lie here; other connectors read the cells.
+//! A row is stored as a 16-bit cell count, followed by each cell as a 32-bit length (-1 for null) and that
+//! many bytes, all big-endian. This is the tuple format of Postgres's binary COPY, so that connector can send
+//! the rows unchanged. Other connectors read the cells.
 
 use std::collections::HashMap;
 
-/// Rows that carry the same columns.
+/// Encoded rows that have values for the same columns.
 #[derive(Debug)]
 pub struct Group {
-    /// Indices into the table's columns, ascending.
+    /// The indices of the table's columns, in ascending order.
     pub columns: Vec<usize>,
     bytes: Vec<u8>,
-    /// Where each row begins.
+    /// The position in `bytes` at which each row begins.
     starts: Vec<usize>,
 }
 
@@ -20,47 +21,47 @@ impl Group {
         Self { columns, bytes: Vec::with_capacity(room), starts: Vec::new() }
     }
 
-    /// Number of rows, superseded ones included.
+    /// Returns the number of rows, including those that later rows supersede.
     pub fn len(&self) -> usize {
         self.starts.len()
     }
 
-    /// Whether there is no row.
+    /// Returns whether there are no rows.
     pub fn is_empty(&self) -> bool {
         self.starts.is_empty()
     }
 
-    /// All rows, one behind the other.
+    /// Returns the concatenated tuples of all rows.
     pub fn bytes(&self) -> &[u8] {
         &self.bytes
     }
 
-    /// One row's tuple.
+    /// Returns the tuple of one row.
     pub fn row(&self, row: usize) -> &[u8] {
         let Some(start) = self.starts.get(row) else { return &[] };
         let end = self.starts.get(row + 1).copied().unwrap_or(self.bytes.len());
         self.bytes.get(*start..end).unwrap_or_default()
     }
 
-    /// One row's cells, in the order of [`Group::columns`]; none is null.
+    /// Returns the cells of one row, in the order of [`Group::columns`]. `None` stands for NULL.
     pub fn cells(&self, row: usize) -> Cells<'_> {
         Cells { rest: self.row(row).get(2..).unwrap_or_default() }
     }
 
-    /// Begins a row; [`Group::end_row`] or [`Group::drop_row`] follows.
+    /// Begins a row. The caller then appends one cell per column, or calls [`Group::drop_row`].
     pub(crate) fn begin_row(&mut self) {
         self.starts.push(self.bytes.len());
         self.bytes.extend_from_slice(&(self.columns.len() as i16).to_be_bytes());
     }
 
-    /// Takes back the row that was begun last.
+    /// Removes the row that was begun last.
     pub(crate) fn drop_row(&mut self) {
         if let Some(start) = self.starts.pop() {
             self.bytes.truncate(start);
         }
     }
 
-    /// Takes back the cells behind so many bytes.
+    /// Truncates the buffer to this length, which removes the cells that were appended since.
     pub(crate) fn cut(&mut self, bytes: usize) {
         self.bytes.truncate(bytes);
     }
@@ -70,7 +71,7 @@ impl Group {
         self.bytes.extend_from_slice(&(-1_i32).to_be_bytes());
     }
 
-    /// Appends a value with its length in front.
+    /// Appends a value, prefixed with its length.
     #[inline(always)]
     pub(crate) fn value<E>(&mut self, write: impl FnOnce(&mut Vec<u8>) -> Result<(), E>) -> Result<(), E> {
         let start = self.bytes.len();
@@ -83,7 +84,7 @@ impl Group {
         Ok(())
     }
 
-    /// Appends a cell that is encoded already.
+    /// Appends a cell that is already encoded.
     pub(crate) fn cell(&mut self, cell: Option<&[u8]>) {
         match cell {
             Some(bytes) => {
@@ -95,7 +96,7 @@ impl Group {
     }
 }
 
-/// The cells of a row.
+/// An iterator over the encoded cells of a row.
 #[derive(Clone, Debug)]
 pub struct Cells<'g> {
     rest: &'g [u8],
@@ -120,35 +121,35 @@ impl<'g> Iterator for Cells<'g> {
     }
 }
 
-/// A row among groups.
+/// The position of a row within [`Groups`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RowAt {
-    /// Index of the group.
+    /// The index of the group.
     pub group: usize,
-    /// Index of the row in it.
+    /// The index of the row within its group.
     pub row: usize,
 }
 
-/// All groups of one target in one batch.
+/// All row groups of one target in one batch.
 #[derive(Debug, Default)]
 pub struct Groups {
     groups: Vec<Group>,
     index: HashMap<Box<[u64]>, usize>,
-    /// One bit a column, for the row at hand.
+    /// A bit set of the columns that the current row has values for.
     present: Vec<u64>,
-    /// The group of the row before: the next row mostly has the same.
+    /// The group of the previous row, which is usually that of the next row too.
     last: usize,
-    /// Bytes to make room for in the first group, which mostly is the only one.
+    /// The number of bytes to reserve in the first group, which is usually the only one.
     room: usize,
 }
 
 impl Groups {
-    /// No groups yet, of records with so many bytes.
+    /// Returns an empty collection whose first group will reserve this many bytes.
     pub(crate) fn with_room(room: usize) -> Self {
         Self { room, ..Self::default() }
     }
 
-    /// The groups, in the order in which their first rows came.
+    /// Returns the groups, in the order in which their first rows arrived.
     pub fn groups(&self) -> &[Group] {
         &self.groups
     }
@@ -157,7 +158,8 @@ impl Groups {
         &mut self.groups[index]
     }
 
-    /// Index of the group of a row that carries these columns, of a table with so many.
+    /// Returns the index of the group for a row with the `carried` columns, and creates the group if needed.
+    /// `columns` is the number of columns in the table.
     pub(crate) fn of(&mut self, columns: usize, carried: impl Iterator<Item = usize> + Clone) -> usize {
         if self.groups.get(self.last).is_some_and(|last| carried.clone().eq(last.columns.iter().copied())) {
             return self.last;
@@ -173,7 +175,7 @@ impl Groups {
         self.last
     }
 
-    /// The same for a list of them.
+    /// Returns the index of the group for a slice of columns, which is faster to compare than an iterator.
     #[inline]
     pub(crate) fn of_these(&mut self, columns: usize, carried: &[usize]) -> usize {
         match self.groups.get(self.last) {
@@ -197,18 +199,18 @@ impl Groups {
         self.present.get(column / 64).is_some_and(|word| word >> (column % 64) & 1 == 1)
     }
 
-    /// Whether two rows have other cells in some of these columns.
+    /// Returns whether two rows differ in any of these columns.
     pub(crate) fn differ(&self, one: RowAt, other: RowAt, columns: &[usize]) -> bool {
         columns.iter().any(|column| self.cell(one, *column) != self.cell(other, *column))
     }
 
-    /// A row's cell by its column.
+    /// Returns the cell that a row has in a column.
     pub(crate) fn cell(&self, at: RowAt, column: usize) -> Option<&[u8]> {
         let group = self.groups.get(at.group)?;
         group.cells(at.row).nth(group.columns.binary_search(&column).ok()?).flatten()
     }
 
-    /// A new row like this one, with other cells in some of its columns.
+    /// Appends a copy of a row in which the cells that `other` returns are replaced.
     pub(crate) fn with<'c>(&mut self, at: RowAt, other: impl Fn(usize) -> Option<&'c [u8]>) -> RowAt {
         let group = &mut self.groups[at.group];
         let old = group.cells(at.row).rest.to_vec();
@@ -219,7 +221,8 @@ impl Groups {
         RowAt { row: group.len() - 1, ..at }
     }
 
-    /// A new row with the columns of all these: of each the last one's cell, but the first one's of those to `keep`.
+    /// Appends a row that has the columns of all `rows`. Each cell comes from the last row that has it,
+    /// except that the `keep` columns come from the first row.
     pub(crate) fn merge(&mut self, columns: usize, rows: &[RowAt], keep: &[usize]) -> RowAt {
         let mut cells = std::collections::BTreeMap::new();
         for (nth, at) in rows.iter().enumerate() {

@@ -1,7 +1,9 @@
-//! The steps of a batch, gathered by target for as long as their order does not matter.
+//! Splits a batch into stages. A stage collects writes and deletes by target for as long as their order does
+//! not matter.
 //!
-//! Invariant: the tables end as they would record by record. Within a stage each target's steps are folded, deletes go before rows, and targets go in the order of
-//! their sections; a step for which that would make a difference begins the next stage.
+//! Invariant: the tables end up as if the records were applied one by one. Within a stage, the steps of each
+//! target are folded, deletes run before writes, and targets are written in the order of their table
+//! mappings. A step whose result would be changed by that reordering begins a new stage.
 
 use std::sync::Arc;
 
@@ -23,18 +25,19 @@ use crate::map::straight::Straight;
 use crate::route::records::Records;
 use crate::route::topic::{Action, Outcome, Step, Topic};
 
-/// Bytes of a row for one of Avro or Protobuf, about.
+/// The approximate number of bytes of encoded row per byte of Avro or Protobuf.
 const DENSITY: usize = 2;
 
-/// What a stage does to one target.
+/// The changes that the current stage has collected for one target.
 struct Work<'m, T> {
     mapping: &'m Mapping<T>,
     groups: Groups,
-    /// None where each row stands for itself.
+    /// `None` if the rows are not folded by key.
     fold: Option<Fold>,
-    /// Where the order across groups matters, and no key tells which rows exclude each other.
+    /// The order of the rows across groups. It is kept for `insert-ignore` if no key shows which rows
+    /// conflict.
     order: Vec<RowAt>,
-    /// Of a statement: the record of each row.
+    /// The source record of each row. It is kept only for a custom statement.
     sources: Vec<Vec<RecordAt>>,
     truncate: Option<RecordAt>,
     has_rows: bool,
@@ -64,7 +67,7 @@ impl<'m, T: Table> Work<'m, T> {
         Changes { truncate: self.truncate, merge: self.mapping.merge.clone(), ..changes }
     }
 
-    /// Whether it is certain that it leaves the row with this key alone.
+    /// Returns whether these changes certainly do not affect the row with this key.
     fn spares(&self, mapping: &Mapping<T>, key: &[u8]) -> bool {
         let is_comparable = self.mapping.key == mapping.key
             && mapping.key.iter().all(|column| mapping.table.knows_equal_keys(*column));
@@ -75,25 +78,26 @@ impl<'m, T: Table> Work<'m, T> {
     }
 }
 
-/// A batch on its way to a plan.
+/// Encodes the records of a batch and sorts their changes into stages.
 pub(crate) struct Stages<'m, T> {
-    /// The stage at hand, by target.
+    /// The changes of the current stage, indexed by target.
     open: Vec<Option<Work<'m, T>>>,
-    /// Its topic, where that has several sections.
+    /// The topic of the current stage, if it has several table mappings, whose order then matters.
     ordered: Option<&'m Topic<T>>,
     done: Vec<(usize, Changes)>,
     same: &'m Same,
-    /// Bytes to make room for in the first work, which mostly is the only one.
+    /// The number of bytes to reserve for the first target, which is usually the only one.
     room: usize,
-    /// By part: what became of its records, and how many rows they gave.
+    /// The record counts of each batch part. `rows` has the number of rows that each part produced.
     counts: Vec<Counts>,
     rows: Vec<usize>,
-    /// Some record had more than one step.
+    /// Whether any record had more than one step.
     has_several: bool,
-    /// A bad record has left steps behind, so that what they do to others says nothing.
+    /// Whether a bad record has left some of its steps in the stage. Errors that those steps may have caused
+    /// in other records are not reported.
     is_spoilt: bool,
     bad: Vec<BadRecord>,
-    /// The key of the step at hand.
+    /// A buffer for the key of the current step.
     key: Vec<u8>,
 }
 
@@ -115,7 +119,7 @@ impl<'m, T: Table> Stages<'m, T> {
         }
     }
 
-    /// Takes the records of the part with this index. Each counts once, by its first step.
+    /// Encodes the records of one batch part. Each record is counted once, according to its first step.
     pub(crate) fn part(&mut self, topic: &'m Topic<T>, index: usize, part: &Part) {
         let ordered = Some(topic).filter(|topic| topic.mappings().nth(1).is_some());
         if ordered.map(std::ptr::from_ref) != self.ordered.map(std::ptr::from_ref) {
@@ -126,7 +130,8 @@ impl<'m, T: Table> Stages<'m, T> {
         while self.some(topic, index, &mut records) {}
     }
 
-    /// Takes records until the text that was decoded of them is worth letting go, and says whether more may be left.
+    /// Encodes records until the arena of decoded text is full and should be freed. Returns whether records
+    /// may remain.
     fn some<'b>(
         &mut self,
         topic: &'m Topic<T>,
@@ -166,7 +171,8 @@ impl<'m, T: Table> Stages<'m, T> {
         true
     }
 
-    /// Takes a record the short way; none where it has to go the long one, and has left nothing behind.
+    /// Encodes a record on the fast path. Returns `None`, and leaves no trace, if the record needs the
+    /// general path.
     #[inline(never)]
     fn straight<'b>(
         &mut self,
@@ -225,7 +231,7 @@ impl<'m, T: Table> Stages<'m, T> {
             .filter_map(|(target, work)| Some((target, work.take()?.finish())));
         let mut stage: Vec<(usize, Changes)> = open.collect();
         if self.ordered.is_some() {
-            // Parents stand before their children, and go behind them.
+            // Parent tables come before their children, so the deletes run in reverse order.
             self.done
                 .extend(stage.iter_mut().rev().map(|(target, changes)| (*target, changes.take_deletes())));
         }
@@ -241,12 +247,12 @@ impl<'m, T: Table> Stages<'m, T> {
     ) -> Outcome {
         let Some(mapping) = topic.sections[step.section].mapping() else { return Ok(()) };
         let target = topic.targets[step.section];
-        // A soft delete is a change of the row.
+        // A soft delete is an update of the row.
         let deletes = step.action != Action::Write && mapping.section.soft.is_none();
         if self.must_wait(step, row, target, deletes)? {
             self.end_stage();
         }
-        // Twice at most: a new stage takes any step.
+        // The loop runs at most twice, because a new stage accepts any step.
         loop {
             let work =
                 self.open[target].get_or_insert_with(|| Work::new(mapping, std::mem::take(&mut self.room)));
@@ -295,7 +301,8 @@ impl<'m, T: Table> Stages<'m, T> {
         }
     }
 
-    /// Whether a step would overtake one that it must not, were it a part of the stage at hand.
+    /// Returns whether a step needs a new stage, because the current stage would reorder it with a step that
+    /// it depends on.
     fn must_wait(
         &self,
         step: &Step<'_, '_, T>,
@@ -304,7 +311,8 @@ impl<'m, T: Table> Stages<'m, T> {
         deletes: bool,
     ) -> Result<bool, Box<BadRecord>> {
         let (mapping, truncates) = (step.mapping, step.action == Action::Truncate);
-        // What a delete does to rows of other keys is done between the records before and behind it.
+        // If a delete can affect rows with other keys, it must run after the earlier records and before the
+        // later ones.
         let apart = mapping.table.deletes_reach_other_rows();
         if self.open[target].as_ref().is_some_and(|work| {
             truncates || (apart && if deletes { work.has_rows } else { work.has_deletes })
@@ -321,7 +329,8 @@ impl<'m, T: Table> Stages<'m, T> {
             let matters = if Arc::ptr_eq(&work.mapping.table, &mapping.table) {
                 truncates || !work.spares(mapping, &row.key(step)?)
             } else {
-                // A statement may touch anything, and a delete the children of its row, unless these go with the same record.
+                // A custom statement may touch any row. A delete may touch the children of its row, unless
+                // the same record also clears those children.
                 let is_cleared = work.mapping.replaces() && step.input.is_taken_by(work.mapping);
                 mapping.is_statement()
                     || work.mapping.is_statement()
@@ -335,7 +344,7 @@ impl<'m, T: Table> Stages<'m, T> {
     }
 }
 
-/// The key of an encoded row.
+/// Replaces the content of `key` with the key of an encoded row.
 #[inline]
 fn key_of<T: Table>(mapping: &Mapping<T>, groups: &Groups, at: RowAt, key: &mut Vec<u8>) {
     key.clear();
@@ -344,7 +353,7 @@ fn key_of<T: Table>(mapping: &Mapping<T>, groups: &Groups, at: RowAt, key: &mut 
     }
 }
 
-/// Whether the row of a step has to be there.
+/// Returns what a step does if its row does not exist.
 fn need<T: Table>(step: &Step<'_, '_, T>, row: &RowReader<'_>) -> Need {
     let mapping = step.mapping;
     let is_whole = || {
@@ -356,7 +365,8 @@ fn need<T: Table>(step: &Step<'_, '_, T>, row: &RowReader<'_>) -> Need {
             .all(|(index, column)| !column.required || row.carries(index))
     };
     match step.action {
-        // A delete that overtakes its row leaves its version for it, if the table takes a row of so little.
+        // A soft delete that arrives before its row inserts a row to hold its version, provided that it has
+        // all required columns.
         Action::Delete if mapping.mode == Mode::Upsert && row.version.is_some() && is_whole() => Need::Make,
         Action::Delete => Need::IfThere,
         _ if mapping.mode == Mode::Update || row.is_partial => Need::Must,
@@ -364,7 +374,7 @@ fn need<T: Table>(step: &Step<'_, '_, T>, row: &RowReader<'_>) -> Need {
     }
 }
 
-/// Appends a row to the group of those that carry the same columns.
+/// Encodes a row and appends it to the group of rows with the same columns.
 #[inline]
 fn encode_row<T: Table>(
     step: &Step<'_, '_, T>,

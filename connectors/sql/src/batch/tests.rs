@@ -1,4 +1,5 @@
-//! The plan against a table that lives in memory: what a batch comes to equals its records applied one by one.
+//! Tests batch encoding against an in-memory table. Applying a batch must equal applying its records one by
+//! one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -9,7 +10,8 @@ use proptest::prelude::*;
 use crate::plan::*;
 use crate::value::{Fault, Form};
 
-/// Columns `id`, `a`, `b` and `p`; in a table that reaches, deleting a row deletes those whose `p` names it.
+/// An in-memory table with the columns `id`, `a`, `b` and `p`. If `reaches` is set, deleting a row also
+/// deletes the rows whose `p` refers to it.
 #[derive(Debug)]
 struct Memory {
     columns: Vec<Column>,
@@ -52,7 +54,7 @@ impl Table for Memory {
         Ok(())
     }
 
-    /// 1 and 1.0 are one key.
+    /// Treats 1 and 1.0 as the same key.
     fn key_form(&self, _: usize, encoded: &[u8], out: &mut Vec<u8>) {
         out.extend_from_slice(encoded.strip_suffix(b".0").unwrap_or(encoded));
     }
@@ -70,11 +72,11 @@ impl Table for Memory {
     }
 }
 
-/// What is done to one key.
+/// The change that a test record makes to its key.
 #[derive(Clone, Debug)]
 enum Change {
     Delete,
-    /// By column but the key: what the record carries; null is a value.
+    /// Sets the given non-key columns. `None` sets a column to NULL.
     Put(BTreeMap<usize, Option<u8>>),
 }
 
@@ -82,7 +84,7 @@ enum Change {
 struct Step {
     partition: i32,
     key: u8,
-    /// Writes the key as 1.0.
+    /// Whether the key is written with a fraction, as in 1.0.
     long: bool,
     change: Change,
 }
@@ -139,13 +141,13 @@ fn delete(rows: &mut Rows, key: &str, reaches: bool) {
 fn put(rows: &mut Rows, mode: Mode, key: &str, cells: Row) {
     match mode {
         Mode::InsertIgnore if rows.contains_key(key) => {}
-        // No row is made by an update; the records behind it were found missing.
+        // An update does not create a row. Its records are reported as missing their row.
         Mode::Update if !rows.contains_key(key) => {}
         _ => rows.entry(key.to_owned()).or_default().extend(cells),
     }
 }
 
-/// The records one by one: the rows, and the places of those that change a row that is not there.
+/// Applies the records one by one, and returns the positions of those that update a missing row.
 fn one_by_one(steps: &[Step], mode: Mode, reaches: bool, rows: &mut Rows) -> Places {
     let mut bad = Places::new();
     for partition in 0..2 {
@@ -166,7 +168,8 @@ fn one_by_one(steps: &[Step], mode: Mode, reaches: bool, rows: &mut Rows) -> Pla
     bad
 }
 
-/// What a connector does with changes. It ends where rows are missing, before it changes any, and answers their records.
+/// Applies changes as a connector would. If updated rows are missing, it stops before it changes any row and
+/// returns their records.
 fn apply(changes: &Changes, mode: Mode, reaches: bool, rows: &mut Rows) -> Places {
     let key_at = |chosen: &Chosen<'_>, nth: usize| {
         let at = chosen.group.columns.binary_search(&ID).unwrap();
@@ -206,13 +209,14 @@ fn mappings(mode: Mode, reaches: bool) -> Mappings<Memory> {
     mappings
 }
 
-/// What the file says of topic `t`, compiled.
+/// Compiles a table mapping for the topic `t` from its options in JSON.
 fn mapping(keys: &str, reaches: bool) -> Mapping<Memory> {
     let keys: Keys = serde_json::from_str(&format!(r#"{{"tables":{{"t":{keys}}}}}"#)).unwrap();
     Mapping::of(keys.sections("t").remove(0).1, Arc::new(Memory::new(reaches))).unwrap()
 }
 
-/// The whole batch, without its bad records as they come up: the rows, and the bad ones.
+/// Applies the whole batch, and retries without the bad records as they are found. Returns the rows and the
+/// bad records.
 fn folded(steps: &[Step], mode: Mode, reaches: bool, before: &Rows) -> (Rows, Places) {
     let mappings = mappings(mode, reaches);
     let mut bad = Places::new();
@@ -272,12 +276,12 @@ proptest! {
     }
 }
 
-/// Changes of one batch of key and value, in partition 0.
+/// Encodes a batch of keys and values in partition 0.
 fn changes_of(keys: &str, records: &[(Option<&str>, Option<&str>)]) -> Result<Planned, SinkError> {
     changes_where(keys, records, &Same::default())
 }
 
-/// The same where the database takes different keys for one.
+/// Encodes a batch for a database that considers the keys in `same` equal.
 fn changes_where(
     keys: &str,
     records: &[(Option<&str>, Option<&str>)],
@@ -293,7 +297,7 @@ fn changes_where(
     mappings.encode_same(&Batch::new(vec![Part::whole(Arc::new(slice.build()))]), same)
 }
 
-/// The rows that are left of a batch: all their cells, as text.
+/// Returns the cells of the rows that remain after folding, as text.
 fn rows_of(planned: &Planned) -> Vec<Vec<String>> {
     let changes = planned.targets.iter().flat_map(|(_, changes)| changes.groups());
     let text = |cell: Option<&[u8]>| String::from_utf8_lossy(cell.unwrap_or_default()).into_owned();
@@ -399,7 +403,7 @@ fn a_delete_has_its_key_columns_in_the_tables_order_whatever_the_files() {
     assert_eq!(deletes.cells(0).collect::<Vec<_>>(), [Some(b"1".as_slice()), Some(b"2")]);
 }
 
-/// Faults that users met.
+/// Regression tests for problems that users reported.
 mod reports {
     use super::*;
 
@@ -477,7 +481,7 @@ mod reports {
         }
     }
 
-    /// What is told of records of the topic.
+    /// Returns the report on which field paths these records have.
     fn account(keys: &str, records: &[(Option<&str>, &str)]) -> Account {
         let mut mappings = Mappings::default();
         mappings.add("t", mapping(keys, false));

@@ -18,7 +18,8 @@ const NUMBER: &str = "^-?[0-9]{1,35}([.][0-9]{1,30})?$";
 const TIME: &str = "^[1-9][0-9]{3}-(0[1-9]|1[0-2])-[0-9]{2}[Tt ][0-9]{2}:[0-9]{2}(:[0-9]{2}([.][0-9]{1,12})?)?\
                     ( ?([Zz]|[+-][0-9]{2}(:?[0-9]{2})?))?$";
 const POSTGRES_LSN: &str = "^[0-9A-Fa-f]{1,8}/[0-9A-Fa-f]{1,8}$";
-/// Digits that are not whole decimal numbers: those of a hexadecimal or similar code, and fractions of a second.
+/// Digits that are not whole decimal numbers: those of a hexadecimal or similar code, and fractions of a
+/// second.
 const OTHER_DIGITS: &str = "[0-9][A-Za-z]|:[0-9]{2}[.,][0-9]";
 /// A binlog file and a position. The name of the file can be any host name.
 const BINLOG_POSITION: &str = "[.][0-9]{6,}([^0-9A-Za-z][0-9]+)+$";
@@ -112,8 +113,8 @@ pub enum Dialect {
     Mysql,
 }
 
-/// Returns an SQL condition that is true if the text expression `one` is a greater version than `other`. It is
-/// NULL if either of them is. Both expressions are repeated many times, so they must not be placeholders.
+/// Returns an SQL condition that is true if the text expression `one` is a greater version than `other`. It
+/// is NULL if either of them is. Both expressions are repeated many times, so they must not be placeholders.
 pub fn greater_in_sql(dialect: Dialect, one: &str, other: &str) -> String {
     let texts = [one, other].map(|expression| dialect.text(expression));
     let both =

@@ -1,4 +1,5 @@
-//! What a plan knows of a table: its columns, and what a connector does with a value for one of them.
+//! The interface between the mappings and a connector: the columns of a table, and the encoding of their
+//! values.
 
 use std::fmt;
 
@@ -10,48 +11,52 @@ use super::table_config::Mode;
 use super::typed::Typed;
 use crate::value::{Fault, Form, Reading};
 
-/// A column, as far as the plan needs to know.
+/// The properties of a column that a mapping needs.
 #[derive(Clone, Debug)]
 pub struct Column {
     /// The name, exactly as the catalog spells it.
     pub name: String,
-    /// The type as the database writes it, for people.
+    /// The type as the database prints it, for use in messages.
     pub type_name: String,
-    /// What it takes.
+    /// The kind of values that the column accepts.
     pub takes: Takes,
-    /// Null in it is a bad record. False where a trigger may still fill the column: then the server decides.
+    /// Whether a null value makes the record bad. It is false if a trigger may still fill the column, in
+    /// which case the server decides.
     pub not_null: bool,
-    /// A new row must carry it: not null, and nothing else would fill it.
+    /// Whether a new row needs a value for the column, because it is NOT NULL and nothing else would fill it.
     pub required: bool,
-    /// Written when a row is made and never changed afterwards (an identity column).
+    /// Whether the column is written on insert and never updated, as an identity column is.
     pub insert_only: bool,
-    /// Our role may insert into it.
+    /// Whether the sink's database user may insert into the column.
     pub insertable: bool,
-    /// Our role may update it.
+    /// Whether the sink's database user may update the column.
     pub updatable: bool,
 }
 
-/// What kind of values a column takes, as far as the file's keys depend on it.
+/// The kind of values that a column accepts, as far as it affects the mapping options.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Takes {
-    /// Values without a choice of reading.
+    /// Values that can be read in only one way.
     Plain,
-    /// Times: numbers need a unit.
+    /// Dates and times. A number needs a unit.
     Time,
-    /// Text: objects and arrays need `as = "json-text"`.
+    /// Text. An object or an array needs `as = "json-text"`.
     Text,
-    /// Bytes: strings need `as = "base64"`, `"hex"` or `"utf8"`; headers and whole keys come as they are.
+    /// Binary data. A string needs `as = "base64"`, `"hex"` or `"utf8"`. Headers and whole record keys are
+    /// written unchanged.
     Bytes,
     /// JSON documents.
     Json,
-    /// A type that this connector does not write: fine as long as no record carries a value for it.
+    /// A type that the connector cannot write. The column is accepted as long as no record has a value for
+    /// it.
     Unsupported,
-    /// Computed by the database: a field of its name is known and left out.
+    /// A column that the database computes. A field with its name is not written, but does not count as
+    /// unknown.
     Generated,
 }
 
 impl Takes {
-    /// Whether `as` makes sense here.
+    /// Returns whether this value of the option `as` applies to such a column.
     pub fn allows(self, reading: Reading) -> bool {
         match reading {
             Reading::Epoch(_) => self == Self::Time,
@@ -61,26 +66,26 @@ impl Takes {
     }
 }
 
-/// A value on its way into a column.
+/// A value that a connector has to encode for a column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cell<'v> {
-    /// One JSON value, checked for syntax, without blanks around it, and not null.
+    /// One syntactically valid JSON value. It has no surrounding whitespace and is not null.
     Json(&'v str),
-    /// Bytes as they are, for a column that takes bytes.
+    /// Raw bytes, for a binary column.
     Bytes(&'v [u8]),
 }
 
-/// What a column's class does not tell of its type.
+/// The properties of a column's type that its class does not determine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Detail {
-    /// Of an array: the class of its elements, which the other fields then speak of.
+    /// The class of the elements, if the type is an array. The other fields then describe the elements.
     pub element: Option<Class>,
-    /// Digits of a second that a time keeps.
+    /// The number of fractional digits of a second that a time type stores.
     pub digits: u8,
-    /// A float of 32 bits.
+    /// Whether the type is a 32-bit float.
     pub is_single: bool,
-    /// Bits whose number is a part of the value.
+    /// Whether the type is a bit string of variable length.
     pub is_varying: bool,
     /// The connector sends the text of a value, and the database parses it. An array of such a type has no
     /// [`Detail::element`].
@@ -91,12 +96,12 @@ pub struct Detail {
     pub bits: u32,
 }
 
-/// A time or a number that JSON has no word for, and a schema or a change event does.
+/// A special time or number that JSON cannot express, but a schema or a change event can.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NonFinite {
-    /// Behind all others.
+    /// Greater than every other value.
     Infinity,
-    /// Before all others.
+    /// Less than every other value.
     MinusInfinity,
     /// Not a number.
     NaN,
@@ -122,93 +127,102 @@ impl NonFinite {
 
 /// A table that a connector has read from its catalog.
 pub trait Table: fmt::Debug + Send + Sync + 'static {
-    /// The table as people write it, such as `schema.table`.
+    /// Returns the table's name for use in messages, such as `schema.table`.
     fn display(&self) -> String;
 
-    /// The table as it stands in a statement.
+    /// Returns the table's quoted name for use in a statement.
     fn sql(&self) -> String {
         quote::identifier(&self.display())
     }
 
-    /// A column's name as it stands in a statement.
+    /// Returns a column's quoted name for use in a statement.
     fn quoted(&self, column: &str) -> String {
         quote::identifier(column)
     }
 
-    /// All columns, in the table's order.
+    /// Returns all columns, in the table's order.
     fn columns(&self) -> &[Column];
 
-    /// The bundled database behind it, for which [`super::capability`] says what holds; none for any other.
+    /// Returns the bundled database that the table is in, whose entries in [`super::capability`] then apply.
+    /// Returns `None` for any other database.
     fn target(&self) -> Option<Target> {
         None
     }
 
-    /// Returns the class of a column's type. A type that is not written has none, and a type that the
-    /// database parses may have none. Only asked where there is a [`Table::target`].
+    /// Returns the class of a column's type. An unsupported type has no class, and a type that the database
+    /// parses may have none. This is called only if [`Table::target`] returns a database.
     fn class(&self, column: usize) -> Option<Class> {
         let _ = column;
         None
     }
 
-    /// Appends a value in the connector's own form; what was appended before a fault is cut off by the caller.
+    /// Appends a value in the connector's own encoding. After an error, the caller removes what was appended.
     ///
     /// # Errors
-    /// What the column cannot hold as it stands.
+    /// Returns a [`Fault`] if the column cannot hold the value exactly.
     fn encode(&self, column: usize, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault>;
 
-    /// Appends a value without the detour through text, and says whether it did. The bytes must be those that [`Table::encode`] gives
-    /// for the value's JSON. Where it did not, what was appended is cut off and that JSON comes to [`Table::encode`], which alone tells faults.
+    /// Appends a typed value without converting it to text first, and returns whether it succeeded.
+    ///
+    /// The bytes must be the same that [`Table::encode`] appends for the value's JSON. If this returns false,
+    /// the caller removes what was appended and passes the JSON to [`Table::encode`], which alone reports
+    /// errors.
     fn encode_typed(&self, column: usize, value: Typed<'_>, out: &mut Vec<u8>) -> bool {
         let _ = (column, value, out);
         false
     }
 
-    /// More of a column's type.
+    /// Returns further properties of a column's type.
     fn detail(&self, column: usize) -> Detail {
         let _ = column;
         Detail::default()
     }
 
-    /// Such a value in the connector's own form; none where the column does not hold it.
+    /// Returns the connector's encoding of an infinity or NaN, or `None` if the column cannot hold it.
     fn non_finite(&self, column: usize, value: NonFinite) -> Option<Vec<u8>> {
         let _ = (column, value);
         None
     }
 
-    /// The names of the columns of its primary key; none where it has none.
+    /// Returns the names of the primary key's columns. The list is empty if the table has no primary key.
     fn primary_key(&self) -> Vec<String> {
         Vec::new()
     }
 
-    /// Whether [`Table::key_form`] tells all equal values of a column, so that the database need not be asked.
+    /// Returns whether [`Table::key_form`] detects all equal values of a column, so that the database does
+    /// not have to be asked.
     fn knows_equal_keys(&self, column: usize) -> bool {
         let _ = column;
         true
     }
 
-    /// Why the database cannot add up a column of numbers exactly, and what helps.
+    /// Returns the reason and the fix if the database cannot add to a numeric column exactly.
     fn refuses_sums(&self, column: usize) -> Option<&'static str> {
         let _ = column;
         None
     }
 
-    /// Appends a form in which two encoded values of a key column are the same bytes exactly when the database takes them for the same key.
+    /// Appends the canonical form of an encoded key value. Two values must have the same form exactly when
+    /// the database considers them the same key.
     fn key_form(&self, column: usize, encoded: &[u8], out: &mut Vec<u8>) {
         let _ = column;
         out.extend_from_slice(encoded);
     }
 
-    /// Whether these columns together are a key that the database keeps unique, in every row and at once, so that writing by key meets one row at most. Where there
-    /// is a [`Table::target`], their classes were looked at before.
+    /// Checks that a write by these columns matches at most one row. The database must enforce their
+    /// uniqueness immediately and for all rows. If [`Table::target`] returns a database, the classes of the
+    /// columns have already been checked.
     ///
     /// # Errors
-    /// Why not, and what helps; for people.
+    /// Returns a message with the reason and the fix.
     fn check_key(&self, columns: &[usize]) -> Result<(), String>;
 
-    /// Whether unique indexes beside the key are dealt with: `accepted` are those that the file names as ones that may stand in the way.
+    /// Checks the unique indexes other than the key. `accepted` has the indexes that `accept_unique_indexes`
+    /// allows to conflict with a row.
     ///
     /// # Errors
-    /// Which are not, and what helps; for people. Where writing by key names its index there is nothing to accept.
+    /// Returns a message with the offending indexes and the fix. The default implementation refuses any entry
+    /// in `accepted`, which suits databases whose upsert matches only on the key's index.
     fn check_accepted(&self, mode: Mode, key: &[usize], accepted: &[String]) -> Result<(), String> {
         let _ = (mode, key);
         match accepted.first() {
@@ -220,22 +234,23 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
         }
     }
 
-    /// Whether deleting a row changes or deletes rows of other keys in the same table, by a foreign key from the table to itself. Then rows before and behind a
-    /// delete keep their places around it.
+    /// Returns whether deleting a row can change or delete other rows of the same table, through a
+    /// self-referencing foreign key. If so, writes are never reordered across a delete.
     fn deletes_reach_other_rows(&self) -> bool {
         false
     }
 
-    /// The types whose columns can take a JSON document, for people.
+    /// Returns the names of the column types that can hold a JSON document, for use in messages.
     fn json_types(&self) -> &'static str;
 
-    /// What lets our role insert into a column; none where a database knows no grants.
+    /// Returns the statement that lets the sink's user insert into a column, or `None` if the database has no
+    /// privileges.
     fn grant(&self, column: &str) -> Option<String> {
         let _ = column;
         None
     }
 
-    /// The state that the server would give for a fault that is found before it.
+    /// Returns the SQLSTATE that the server would report for an error that the mapping detects first.
     fn sql_state(&self, reason: Reason) -> Option<&'static str> {
         let _ = reason;
         None

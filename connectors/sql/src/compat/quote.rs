@@ -1,13 +1,13 @@
-//! Names in SQL, as the standard quotes them.
+//! Quotes identifiers as standard SQL does.
 //!
-//! Invariant: every identifier that a connector puts into a statement passes [`identifier`]; there is no other way from a name to SQL text.
+//! Invariant: every identifier that a connector puts into a statement passes through [`identifier`].
 
-/// A quoted identifier: safe whatever it holds, and never folded to another case.
+/// Quotes an identifier. The result is safe for any name, and the database does not change its case.
 pub fn identifier(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
-/// A list of quoted identifiers.
+/// Quotes each identifier and joins them with commas.
 pub fn list<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
     names.into_iter().map(identifier).collect::<Vec<_>>().join(", ")
 }

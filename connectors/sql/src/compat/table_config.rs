@@ -1,6 +1,7 @@
-//! The keys of `[sinks.<name>.table]` and `[sinks.<name>.tables."topic"]`, the same for every sink that writes tables.
+//! The options in `[sinks.<name>.table]` and `[sinks.<name>.tables."topic"]`, which all table sinks share.
 //!
-//! Must not: look at a database. What the keys name is compared with the catalog when the sink is opened.
+//! This module must not use a database. The names in the options are checked against the catalog when the
+//! sink is opened.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,25 +14,26 @@ use crate::config::{ColumnKeys, Section};
 use crate::value::Reading;
 use oncesink_engine::path::Path;
 
-/// What a table sink takes from the file beside the connection.
+/// The table mappings of a sink.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Config {
-    /// For every topic that [`Config::tables`] does not name.
+    /// The mapping for every topic that [`Config::tables`] does not list.
     #[serde(default)]
     pub table: TableConfig,
-    /// By topic. What is left out here has its own default; it is not taken from [`Config::table`].
+    /// The mappings of individual topics. An option that is omitted here has its default value. It is not
+    /// inherited from [`Config::table`].
     #[serde(default)]
     pub tables: BTreeMap<String, TableConfig>,
 }
 
 impl Config {
-    /// The keys that hold for a topic.
+    /// Returns the mapping that applies to a topic.
     pub fn of(&self, topic: &str) -> &TableConfig {
         self.tables.get(topic).unwrap_or(&self.table)
     }
 
-    /// The section of the file that a message about this topic should name.
+    /// Returns the heading of the configuration section that applies to a topic, for use in messages.
     pub fn section(&self, topic: &str) -> String {
         if self.tables.contains_key(topic) {
             format!("[{}.tables.{topic:?}]", oncesink_engine::Failure::SINK_SECTION)
@@ -41,35 +43,43 @@ impl Config {
     }
 }
 
-/// Where the records of a topic go, and how.
+/// A table mapping, which says where the records of a topic go and how they are written.
 ///
-/// Programs name every field of it, so it has no others: what the file says beside them is in [`Keys`](crate::plan::Keys).
+/// Programs construct this type with all its fields, so it cannot gain more. The other options of a
+/// configuration file are in [`Keys`](crate::plan::Keys).
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(try_from = "Section")]
 pub struct TableConfig {
-    /// The table; `${topic}` when left out. A dot written here separates schema and table, a dot that comes from `${topic}` never does.
+    /// The name of the table, `${topic}` by default. A dot in this text separates the schema from the table,
+    /// but a dot that comes from `${topic}` does not.
     pub table: Option<String>,
     /// How rows are written.
     pub mode: Mode,
-    /// The key columns, for all modes but `insert`; left out with `upsert` and `update`, the table's primary key.
+    /// The key columns, for all modes except `insert`. With `upsert` and `update`, the default is the table's
+    /// primary key.
     pub key: Vec<String>,
-    /// Unique indexes beside the key that may stand in the way of a row, by name: for databases where writing by key does not name its index.
+    /// The names of the unique indexes, other than the key, that are allowed to conflict with a row. This
+    /// applies to databases whose upsert matches on any unique index.
     pub accept_unique_indexes: Vec<String>,
     /// Where the key columns come from, unless [`TableConfig::columns`] says otherwise.
     pub key_from: Option<KeyFrom>,
-    /// What becomes of a record without a value. Must be given for `upsert` and `update`; left out otherwise, such a record is bad.
+    /// What to do with a tombstone, which is a record without a value. The option is required for `upsert`
+    /// and `update`. If it is omitted in another mode, a tombstone is a bad record.
     pub delete: Option<Delete>,
-    /// What becomes of a field that has no column.
+    /// What to do with a field that has no column.
     pub unknown_fields: UnknownFields,
-    /// The zone of times that carry none: an IANA name, `UTC`, or an offset such as `+02:00`. Left out, they are bad for columns with a zone.
+    /// The time zone of timestamps that have none: an IANA name, `UTC`, or an offset such as `+02:00`. If it
+    /// is omitted, such a timestamp in a column with a time zone makes the record bad.
     pub zone: Option<String>,
-    /// Whether fields go to columns of their own name; true when left out.
+    /// Whether fields are written to the columns with the same name. The default is true.
     pub by_name: Option<bool>,
-    /// Columns that come from elsewhere than a field of their own name.
+    /// The options of individual columns, such as those that are not filled from the field with the same
+    /// name.
     pub columns: BTreeMap<String, ColumnConfig>,
 }
 
-/// What keys of one section may say together. Where other keys have `implied` the mode, a record without a value is bad until the file says otherwise.
+/// Checks that the options of a table mapping are allowed with its mode. If other options have `implied` the
+/// mode, `delete` may be omitted, and a tombstone is then a bad record.
 pub(crate) fn rules(config: &TableConfig, implied: bool) -> Result<(), String> {
     let (mode, rules) = (config.mode.name(), capability::rules(config.mode));
     if rules.delete == Goes::Must && config.delete.is_none() && !implied {
@@ -102,7 +112,7 @@ pub(crate) fn rules(config: &TableConfig, implied: bool) -> Result<(), String> {
     Ok(())
 }
 
-/// `mode = "upsert" or "update"`: those that a key goes with.
+/// Returns the modes that allow an option, as in `mode = "upsert" or "update"`.
 fn modes_with(key: impl Fn(capability::Rules) -> Goes) -> String {
     let modes = Mode::ALL.iter().filter(|mode| key(capability::rules(**mode)) != Goes::Not);
     let names: Vec<String> = modes.map(|mode| format!("{:?}", mode.name())).collect();
@@ -116,19 +126,19 @@ pub enum Mode {
     /// Every record becomes one new row.
     #[default]
     Insert,
-    /// A new row, or the carried columns of the row with the same key.
+    /// A record inserts a row, or updates the columns that it has values for in the row with the same key.
     Upsert,
-    /// The carried columns of the row with the same key, which must be there.
+    /// A record updates the columns that it has values for in the row with the same key, which must exist.
     Update,
-    /// A new row, unless one with the same key is there.
+    /// A record inserts a row, unless a row with the same key exists.
     InsertIgnore,
 }
 
 impl Mode {
-    /// Every one, in the order of the manual.
+    /// All modes, in the order of the manual.
     pub const ALL: &'static [Self] = &[Self::Insert, Self::Upsert, Self::Update, Self::InsertIgnore];
 
-    /// The name that the file has for it.
+    /// Returns the name of the mode in the configuration file.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Insert => "insert",
@@ -138,7 +148,7 @@ impl Mode {
         }
     }
 
-    /// Whether the records of one key are folded into their net effect.
+    /// Returns whether the records with the same key are folded into their net change.
     pub const fn folds(self) -> bool {
         capability::rules(self).folds
     }
@@ -148,18 +158,18 @@ impl Mode {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum KeyFrom {
-    /// The record's key: an object, or a bare scalar for one column.
+    /// The record's key, which is an object, or a scalar if there is only one key column.
     Key,
     /// Fields of the record's value.
     Value,
 }
 
-/// What a record without a value means.
+/// What to do with a tombstone, which is a record without a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Delete {
-    /// Nothing: it is counted as skipped.
+    /// The tombstone is skipped, and counted as such.
     None,
-    /// The row with its key is deleted.
+    /// The row with the tombstone's key is deleted.
     Tombstone,
 }
 
@@ -176,13 +186,13 @@ impl<'de> Deserialize<'de> for Delete {
     }
 }
 
-/// What becomes of a field that has no column.
+/// What to do with a field that has no column.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum UnknownFields {
-    /// The record is bad, and the field is named.
+    /// The record is a bad record, and the error names the field.
     #[default]
     Error,
-    /// The field is left out.
+    /// The field is ignored.
     Ignore,
     /// All such fields of a record go into this JSON column, as one object.
     Column(String),
@@ -211,22 +221,23 @@ impl<'de> Deserialize<'de> for UnknownFields {
     }
 }
 
-/// `columns.<column> = "value.customer.id"`, `{ from = "value.placed", as = "epoch-ms" }`, `{ as = "epoch-ms" }` or `{ constant = "eu" }`.
+/// The options of one column. Examples are `columns.<column> = "value.customer.id"`, `{ from =
+/// "value.placed", as = "epoch-ms" }`, `{ as = "epoch-ms" }` and `{ constant = "eu" }`.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(try_from = "ColumnKeys")]
 pub struct ColumnConfig {
-    /// Where the column's values come from; none: where they would come from without this key.
+    /// The source of the column's values. `None` keeps the default source.
     pub from: Option<ColumnFrom>,
-    /// How they are read.
+    /// How the values are read, as set by the option `as`.
     pub reading: Option<Reading>,
 }
 
 /// Where a column's values come from.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ColumnFrom {
-    /// A place in the record.
+    /// A field path in the record.
     Path(Path),
-    /// The same for every record, as JSON.
+    /// A JSON value that is written for every record.
     Constant(String),
 }
 
@@ -247,7 +258,7 @@ mod tests {
         );
     }
 
-    /// What the reference says in comments, since sinks of other people have no such keys.
+    /// The reference lists these options in comments, because custom sinks do not have them.
     #[test]
     fn the_reference_lists_every_key_with_its_default() {
         let error = table(r#"{"tabel":""}"#).unwrap_err();

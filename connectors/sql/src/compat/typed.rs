@@ -1,6 +1,6 @@
-//! Values that reach a connector without having been text.
+//! Typed values, which are passed to a connector without being converted to JSON text.
 //!
-//! Invariant: one is made only where [`Converter`] would make JSON of the same meaning.
+//! Invariant: a typed value is created only where [`Converter`] would produce JSON with the same meaning.
 
 use super::capability::Class;
 use crate::decode::decoder::Value;
@@ -9,40 +9,41 @@ use crate::decode::schema::Kind;
 use crate::map::convert::Converter;
 use crate::value::{DAY, Scaled, Unit};
 
-/// A value whose type a schema or its JSON tells, on its way into a column: see [`Table::encode_typed`](crate::plan::Table::encode_typed).
+/// A value whose type is known from a schema or from its JSON. See
+/// [`Table::encode_typed`](crate::plan::Table::encode_typed).
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum Typed<'v> {
-    /// True or false.
+    /// A boolean.
     Bool(bool),
-    /// A whole number.
+    /// A signed integer.
     Int(i64),
-    /// A whole number beyond those of `Int`.
+    /// An unsigned integer that is too large for `Int`.
     Uint(u64),
-    /// Finite.
+    /// A finite 32-bit float.
     Float(f32),
-    /// Finite.
+    /// A finite 64-bit float.
     Double(f64),
-    /// Longer ones come as JSON.
+    /// A decimal that fits in 64 bits. Longer decimals are passed as JSON.
     Decimal(Scaled),
-    /// Any characters, U+0000 too.
+    /// A string, which can contain any character including U+0000.
     Text(&'v str),
-    /// For a column that takes bytes.
+    /// Raw bytes, for a binary column.
     Bytes(&'v [u8]),
     /// Days since 1970-01-01.
     Day(i64),
     /// Microseconds since midnight, less than a day.
     TimeOfDay(i64),
-    /// Microseconds since 1970-01-01 on a clock without a zone.
+    /// A timestamp without a time zone, in microseconds since 1970-01-01.
     Wall(i64),
     /// Microseconds since 1970-01-01T00:00:00Z.
     Instant(i64),
 }
 
-/// What the values of one field are to one column.
+/// How the values of one field are passed to one column as [`Typed`] values.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Meaning {
-    /// Only their JSON tells.
+    /// The values have no typed form, and must be passed as JSON.
     Json,
     Plain,
     Bytes,
@@ -75,7 +76,8 @@ impl Meaning {
         }
     }
 
-    /// Hands over the value with its type; none where it has none. Each arm calls by itself, so that the connector need not ask for the type again.
+    /// Passes the typed form of a value to `take`, or returns `None` if it has none. Each arm makes its own
+    /// call, so that the connector's `match` on the type can be optimized away.
     #[inline(always)]
     pub(crate) fn offer(self, value: &Value<'_>, take: impl FnOnce(Typed<'_>) -> bool) -> Option<bool> {
         Some(match (value, self) {
@@ -107,7 +109,7 @@ impl Meaning {
     }
 }
 
-/// Two's complement, highest byte first; none beyond 64 bits.
+/// Reads a big-endian two's complement integer. Returns `None` if it does not fit in 64 bits.
 #[inline]
 fn signed(bytes: &[u8]) -> Option<i64> {
     const FIXED_MAX: usize = 32;

@@ -1,4 +1,5 @@
-//! `columns.<column>`: a place, a list of places, or a table of `from`, `as`, `constant`, `join`, `add` and `optional`.
+//! Parses the option `columns.<column>`. Its value is a field path, a list of field paths, or a table with
+//! `from`, `as`, `constant`, `join`, `add` and `optional`.
 
 use std::fmt;
 
@@ -10,33 +11,35 @@ use super::place::Place;
 use crate::compat::table_config::{ColumnConfig, ColumnFrom};
 use crate::value::Reading;
 
-/// What the file says of a column, or of a statement's parameter.
+/// The options of one column, or of one parameter of a custom statement.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ColumnKeys {
-    /// The first of these that a record carries; without any, the field of its name.
+    /// The field paths to read, of which the first that a record has is used. If the list is empty, the field
+    /// with the column's name is read.
     pub(crate) from: Vec<Place>,
     /// The separator with which all of `from` are joined into one text.
     pub(crate) join: Option<String>,
-    /// The same for every record, as JSON.
+    /// The JSON value to write for every record.
     pub(crate) constant: Option<String>,
     pub(crate) reading: Option<Reading>,
     pub(crate) conversion: Option<Conversion>,
-    /// The value is added to what the row has.
+    /// Whether the value is added to the stored one.
     pub(crate) add: bool,
-    /// Null where a record does not carry it.
+    /// Whether a record that lacks the field gives NULL.
     pub(crate) optional: bool,
 }
 
-/// The words of `as` that the plan carries out itself; a [`Reading`] is left to the connector.
+/// The values of `as` that the mapping applies itself. The others are a [`Reading`], which the connector
+/// applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Conversion {
-    /// A key or header of 1, 2, 4 or 8 bytes is a number.
+    /// Reads a key or header of 1, 2, 4 or 8 bytes as an integer.
     BigEndian,
-    /// A string is base64 of an unscaled number with this scale.
+    /// Reads a string as the base64 of an unscaled decimal with this scale.
     Decimal(i32),
-    /// A string is a number's digits.
+    /// Reads a string as a number.
     Number,
-    /// A string is a time: for parameters, where the database does not tell their types.
+    /// Reads a string as a time. This is for statement parameters whose type the database does not report.
     Time,
     /// Only the day of a timestamp is kept.
     Date,
@@ -45,7 +48,7 @@ pub(crate) enum Conversion {
 }
 
 impl ColumnKeys {
-    /// Whether it says where the values come from.
+    /// Returns whether the options specify the source of the column's values.
     pub(crate) fn has_place(&self) -> bool {
         !self.from.is_empty() || self.constant.is_some()
     }

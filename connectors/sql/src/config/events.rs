@@ -23,7 +23,7 @@ pub(super) enum Flattened {
 pub(super) enum DeleteEvents {
     /// It does what `delete` says.
     Apply,
-    /// The same, and tombstones are skipped.
+    /// It does what `delete` says, but tombstones are skipped.
     ApplyOnly,
     Skip,
     /// The deleted row is written like any other.
@@ -74,7 +74,8 @@ impl EventOptions {
     }
 }
 
-/// A row can have columns named `op`, `before` and `after`, but only an event has objects in them.
+/// Returns whether a value is a full change event. A row can have columns named `op`, `before` and `after`,
+/// but only an event has objects in them.
 fn is_full_event(value: &Document<'_>) -> Result<bool, Refusal> {
     let members = value.members()?;
     let is_object = |name| json::member(members, name).is_some_and(|raw| raw.starts_with('{'));

@@ -1,4 +1,5 @@
-//! The words of `format`: only what the bytes of a record cannot say.
+//! The values of the option `format`. It lists only the formats that cannot be detected from a record's
+//! bytes.
 
 use serde::de::{Deserialize, Deserializer, Error};
 

@@ -1,7 +1,8 @@
-//! The keys of tables as they stand in the file.
+//! Parses the table mappings in the configuration file.
 //!
-//! Invariant: [`Config`] and the types in it have the fields and variants that they always had, since programs name every one of them. What the file says beside
-//! those stands here. Must not: look at a database.
+//! Invariant: [`Config`] and its types never gain fields or variants, because programs construct and match
+//! them exhaustively. All other options are stored in the types of this module. This module must not use a
+//! database.
 
 mod column;
 mod events;
@@ -30,9 +31,10 @@ pub(crate) use when::When;
 
 use crate::compat::table_config::Config;
 
-/// What a sink that writes tables is opened with: a [`Config`] that a program made, or the [`Keys`] of a file.
+/// The table mappings with which a table sink is opened: either a [`Config`] that a program built, or the
+/// [`Keys`] of a configuration file.
 pub trait TableKeys: DeserializeOwned + Send + Sync + 'static {
-    /// The sections for a topic in their order, each with the name that messages call it by and that no other has.
+    /// Returns the table mappings of a topic in order, each with a unique name for use in messages.
     fn sections(&self, topic: &str) -> Vec<(String, Section)>;
 }
 
@@ -42,7 +44,7 @@ impl TableKeys for Config {
     }
 }
 
-/// The keys of a file.
+/// All table mappings of a sink, as read from the configuration file.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(from = "WithTopics<WrittenKeys>")]
 pub struct Keys {
@@ -68,7 +70,7 @@ impl From<WithTopics<WrittenKeys>> for Keys {
 }
 
 impl Keys {
-    /// Whether any section makes or extends its table.
+    /// Returns whether any table mapping creates its table or adds columns to it.
     pub fn manage_tables(&self) -> bool {
         self.tables.values().chain([&self.table]).flat_map(|sections| &sections.0).any(Section::manages)
     }
@@ -89,7 +91,7 @@ impl TableKeys for Keys {
     }
 }
 
-/// One section, or a list of them.
+/// The table mappings of a topic, which can be written as a single table or as a list.
 #[derive(Clone, Debug)]
 struct Sections(Vec<Section>);
 
@@ -125,7 +127,7 @@ impl<'de> Visitor<'de> for OneOrMore {
     }
 }
 
-/// What the sections of a topic may say beside each other.
+/// Checks that the table mappings of one topic do not conflict with each other.
 fn together(sections: &[Section]) -> Result<(), &'static str> {
     let Some((_, before_last)) = sections.split_last() else {
         return Err("the list of table mappings is empty; to skip a topic, use mode = \"skip\"");

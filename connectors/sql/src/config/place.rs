@@ -1,4 +1,5 @@
-//! Every place that the file can name: those of a record ([`Path`]), and those of one of its rows.
+//! The field paths that the configuration can use: those of a record ([`Path`]), and those of one of its
+//! rows.
 
 use std::fmt;
 
@@ -6,16 +7,16 @@ use serde::Deserialize;
 
 use oncesink_engine::path::Path;
 
-/// Where a value comes from.
+/// A field path, which says where a value comes from.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(try_from = "String")]
 pub(crate) enum Place {
     Record(Path),
-    /// In the object that the row is made of; all of it without names.
+    /// A path within the object from which the row is built. An empty path is the whole object.
     Row(Vec<String>),
-    /// The row's place among those of its record, from 0.
+    /// The index of the row among the rows of its record, starting at 0.
     Index,
-    /// The name of the value's type.
+    /// The name of the value's schema.
     Schema,
 }
 
@@ -42,7 +43,7 @@ impl TryFrom<String> for Place {
 }
 
 impl fmt::Display for Place {
-    /// As it stands in the file.
+    /// Formats the path as it is written in the configuration file.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Record(path) => path.fmt(f),

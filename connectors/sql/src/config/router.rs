@@ -75,8 +75,8 @@ impl Router {
         routers.iter().fold(topic.to_owned(), |topic, router| router.apply(&topic).unwrap_or(topic))
     }
 
-    /// Like Connect, this requires the whole name to match, but then replaces the first match, which is
-    /// shorter if the regex ends in a lazy quantifier.
+    /// Renames a topic if it matches. As in Kafka Connect, the whole name must match, but then only the first
+    /// match is replaced. That match is shorter if the regex ends in a lazy quantifier.
     fn apply(&self, topic: &str) -> Option<String> {
         let groups = self.regex.captures(topic).filter(|_| self.anchored.is_match(topic))?;
         let found = groups.get(0)?;

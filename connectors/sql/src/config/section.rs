@@ -1,4 +1,5 @@
-//! One section of the file: its keys, what they imply, and which of them go together.
+//! Parses one table mapping: its options, the defaults that they imply, and the combinations that are
+//! allowed.
 
 use std::collections::BTreeMap;
 
@@ -18,43 +19,44 @@ use crate::decode::csv::{Csv, Header};
 use crate::decode::text::Text;
 use oncesink_engine::path::Path;
 
-/// Where some records of a topic go, and how: a [`TableConfig`], and what a file can say beside it.
+/// One table mapping, which says where some records of a topic go and how they are written. It has the
+/// options of [`TableConfig`] and those that only a configuration file can set.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(try_from = "Written")]
 pub struct Section {
-    /// With what other keys imply filled in, and without its columns.
+    /// The options that `TableConfig` has, with implied defaults filled in. Its `columns` is empty.
     pub(crate) config: TableConfig,
     pub(crate) columns: BTreeMap<String, Located<ColumnKeys>>,
     pub(crate) way: Way,
-    /// `unknown_fields` is written, and so holds at any depth.
+    /// Whether `unknown_fields` is set explicitly, in which case it also applies to nested fields.
     pub(crate) judges: bool,
     pub(crate) is_debezium: bool,
     pub(crate) text: Option<Text>,
-    /// What joins the names of an object and its field.
+    /// The separator between the names of a flattened object and its fields.
     pub(crate) flatten: Option<String>,
-    /// The place of the rows in the value.
+    /// The path to the rows within the record's value.
     pub(crate) rows: Option<Vec<String>>,
     pub(crate) when: When,
-    /// The column that a delete sets.
+    /// The column that a soft delete sets.
     pub(crate) soft: Option<Located<String>>,
     pub(crate) truncate: Option<Truncate>,
     pub(crate) events: EventOptions,
     pub(crate) times: Option<Times>,
-    /// `non_finite = "null"`.
+    /// Whether `non_finite = "null"` is set.
     pub(crate) nulls_non_finite: bool,
     pub(crate) newer: Option<Located<String>>,
     pub(crate) sql: Option<Located<String>>,
-    /// An UPDATE of `sql` may find no row.
+    /// Whether a custom `UPDATE` statement is allowed to match no row.
     pub(crate) may_miss: bool,
-    /// A table that is not there is made.
+    /// Whether a missing table is created.
     pub(crate) creates: bool,
-    /// `unknown_fields = "add"`; where no column can be added it is `"error"`.
+    /// Whether `unknown_fields = "add"` is set. It behaves like `"error"` if no column can be added.
     pub(crate) adds_columns: bool,
     /// `names`: how fields are matched to columns.
     pub(crate) naming: Naming,
     /// `exclude`: the fields of a row that are not written by name.
     pub(crate) excluded: Vec<String>,
-    /// `rename_topic`.
+    /// The entries of `rename_topic`.
     pub(crate) routers: Vec<Router>,
     /// `ignore_key_fields`, as paths within the record key.
     pub(crate) ignored_key_fields: Vec<Vec<String>>,
@@ -62,7 +64,7 @@ pub struct Section {
     pub(crate) pattern: Option<Pattern>,
 }
 
-/// The words of `mode`.
+/// The values of the option `mode`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Way {
@@ -83,7 +85,7 @@ pub(crate) enum Truncate {
     Skip,
 }
 
-/// The unit of numbers in time columns that no schema explains.
+/// The unit of numbers in time columns, for fields whose schema gives no unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Times {
@@ -91,7 +93,7 @@ pub(crate) enum Times {
     EpochMs,
     EpochUs,
     EpochNs,
-    /// By the column's digits of a second, as Debezium chooses.
+    /// The unit depends on the column's fractional digits, by the same rule as in Debezium.
     Adaptive,
 }
 
@@ -110,7 +112,7 @@ enum MissingRow {
     Ignore,
 }
 
-/// `delete`, with the column of `soft:<column>`.
+/// The value of the option `delete`, with the column name if it is `soft:<column>`.
 #[derive(Deserialize)]
 #[serde(try_from = "String")]
 struct Deletes(Delete, Option<String>);
@@ -130,7 +132,7 @@ impl TryFrom<String> for Deletes {
     }
 }
 
-/// `unknown_fields`, with the word that [`UnknownFields`] does not have.
+/// The value of the option `unknown_fields`, including `"add"`, which [`UnknownFields`] lacks.
 #[derive(PartialEq, Deserialize)]
 #[serde(try_from = "String")]
 enum Unknown {
@@ -153,7 +155,7 @@ impl TryFrom<String> for Unknown {
     }
 }
 
-/// One section, key by key.
+/// The options of one table mapping exactly as they are written, before validation.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename = "TableConfig")]
 struct Written {
@@ -204,7 +206,7 @@ impl Written {
         self.format == Some(Format::Debezium)
     }
 
-    /// How values are read that do not say what they are.
+    /// Returns how to decode values if the format is text or CSV, neither of which can be detected.
     fn text(&self) -> Result<Option<Text>, String> {
         let is_whole = |place: &Place| matches!(place, Place::Record(Path::Value(names)) | Place::Row(names) if names.is_empty());
         let takes_whole = self.columns.values().flat_map(|column| &column.value.from).any(is_whole);
@@ -239,12 +241,13 @@ impl Written {
         self.columns.values().any(|column| column.value.add)
     }
 
-    /// Whether its keys make sense for rows by key only, so that mode and delete need no word.
+    /// Returns whether the options make sense only for writes by key, so that `mode` and `delete` can be
+    /// omitted.
     fn implies_upsert(&self) -> bool {
         self.sql.is_none() && (self.is_debezium() || self.newer.is_some() || self.adds())
     }
 
-    /// The first pair of keys that do not go together.
+    /// Returns the error message for the first combination of options that is not allowed.
     fn conflict(&self, way: Way) -> Option<&'static str> {
         let (debezium, newer, sql, adds) =
             (self.is_debezium(), self.newer.is_some(), self.sql.is_some(), self.adds());
@@ -456,24 +459,24 @@ impl TryFrom<Written> for Section {
 }
 
 impl Section {
-    /// How its rows are written; those of `replace` are inserted.
+    /// Returns the write mode. It is `Insert` for `mode = "replace"`.
     pub fn mode(&self) -> Mode {
         self.config.mode
     }
 
-    /// The key columns, where it names them.
+    /// Returns the key columns. The slice is empty if the option `key` is not set.
     pub fn key(&self) -> &[String] {
         &self.config.key
     }
 
-    /// Whether it takes rows out of its table.
+    /// Returns whether this mapping can delete rows from its table.
     pub fn deletes(&self) -> bool {
         let by_key =
             self.config.mode.folds() && self.config.delete == Some(Delete::Tombstone) && self.soft.is_none();
         by_key || self.way == Way::Replace || self.truncate == Some(Truncate::Apply)
     }
 
-    /// The name of its table for a topic.
+    /// Returns the name of the table for a topic.
     pub(crate) fn table(&self, topic: &str) -> Result<TableName, String> {
         let renamed = &Router::rename(&self.routers, topic);
         let topic = TopicName { original: topic, renamed, pattern: self.pattern.as_ref() };
@@ -507,12 +510,12 @@ impl Section {
         self.is_debezium && field.starts_with("__") && (!self.events.keeps_flat_rows() || is_mark())
     }
 
-    /// Whether it makes or extends its table.
+    /// Returns whether this mapping creates its table or adds columns to it.
     pub(crate) fn manages(&self) -> bool {
         self.creates || self.adds_columns
     }
 
-    /// Whether it says no more than a [`TableConfig`] can.
+    /// Returns whether the mapping uses only options that a [`TableConfig`] can express.
     pub(crate) fn is_plain(&self) -> bool {
         let more = [
             self.is_debezium,

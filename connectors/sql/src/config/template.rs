@@ -1,23 +1,23 @@
-//! From `table = "sales.${topic[1]}"` and a topic to the name of a table.
+//! Expands a template such as `table = "sales.${topic[1]}"` into the table name for a topic.
 //!
-//! Invariant: only a dot written in the file separates schema and table. One that comes from the topic is part
-//! of the name, unless its placeholder has the filter `qualified`.
+//! Invariant: only a dot in the template separates the schema from the table. A dot that comes from the topic
+//! is part of the name, unless its placeholder has the filter `qualified`.
 
 use oncesink_engine::Pattern;
 
 use super::naming::snake_case;
 
-/// The name that a template gives for a topic.
+/// The name of a table, with an optional schema.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct TableName {
-    /// None: found as the database finds names without one.
+    /// The schema. If it is `None`, the database resolves the name like any unqualified name.
     pub schema: Option<String>,
-    /// The table.
+    /// The unquoted name of the table.
     pub table: String,
 }
 
 impl TableName {
-    /// Schema and table as people write them.
+    /// Returns `schema.table` or `table`, for use in messages.
     pub fn display(&self) -> String {
         match &self.schema {
             Some(schema) => format!("{schema}.{}", self.table),
@@ -26,7 +26,8 @@ impl TableName {
     }
 }
 
-/// Expands a template; the error is for people and says what is wrong with it.
+/// Expands a table name template for a topic. The error is a message that says what is wrong with the
+/// template.
 pub fn expand(template: &str, topic: &str) -> Result<TableName, String> {
     expand_with_groups(template, topic, None)
 }
@@ -89,8 +90,8 @@ impl<'t> TopicName<'t> {
         }
     }
 
-    /// Returns the value of a placeholder such as `topic|lower|underscores`, with its filters applied in order,
-    /// and whether its dots separate the parts of the name.
+    /// Returns the value of a placeholder such as `topic|lower|underscores`, with its filters applied in
+    /// order, and whether its dots separate the parts of the name.
     fn filtered(&self, text: &str) -> Result<(String, bool), String> {
         let mut words = text.split('|').map(str::trim);
         let value = self.placeholder(words.next().unwrap_or_default())?;

@@ -1,4 +1,5 @@
-//! `when = { "value.type" = ["arrived", "moved"] }`: which records a section takes.
+//! The option `when`, which selects the records of a table mapping, as in `when = { "value.type" =
+//! ["arrived", "moved"] }`.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -14,12 +15,12 @@ use crate::decode::key::Key;
 use crate::value::{self, Decimal};
 use oncesink_engine::path::Path;
 
-/// Places, each with the values of which it must have one.
+/// A record filter: a list of field paths, each with the values that it accepts.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(try_from = "BTreeMap<String, Value>")]
 pub(crate) struct When(Vec<(Place, Vec<Wanted>)>);
 
-/// A value by its text, since headers have no types.
+/// A value that a filter accepts. It is compared as text, because headers have no types.
 #[derive(Clone, Debug, PartialEq)]
 struct Wanted {
     text: String,
@@ -65,7 +66,7 @@ impl TryFrom<BTreeMap<String, Value>> for When {
 }
 
 impl When {
-    /// Whether it takes every record.
+    /// Returns whether the filter has no conditions, and so matches every record.
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -74,7 +75,7 @@ impl When {
         self.0.iter().map(|(place, _)| place)
     }
 
-    /// Whether it asks for what a record without a value does not have.
+    /// Returns whether the filter reads the record's value or its schema, which a tombstone does not have.
     pub(crate) fn reads_value(&self) -> bool {
         self.places().any(|place| matches!(place, Place::Record(Path::Value(_)) | Place::Schema))
     }
@@ -84,7 +85,7 @@ impl When {
         self.0.iter().filter(|(_, values)| values.len() == 1).map(|(place, _)| place)
     }
 
-    /// Whether no record fits both.
+    /// Returns whether no record can match both filters.
     pub(super) fn excludes(&self, other: &Self) -> bool {
         self.0.iter().any(|(place, values)| {
             other
@@ -94,7 +95,7 @@ impl When {
         })
     }
 
-    /// Whether a record fits. Of one without a value only the places beside it are asked.
+    /// Returns whether a record matches. For a tombstone, the conditions on the value are ignored.
     pub(crate) fn fits(
         &self,
         record: &Record<'_>,
@@ -129,7 +130,7 @@ impl When {
     }
 }
 
-/// The text of a string, a number or a boolean.
+/// Returns the text of a string, a number or a boolean.
 fn text(node: Node<'_>) -> Option<Cow<'_, str>> {
     match node.raw.as_bytes().first()? {
         b'"' => value::unescape(node.raw).ok(),

@@ -1,6 +1,7 @@
-//! What records have of the places that the file names, and what of them goes nowhere: what would be missing without any record being at fault.
+//! Reports which of the configured field paths a sample of records has, and which fields are not written.
+//! This finds data that would be missing although no record is bad.
 //!
-//! Names of fields are told, values are not.
+//! The report contains field names, but never values.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -22,12 +23,13 @@ use crate::route::topic::{Action, Step, Walker};
 use crate::value;
 use oncesink_engine::path::Path;
 
-/// Rows of one record that are looked at.
+/// The maximum number of rows that are examined in one record.
 const ROWS_MAX: usize = 10;
-/// Records that are looked at only to count their fields: a running sink asks again and again, with many.
+/// The maximum number of records that are examined if only their fields have to be counted. It is small
+/// because a running sink asks repeatedly, with many records.
 const RECORDS_FOR_FIELDS: usize = 20;
 
-/// What a section was given, by where paths begin.
+/// The sampled data that one table mapping received, grouped by the root of a field path.
 #[derive(Default)]
 struct Seen<'r> {
     values: Vec<Root<'r>>,
@@ -38,7 +40,8 @@ struct Seen<'r> {
 }
 
 impl<T: Table> Mappings<T> {
-    /// What these records of a topic have of the places that the file names; none for a topic that is not mapped.
+    /// Reports which of the configured field paths these records of a topic have. Returns `None` if the topic
+    /// has no mapping.
     pub fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
         let topic = self.topic(topic).ok()?;
         let arena = Arena::default();
@@ -47,7 +50,7 @@ impl<T: Table> Mappings<T> {
         let names_places =
             topic.mappings().any(|mapping| !mapping.places.is_empty() || !mapping.section.is_plain());
         for record in records.iter().take(if names_places { usize::MAX } else { RECORDS_FOR_FIELDS }) {
-            // What is wrong with a record is told by whoever writes it.
+            // Errors are ignored here, because a bad record is reported when it is written.
             let _ = walker.walk(record, &mut |step| {
                 if step.element.max(step.input.nth) >= Some(ROWS_MAX) {
                     return Ok(());
@@ -90,7 +93,7 @@ impl<T: Table> Mappings<T> {
                 }),
             );
         }
-        // With a section that skips the rest, a mistake in a `when` leaves records out without any being bad.
+        // If the last mapping skips all other records, a mistake in a `when` drops records without any error.
         let unmet = (1..)
             .zip(topic.sections.iter().zip(&seen))
             .filter(|(_, (_, seen))| !records.is_empty() && seen.headers.is_empty());
@@ -127,7 +130,8 @@ impl<'r> Seen<'r> {
             .push(Root::Headers(input.record.headers().iter().map(|(name, _)| name.into_owned()).collect()));
     }
 
-    /// The one of these places that most records have.
+    /// Counts the records that have each of these field paths, and returns the result for the most frequent
+    /// path.
     fn met<T: Table>(&self, mapping: &Mapping<T>, column: &str, places: &[Place]) -> Met {
         let one = |place: &Place| {
             let (roots, names) = match (mapping.in_row(place), place) {
@@ -148,7 +152,7 @@ impl<'r> Seen<'r> {
     }
 }
 
-/// Where a path begins in a record.
+/// The part of a record at which a field path begins.
 enum Root<'r> {
     Json(&'r str),
     Headers(Vec<String>),
@@ -165,7 +169,7 @@ impl Root<'_> {
     }
 }
 
-/// What the records have where the path ends, or where it comes off the way.
+/// Describes what the records have at the first step of the path that they lack.
 fn instead(path: &Place, names: &[String], roots: &[Root<'_>]) -> String {
     let root = match path {
         Place::Record(Path::Header(_)) => {
@@ -208,7 +212,7 @@ fn add(there: &mut Vec<String>, name: &str) {
     }
 }
 
-/// `customer has id, name, address; did you mean name?`
+/// Returns a hint such as `customer has id, name, address; did you mean name?`.
 fn has(place: &str, there: &[String], wanted: Option<&String>) -> String {
     if there.is_empty() {
         return format!("{} has no fields", names::kept(place));
@@ -218,7 +222,8 @@ fn has(place: &str, there: &[String], wanted: Option<&String>) -> String {
     format!("{} has {}{near}", names::kept(place), names::list(there.iter().map(String::as_str)))
 }
 
-/// What paths leave of the objects that they lead into, where the file does not say what becomes of it.
+/// Collects the nested fields that are silently dropped: those next to a mapped field path, if the
+/// configuration does not say what to do with them.
 fn left_out<T: Table>(step: &Step<'_, '_, T>, out: &mut Vec<String>) {
     let mapping = step.mapping;
     if mapping.deep || mapping.absent.is_some() || mapping.unknown == Unknown::Ignore {

@@ -1,4 +1,5 @@
-//! Runs table mappings without writing rows: for previews, `check`, `test`, `init`, `verify` and generated DDL.
+//! Runs table mappings without writing rows: for previews, `check`, `test`, `init`, `verify` and generated
+//! DDL.
 
 pub(crate) mod account;
 pub(crate) mod ambiguous;

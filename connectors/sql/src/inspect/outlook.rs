@@ -1,4 +1,4 @@
-//! How the records of a topic find their way, in a few words, for people who look before they run.
+//! Summarizes how the records of a topic would be written, for display before a sink runs.
 
 use oncesink_engine::Outlook;
 
@@ -7,7 +7,8 @@ use crate::compat::column::Table;
 use crate::map::mapping::{Mapping, Unknown};
 
 impl<T: Table> Mappings<T> {
-    /// What becomes of these top-level fields of a topic's values, and how its records are written; none for a topic that is not mapped.
+    /// Returns how many of these top-level fields are written, and a description of the write mode. Returns
+    /// `None` if the topic has no mapping.
     pub fn outlook(&self, topic: &str, fields: &[&str]) -> Option<Outlook> {
         let mappings = self.all_of(topic)?;
         let takes = |mapping: &Mapping<T>, field| {
@@ -26,7 +27,7 @@ impl<T: Table> Mappings<T> {
                 .collect::<Vec<_>>()
                 .join("; "),
         };
-        // A statement may touch any table, so no record may overtake it.
+        // A custom statement may touch any table, so no record can be reordered across it.
         if mappings.len() > 1 && mappings.iter().any(|mapping| mapping.is_statement()) {
             way.push_str("; these sections run record by record because one of them has sql, which is slow");
         }

@@ -1,4 +1,4 @@
-//! What a record would do, without doing it: for people who look before they run, and for a replay.
+//! Shows what a record would do without writing it, for previews and for the replay of dead letters.
 
 use oncesink_engine::{Preview, Record, SinkError, Touches};
 
@@ -14,18 +14,19 @@ use crate::route::topic::Action;
 use crate::value::{self, iso};
 
 impl<T: Table> Mappings<T> {
-    /// What a record would become: each column that it carries, with the value as JSON; none for a record that is skipped, the first of several rows.
+    /// Returns the row or delete that a record would produce, with each value as JSON. Returns the first one
+    /// if there are several, and `None` if the record is skipped.
     ///
     /// # Errors
-    /// Why it is bad.
+    /// Returns the record as a bad record if it cannot be mapped.
     pub fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError> {
         Ok(self.previews(record)?.into_iter().next().map(|(_, preview)| preview))
     }
 
-    /// All that a record would become, each with its table.
+    /// Returns all rows and deletes that a record would produce, each with the name of its table.
     ///
     /// # Errors
-    /// Why it is bad.
+    /// Returns the record as a bad record if it cannot be mapped.
     pub fn previews(&self, record: &Record<'_>) -> Result<Vec<(String, Preview)>, SinkError> {
         let mut previews = Vec::new();
         let arena = Arena::default();
@@ -49,7 +50,7 @@ impl<T: Table> Mappings<T> {
         outcome.map(|()| previews).map_err(|bad| (*bad).into())
     }
 
-    /// For each of a record's previews the columns that are added to.
+    /// Returns the names of the `add` columns in each of a record's previews.
     pub(crate) fn sums(&self, record: &Record<'_>) -> Vec<Vec<String>> {
         let Ok(topic) = self.topic(record.topic()) else { return Vec::new() };
         let mut sums = Vec::new();
@@ -62,7 +63,7 @@ impl<T: Table> Mappings<T> {
         outcome.map(|()| sums).unwrap_or_default()
     }
 
-    /// The rows for which it matters when a record is written.
+    /// Returns the rows whose final state depends on when this record is written relative to other records.
     pub fn touches(&self, record: &Record<'_>) -> Touches {
         let Ok(topic) = self.topic(record.topic()) else { return Touches::Unknown };
         let (mut keys, mut only_adds, mut whole) = (Vec::new(), true, None);
@@ -77,7 +78,8 @@ impl<T: Table> Mappings<T> {
                 && mapping.tombstones != Tombstones::Delete
                 && topic.sections.len() == 1
             {
-                // The table knows which is newer, and no delete makes it forget.
+                // The order does not matter, because the stored version decides and no delete can remove that
+                // version.
             } else if !mapping.key.is_empty() {
                 keys.push([mapping.table.sql().into_bytes(), row.key(step)?].concat());
                 let sets = |column: usize| {
@@ -101,7 +103,8 @@ impl<T: Table> Mappings<T> {
     }
 }
 
-/// A cell as JSON; a time that a schema or `times` explains as the time that it is taken for.
+/// Formats a cell as JSON. A time whose unit comes from a schema or from `times` is shown as the resulting
+/// time.
 fn shown(cell: &RowCell<'_>, converter: &Converter) -> String {
     match cell {
         RowCell::Null | RowCell::Unfit(_) => "null".to_owned(),

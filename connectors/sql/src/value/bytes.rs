@@ -1,6 +1,7 @@
-//! Bytes of a string, in the reading that the file names.
+//! Decodes a string to bytes, in the encoding that the option `as` names.
 //!
-//! Must not: guess. A string could be text, base64 or hexadecimal digits, and many are all three.
+//! The encoding must never be guessed, because many strings are valid as text, as base64 and as hexadecimal
+//! digits.
 
 use base64::Engine;
 use base64::alphabet;
@@ -9,16 +10,16 @@ use oncesink_engine::Reason;
 
 use super::{Fault, Form, Reading, text};
 
-/// Padding may be there or not.
+/// A base64 configuration that accepts input with or without padding.
 const LENIENT: GeneralPurposeConfig =
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent);
 const USUAL: GeneralPurpose = GeneralPurpose::new(&alphabet::STANDARD, LENIENT);
 const URL: GeneralPurpose = GeneralPurpose::new(&alphabet::URL_SAFE, LENIENT);
 
-/// The bytes that a string stands for.
+/// Decodes a JSON string to bytes, in the encoding that `form` names.
 ///
 /// # Errors
-/// No string, one that is not of the named form, or no form named.
+/// Fails if the value is not a string, if it is not valid in the encoding, or if `form` names no encoding.
 pub fn bytes(raw: &str, form: &Form) -> Result<Vec<u8>, Fault> {
     let text = text(raw)?;
     let read = match form.reading {

@@ -1,25 +1,28 @@
-//! A decimal number as it is written, without a conversion: the digits stay where they are.
+//! Parses a decimal number without converting it. The result borrows the digits of the text.
 //!
-//! Invariant: no digit is lost or rounded here; positions are counted in 64 bits and saturate, so that an absurd exponent is merely out of range.
+//! Invariant: no digit is lost or rounded. Digit positions use saturating 64-bit arithmetic, so a huge
+//! exponent only makes the number out of range.
 
 use oncesink_engine::Reason;
 
 use super::Fault;
 
-/// A number in decimal notation. Digits are counted over integer part and fraction together, from the left; the first one that is not zero leads.
+/// A number in decimal notation. Digits are indexed from the left across the integer part and the fraction.
+/// The leading digit is the first one that is not zero.
 #[derive(Clone, Copy, Debug)]
 pub struct Decimal<'t> {
-    /// Whether a minus stands in front.
+    /// Whether the number has a minus sign.
     pub negative: bool,
     integer: &'t [u8],
     fraction: &'t [u8],
     exponent: i64,
-    /// Indices of the first and last digit that is not zero; none for zero.
+    /// The indices of the first and last digits that are not zero, or `None` if the number is zero.
     significant: Option<(usize, usize)>,
 }
 
 impl<'t> Decimal<'t> {
-    /// Reads `[+-] digits [. digits] [e [+-] digits]` with a digit on either side of the point; none for anything else.
+    /// Parses `[+-] digits [. digits] [e [+-] digits]`, with a digit on at least one side of the point.
+    /// Returns `None` for any other text.
     pub fn parse(text: &'t str) -> Option<Self> {
         let bytes = text.as_bytes();
         let (negative, bytes) = match bytes {
@@ -64,31 +67,34 @@ impl<'t> Decimal<'t> {
         self.significant.is_none()
     }
 
-    /// How many digits stand before the decimal point once the exponent is applied; may be negative.
+    /// Returns the number of digits before the decimal point once the exponent is applied. It can be
+    /// negative.
     fn point(&self) -> i64 {
         self.exponent.saturating_add(self.integer.len() as i64)
     }
 
-    /// Power of ten of the leading digit, plus one: the number of integer digits that the value needs. None for zero.
+    /// Returns the number of integer digits that the value needs, which is the leading digit's power of ten
+    /// plus one. Returns `None` for zero.
     pub fn integer_digits(&self) -> Option<i64> {
         self.significant.map(|(first, _)| self.point().saturating_sub(first as i64))
     }
 
-    /// Digits behind the point that the value needs; negative when it ends in zeros before the point. None for zero.
+    /// Returns the number of decimal places that the value needs. It is negative if the integer part ends in
+    /// zeros and there is no fraction. Returns `None` for zero.
     pub fn fraction_digits(&self) -> Option<i64> {
         self.significant.map(|(_, last)| (last as i64 + 1).saturating_sub(self.point()))
     }
 
-    /// Digits behind the point as written, trailing zeros included.
+    /// Returns the number of decimal places as written, including trailing zeros.
     pub fn written_scale(&self) -> i64 {
         let all = self.integer.len() as i64 + self.fraction.len() as i64;
         all.saturating_sub(self.point()).max(0)
     }
 
-    /// Whether the value has no more than so many digits before and behind the point.
+    /// Checks that the value needs at most this many digits before and after the decimal point.
     ///
     /// # Errors
-    /// Out of range, or digits that would be cut.
+    /// Fails if the value is out of range or has too many decimal places.
     pub fn within(&self, integer_max: i64, fraction_max: i64) -> Result<(), Fault> {
         let (Some(high), Some(low)) = (self.integer_digits(), self.fraction_digits()) else {
             return Ok(());
@@ -102,7 +108,7 @@ impl<'t> Decimal<'t> {
         Ok(())
     }
 
-    /// The digit (0 to 9) at a power of ten.
+    /// Returns the digit (0 to 9) at a power of ten.
     pub fn digit(&self, power: i64) -> u8 {
         let index = self.point().saturating_sub(1).saturating_sub(power);
         let Ok(index) = usize::try_from(index) else { return 0 };
@@ -114,7 +120,7 @@ impl<'t> Decimal<'t> {
     }
 }
 
-/// Equal when they stand for the same number.
+/// Two decimals are equal if they have the same value, however they are written.
 impl PartialEq for Decimal<'_> {
     fn eq(&self, other: &Self) -> bool {
         let (Some(high), Some(low)) = (self.integer_digits(), self.fraction_digits()) else {
@@ -145,7 +151,7 @@ fn exponent(bytes: &[u8]) -> Option<i64> {
     let size = digits
         .iter()
         .fold(0i64, |size, digit| size.saturating_mul(10).saturating_add(i64::from(digit - b'0')));
-    // Halved, so that sums of positions cannot overflow.
+    // The exponent is limited to half the range, so that sums of positions cannot overflow.
     Some(sign * size.min(i64::MAX / 2))
 }
 

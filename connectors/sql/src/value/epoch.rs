@@ -1,28 +1,30 @@
-//! Numbers as times: whatever unit the file names, exact to the microsecond.
+//! Converts epoch numbers in the configured unit to microseconds.
 //!
-//! Invariant: cut towards the past, never rounded up, so that a time before 1970 stays in its own microsecond. No unit is guessed.
+//! Invariant: a time is always rounded towards the past, so that a time before 1970 stays within its
+//! microsecond. The unit is never guessed.
 
 use oncesink_engine::Reason;
 
 use super::{Decimal, Fault, decimal, number};
 
-/// What a number in a time column counts, since 1970-01-01T00:00:00Z, or since midnight for a time of day.
+/// The unit of a number in a time column. The number counts from 1970-01-01T00:00:00Z, or from midnight for a
+/// time of day.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unit {
-    /// `epoch-s`
+    /// Seconds, written as `epoch-s`.
     Seconds,
-    /// `epoch-ms`
+    /// Milliseconds, written as `epoch-ms`.
     Milliseconds,
-    /// `epoch-us`
+    /// Microseconds, written as `epoch-us`.
     Microseconds,
-    /// `epoch-ns`
+    /// Nanoseconds, written as `epoch-ns`.
     Nanoseconds,
-    /// `epoch-days`, for dates only.
+    /// Days, written as `epoch-days`. This unit is only for dates.
     Days,
 }
 
 impl Unit {
-    /// Microseconds of one, as a power of ten; a day is none.
+    /// Returns the power of ten that converts this unit to microseconds, or `None` for days.
     const fn power(self) -> Option<i64> {
         match self {
             Self::Seconds => Some(6),
@@ -34,19 +36,19 @@ impl Unit {
     }
 }
 
-/// Microseconds of a number of this unit.
+/// Converts a number in this unit to microseconds.
 pub(crate) fn micros(raw: &str, unit: Unit) -> Result<i64, Fault> {
     let text = number(raw)?;
     let power = unit.power().ok_or(Fault::new(Reason::WrongType, "a number of days"))?;
     floor(&decimal(&text)?, power)
 }
 
-/// Whole days of a number.
+/// Reads a whole number of days.
 pub(super) fn days(raw: &str) -> Result<i64, Fault> {
     super::integer(&number(raw)?)
 }
 
-/// `value * 10^power`, cut towards minus infinity.
+/// Returns `value * 10^power`, rounded towards minus infinity.
 fn floor(value: &Decimal<'_>, power: i64) -> Result<i64, Fault> {
     let (Some(high), Some(low)) = (value.integer_digits(), value.fraction_digits()) else {
         return Ok(0);

@@ -1,7 +1,8 @@
-//! Floats of 32 and 64 bits.
+//! Parses 32-bit and 64-bit floats.
 //!
-//! Invariant: a `real` gives back, as Postgres prints it, the very number that was written; a `double` keeps the usual reading of JSON, which is the
-//! nearest one. Neither becomes infinite, and neither becomes zero unless zero was written.
+//! Invariant: a number is accepted for a `real` only if Postgres would print the stored float as the same
+//! number. A `double` is the nearest float, as is usual for JSON. A number never becomes infinite, and only
+//! zero becomes zero.
 
 use std::fmt::Write;
 
@@ -9,10 +10,10 @@ use oncesink_engine::Reason;
 
 use super::{Decimal, Fault, decimal};
 
-/// The nearest 64-bit float.
+/// Parses a number as the nearest 64-bit float.
 ///
 /// # Errors
-/// No number, or one that would become infinite or zero.
+/// Fails if the text is not a number, or if the number would overflow to infinity or underflow to zero.
 pub fn double(text: &str) -> Result<f64, Fault> {
     let exact = decimal(text)?;
     let value: f64 = text.parse().map_err(|_| not_a_number())?;
@@ -22,10 +23,10 @@ pub fn double(text: &str) -> Result<f64, Fault> {
     Ok(value)
 }
 
-/// The 32-bit float that Postgres prints as this number.
+/// Returns the 32-bit float that Postgres prints as this number.
 ///
 /// # Errors
-/// No number, out of range, more digits than such a float keeps.
+/// Fails if the text is not a number, is out of range, or has more digits than a 32-bit float keeps.
 pub fn real(text: &str) -> Result<f32, Fault> {
     let exact = decimal(text)?;
     let value: f32 = text.parse().map_err(|_| not_a_number())?;
@@ -38,8 +39,9 @@ pub fn real(text: &str) -> Result<f32, Fault> {
     Err(Fault::new(Reason::Inexact, "a number with more digits than a real keeps"))
 }
 
-/// Whether Postgres prints the float as this number: the shortest one that reads back as the float, ties to an even digit, and, unlike elsewhere, not one
-/// that lies half-way between two floats (src/common/f2s.c, STRICTLY_SHORTEST is off).
+/// Returns whether Postgres prints the float as this number. Postgres prints the shortest number that parses
+/// back to the float, and resolves ties to an even digit. Unlike other implementations, it never prints a
+/// number that lies halfway between two floats (STRICTLY_SHORTEST is off in src/common/f2s.c).
 fn printed(value: f32, number: &Decimal<'_>) -> bool {
     let mut buffer = ryu::Buffer::new();
     let shortest = buffer.format_finite(value);
@@ -51,7 +53,7 @@ fn printed(value: f32, number: &Decimal<'_>) -> bool {
         .is_some_and(|text| Decimal::parse(text.as_str()).as_ref() == Some(number))
 }
 
-/// The number that [`real`] takes for this float.
+/// Returns the shortest text that [`real`] accepts for this float.
 pub(crate) fn shortest(value: f32) -> Option<String> {
     let longer = (0..DIGITS_MAX).map(|digits| format!("{value:.digits$e}"));
     std::iter::once(ryu::Buffer::new().format(value).to_owned())
@@ -59,10 +61,11 @@ pub(crate) fn shortest(value: f32) -> Option<String> {
         .find(|text| real(text) == Ok(value))
 }
 
-/// Digits that tell any 32-bit float from its neighbours.
+/// The number of digits that distinguishes every 32-bit float from its neighbours.
 const DIGITS_MAX: usize = 9;
 
-/// The nearest number of one digit and this many more, if it reads back as the float and is not half-way to another.
+/// Formats a float with `digits + 1` significant digits. Returns `None` if the result does not parse back to
+/// the float, or lies halfway to another float.
 fn longer(value: f32, digits: usize) -> Option<Short> {
     let mut text = Short::default();
     write!(text, "{value:.digits$e}").ok()?;
@@ -70,7 +73,8 @@ fn longer(value: f32, digits: usize) -> Option<Short> {
     fits.then_some(text)
 }
 
-/// Whether a number that reads as this float lies in the middle between it and a neighbour. Such a middle has 25 significant bits, so a double holds it.
+/// Returns whether a number lies exactly halfway between this float and a neighbour. Such a number has 25
+/// significant bits, so a double holds it exactly.
 fn half_way(value: f32, text: &str) -> bool {
     let middle = |neighbour: f32| (f64::from(value) + f64::from(neighbour)) / 2.0;
     text.parse::<f64>().is_ok_and(|read| read == middle(value.next_up()) || read == middle(value.next_down()))
@@ -84,7 +88,7 @@ fn out_of_range() -> Fault {
     Fault::new(Reason::OutOfRange, "a number out of range")
 }
 
-/// A few bytes on the stack, so that formatting a float allocates nothing.
+/// A small text buffer on the stack, so that formatting a float does not allocate.
 #[derive(Default)]
 struct Short {
     bytes: [u8; 32],

@@ -1,15 +1,15 @@
-//! Integers: whole numbers however they are written; 1.0 and 1e2 are whole.
+//! Parses integers in any notation, including 1.0 and 1e2.
 //!
-//! Invariant: a fraction is a fault, never cut.
+//! Invariant: a fraction is an error, and is never truncated.
 
 use oncesink_engine::Reason;
 
 use super::{Fault, decimal};
 
-/// Reads a whole number that fits `T`, from what [`super::number`] gave.
+/// Parses the result of [`super::number`] as an integer of type `T`.
 ///
 /// # Errors
-/// No number, a fraction, out of range.
+/// Fails if the text is not a number, has a fraction or is out of range.
 pub fn integer<T: TryFrom<i128>>(text: &str) -> Result<T, Fault> {
     let value = match plain(text.as_bytes()) {
         Some(value) => i128::from(value),
@@ -18,7 +18,7 @@ pub fn integer<T: TryFrom<i128>>(text: &str) -> Result<T, Fault> {
     T::try_from(value).map_err(|_| out_of_range())
 }
 
-/// The usual form: up to 18 digits, which cannot overflow.
+/// Fast path: parses a plain integer of up to 18 digits, which cannot overflow.
 fn plain(bytes: &[u8]) -> Option<i64> {
     let (sign, digits) = match bytes {
         [b'-', digits @ ..] => (-1, digits),
@@ -45,7 +45,7 @@ fn general(text: &str) -> Result<i128, Fault> {
     if low > 0 {
         return Err(Fault::new(Reason::Inexact, "a number with a fraction"));
     }
-    // 20 digits: the most of an unsigned number of 64 bits.
+    // An unsigned 64-bit integer has at most 20 digits.
     if high > 20 {
         return Err(out_of_range());
     }

@@ -1,6 +1,6 @@
-//! A decimal that is short enough for plain arithmetic.
+//! A decimal number that is small enough for 64-bit integer arithmetic.
 
-/// All that 64 bits hold.
+/// All powers of ten that fit in 64 bits.
 const POWERS: [u64; 20] = {
     let (mut powers, mut nth) = ([1; 20], 1);
     while nth < powers.len() {
@@ -10,7 +10,7 @@ const POWERS: [u64; 20] = {
     powers
 };
 
-/// A whole number with a point in front of at most 18 of its digits.
+/// A decimal number that is stored as a 64-bit integer and a scale of at most 18.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Scaled {
     unscaled: i64,
@@ -24,28 +24,29 @@ impl From<i64> for Scaled {
 }
 
 impl Scaled {
-    /// None for a scale outside of 0 to 18.
+    /// Creates the number `unscaled / 10^scale`. Returns `None` if the scale is not between 0 and 18.
     #[inline]
     pub fn new(unscaled: i64, scale: i32) -> Option<Self> {
         Some(Self { unscaled, scale: u8::try_from(scale).ok().filter(|scale| *scale <= 18)? })
     }
 
-    /// The number without its point.
+    /// Returns the digits of the number as an integer, without the decimal point.
     pub fn unscaled(self) -> i64 {
         self.unscaled
     }
 
-    /// Digits behind the point.
+    /// Returns the number of digits after the decimal point.
     pub fn scale(self) -> u8 {
         self.scale
     }
 
-    /// Ten to the power of the scale.
+    /// Returns ten to the power of the scale.
     pub fn divisor(self) -> u64 {
         POWERS[usize::from(self.scale)]
     }
 
-    /// Whether `decimal(precision, scale)` holds it with all its digits, zeros at the end included.
+    /// Returns whether `decimal(precision, scale)` holds the number with all its digits, including trailing
+    /// zeros.
     #[inline]
     pub fn fits(self, precision: i64, scale: i64) -> bool {
         let own = i64::from(self.scale);
@@ -54,7 +55,7 @@ impl Scaled {
         own <= scale && usize::try_from(precision - scale + own).is_ok_and(is_below)
     }
 
-    /// The same number without zeros at the end of its fraction.
+    /// Returns the same number without trailing zeros in its fraction.
     #[must_use]
     pub fn trimmed(mut self) -> Self {
         while self.scale > 0 && self.unscaled % 10 == 0 {

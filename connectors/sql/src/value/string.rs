@@ -1,7 +1,7 @@
-//! Text: the characters of a JSON string, or a number or boolean as it is written.
+//! Converts JSON values to text. A string gives its content, and a number or boolean is kept as written.
 //!
-//! Invariant: nothing is cut, trailing blanks included, and no character is replaced: halves of surrogate pairs are faults, and so is U+0000 where the
-//! database cannot hold it.
+//! Invariant: nothing is truncated, not even trailing spaces, and no character is replaced. An unpaired
+//! surrogate is an error, and so is U+0000 if the database cannot store it.
 
 use std::borrow::Cow;
 
@@ -9,17 +9,17 @@ use oncesink_engine::Reason;
 
 use super::{Fault, Reading, wrong_type};
 
-/// What a text column holds.
+/// The limits of a text column.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TextRule {
-    /// Most characters.
+    /// The maximum number of characters.
     pub limit: Option<u32>,
     /// Whether U+0000 can be stored.
     pub null_character: bool,
 }
 
 impl TextRule {
-    /// Appends a text that is no JSON; none where the column does not hold it.
+    /// Appends plain text that is not JSON. Returns `None` if the column cannot hold it.
     #[inline(always)]
     pub fn append_text(self, text: &str, out: &mut Vec<u8>) -> Option<()> {
         let bytes = text.as_bytes();
@@ -29,10 +29,11 @@ impl TextRule {
         (is_short && (self.null_character || !holds(bytes, 0))).then(|| out.extend_from_slice(bytes))
     }
 
-    /// Appends the text of a value. With `as = "json-text"` objects and arrays are their JSON.
+    /// Appends the text of a JSON value. With `as = "json-text"`, the JSON itself is appended, even for
+    /// objects and arrays.
     ///
     /// # Errors
-    /// Another kind of value, a text that is too long, a character that cannot be stored.
+    /// Fails if the value has the wrong type, is too long, or contains a character that cannot be stored.
     pub fn append(self, raw: &str, reading: Option<Reading>, out: &mut Vec<u8>) -> Result<(), Fault> {
         let start = out.len();
         let mut length_max = raw.len();
@@ -41,7 +42,8 @@ impl TextRule {
             Some(b'"') => {
                 length_max = length_max.saturating_sub(2);
                 unescape_into(raw, out)?;
-                // Only an escape can bring it: JSON has no control characters of its own.
+                // U+0000 can only come from an escape, because JSON does not allow literal control
+                // characters.
                 let appended = out.get(start..).unwrap_or_default();
                 if !self.null_character && length_max != appended.len() && appended.contains(&0) {
                     return Err(null_character());
@@ -51,7 +53,7 @@ impl TextRule {
             _ => out.extend_from_slice(raw.as_bytes()),
         }
         match self.limit {
-            // Bytes bound characters from above, so most values need no counting.
+            // A text has no more characters than bytes, so most values need no counting.
             Some(limit)
                 if length_max > limit as usize
                     && characters(out.get(start..).unwrap_or_default()) > limit as usize =>
@@ -63,7 +65,8 @@ impl TextRule {
     }
 }
 
-/// For texts that are mostly short, which the standard library looks through byte by byte.
+/// Returns whether a text contains a byte. This is faster for short texts than the standard library, which
+/// searches them byte by byte.
 #[inline(always)]
 fn holds(text: &[u8], wanted: u8) -> bool {
     let within = |eight: &[u8; 8]| eight.iter().fold(false, |found, byte| found | (*byte == wanted));
@@ -73,16 +76,16 @@ fn holds(text: &[u8], wanted: u8) -> bool {
     }
 }
 
-/// Characters of a text in UTF-8.
+/// Returns the number of characters in a UTF-8 text.
 pub fn characters(text: &[u8]) -> usize {
     const CONTINUATION: u8 = 0b1000_0000;
     text.iter().filter(|byte| *byte & 0b1100_0000 != CONTINUATION).count()
 }
 
-/// The content of a JSON string; borrowed when there is no escape in it.
+/// Returns the content of a JSON string. It is borrowed if the string has no escapes.
 ///
 /// # Errors
-/// Half of a surrogate pair.
+/// Fails if the string has an unpaired surrogate.
 pub fn unescape(raw: &str) -> Result<Cow<'_, str>, Fault> {
     let inner = raw.get(1..raw.len().saturating_sub(1)).unwrap_or_default();
     if !holds(inner.as_bytes(), b'\\') {
@@ -98,7 +101,7 @@ pub fn unescape(raw: &str) -> Result<Cow<'_, str>, Fault> {
 /// Appends the content of a JSON string.
 ///
 /// # Errors
-/// Half of a surrogate pair.
+/// Fails if the string has an unpaired surrogate.
 pub fn unescape_into(raw: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
     let mut rest = raw.as_bytes().get(1..raw.len().saturating_sub(1)).unwrap_or_default();
     while let Some(at) = rest.iter().position(|byte| *byte == b'\\') {
@@ -128,10 +131,10 @@ pub fn unescape_into(raw: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
     Ok(())
 }
 
-/// Reads `\uXXXX`, or a pair of them that stands for one character, and what follows.
+/// Parses `\uXXXX` or a surrogate pair of two such escapes. Returns the character and the remaining bytes.
 ///
 /// # Errors
-/// Half of a surrogate pair.
+/// Fails if the escape is an unpaired surrogate.
 pub fn unicode(bytes: &[u8]) -> Result<(char, &[u8]), Fault> {
     let (first, rest) = hex(bytes)?;
     let code = match first {
@@ -156,7 +159,7 @@ fn hex(bytes: &[u8]) -> Result<(u32, &[u8]), Fault> {
     Ok((code, rest))
 }
 
-/// A text that the database cannot hold.
+/// Returns the error for a text with U+0000, for databases that cannot store that character.
 pub fn null_character() -> Fault {
     Fault::new(Reason::NullCharacter, "a text with U+0000")
 }

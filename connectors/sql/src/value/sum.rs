@@ -1,12 +1,12 @@
-//! Amounts added up exactly.
+//! Adds decimal amounts exactly.
 //!
-//! Invariant: no digit is lost. What does not fit 128 bits has no sum here, and is left to the database.
+//! Invariant: no digit is lost. Amounts whose sum does not fit in 128 bits are left for the database to add.
 
 use std::fmt;
 
 use super::Decimal;
 
-/// `units / 10^scale`.
+/// An exact decimal sum, whose value is `units / 10^scale`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Sum {
     units: i128,
@@ -14,7 +14,7 @@ pub(crate) struct Sum {
 }
 
 impl Sum {
-    /// Of one amount.
+    /// Parses one amount. Returns `None` if it is not a number or has more than 38 digits.
     pub(crate) fn of(text: &str) -> Option<Self> {
         const DIGITS_MAX: i64 = 38;
         let amount = Decimal::parse(text)?;
@@ -35,7 +35,7 @@ impl Sum {
 }
 
 impl fmt::Display for Sum {
-    /// As a JSON number.
+    /// Formats the sum as a JSON number.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.scale {
             0 => self.units.fmt(f),

@@ -1,7 +1,9 @@
-//! Times as columns keep them: microseconds and days since 1970-01-01.
+//! Parses dates and times into days or microseconds since 1970-01-01.
 //!
-//! Invariant: an instant is only made of a time whose zone is known, from the text or from the key `zone`, or of a number whose unit is named. A wall time that
-//! two instants share is the earlier one; a wall time that the zone's clocks skip is a fault. Digits of a second beyond the column's are cut towards the past.
+//! Invariant: an instant is made only from a time whose zone is in the text or in the option `zone`, or from
+//! a number whose unit is configured. An ambiguous local time resolves to the earlier instant, and a local
+//! time that the zone skips is an error. Fractional digits beyond the column's precision are rounded towards
+//! the past.
 
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone, TimeZoneDatabase};
 use oncesink_engine::Reason;
@@ -11,10 +13,10 @@ use super::wall_time::{self, Wall};
 use super::{Fault, Form, string, wrong_type};
 
 const MICROS: i64 = 1_000_000;
-/// Microseconds of a day.
+/// The number of microseconds in a day.
 pub const DAY: i64 = 86_400 * MICROS;
 
-/// The zone of times that carry none.
+/// The time zone that is assumed for timestamps without one.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Zone(TimeZone);
 
@@ -22,7 +24,7 @@ impl Zone {
     /// Finds a zone by IANA name, or reads an offset such as `+02:00`.
     ///
     /// # Errors
-    /// For people, when there is no such zone.
+    /// Returns a message for the user if there is no such zone.
     pub fn find(name: &str) -> Result<Self, String> {
         if name == "UTC" || name == "Z" {
             return Ok(Self(TimeZone::UTC));
@@ -35,19 +37,20 @@ impl Zone {
                 .map(|offset| Self(TimeZone::fixed(offset)))
                 .ok_or(format!("zone = {name:?} is not an offset such as \"+02:00\""));
         }
-        // The system's data may be newer than the program's; where it has none, or lacks this name, the program's own is taken.
+        // The system's time zone database is preferred because it may be newer. The bundled one is used if
+        // the system has none or lacks this name.
         let found = TimeZone::get(name).or_else(|_| TimeZoneDatabase::bundled().get(name));
         found.map(Self).map_err(|_| {
             format!("zone = {name:?} is not known; write a name such as \"Europe/Berlin\", or an offset such as \"+02:00\"")
         })
     }
 
-    /// The offset in seconds east of Greenwich, if it is the same on every day.
+    /// Returns the zone's offset in seconds east of Greenwich, if it never changes.
     pub(crate) fn fixed_offset(&self) -> Option<i32> {
         self.0.to_fixed_offset().ok().map(Offset::seconds)
     }
 
-    /// The instant at which this zone's clocks show a wall time. Both are microseconds since 1970-01-01.
+    /// Converts a local time in this zone to an instant. Both are in microseconds since 1970-01-01.
     fn instant(&self, local: i64) -> Result<i64, Fault> {
         let civil = Offset::UTC.to_datetime(with_same_rules(local)?);
         let offset = match self.0.to_ambiguous_timestamp(civil).offset() {
@@ -58,7 +61,7 @@ impl Zone {
         shifted(local, -offset.seconds())
     }
 
-    /// The wall time, in microseconds since 1970-01-01, that this zone's clocks show at an instant.
+    /// Converts an instant to the local time in this zone. Both are in microseconds since 1970-01-01.
     fn wall(&self, instant: i64) -> Result<i64, Fault> {
         shifted(instant, self.0.to_offset(with_same_rules(instant)?).seconds())
     }
@@ -79,10 +82,11 @@ fn shifted(micros: i64, seconds: i32) -> Result<i64, Fault> {
     micros.checked_add(i64::from(seconds) * MICROS).ok_or_else(out_of_range)
 }
 
-/// An instant, in microseconds since 1970-01-01T00:00:00Z, with this many digits of a second.
+/// Parses a JSON value as an instant, in microseconds since 1970-01-01T00:00:00Z. The result is truncated to
+/// `digits` fractional digits.
 ///
 /// # Errors
-/// No time, none that exists, a time without a zone, a number without a unit.
+/// Fails if the value is not a valid time, is a time without a zone, or is a number without a unit.
 pub fn instant(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
     if let Some(unit) = epoch_of(raw, form)? {
         return Ok(cut(epoch::micros(raw, unit)?, digits));
@@ -99,11 +103,11 @@ pub fn instant(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
     Ok(cut(instant, digits))
 }
 
-/// A wall time, in microseconds since 1970-01-01 of the same clock: a time without a zone as it stands; an instant as the wall time in the configured zone,
-/// or in UTC.
+/// Parses a JSON value as a local timestamp, in microseconds since 1970-01-01. A time without a zone is kept
+/// as written. An instant is converted to the configured zone, or to UTC.
 ///
 /// # Errors
-/// As [`instant`], but for the missing zone.
+/// Fails like [`instant`], except that a time without a zone is accepted.
 pub fn wall(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
     let instant = match epoch_of(raw, form)? {
         Some(unit) => epoch::micros(raw, unit)?,
@@ -123,10 +127,11 @@ pub fn wall(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
     Ok(cut(wall, digits))
 }
 
-/// A day, counted from 1970-01-01: a date, or a time that is midnight in the configured zone, else in UTC. Any other time would lose its hours.
+/// Parses a JSON value as a date, in days since 1970-01-01. A timestamp is accepted only if it is midnight in
+/// the configured zone, or in UTC if there is none, because its time of day would otherwise be lost.
 ///
 /// # Errors
-/// No date; a number without a unit; a time that is not midnight.
+/// Fails if the value is not a date, is a number without a unit, or is a time other than midnight.
 pub fn date(raw: &str, form: &Form) -> Result<i64, Fault> {
     let reason = match epoch_of(raw, form)? {
         Some(Unit::Days) => return epoch::days(raw),
@@ -155,10 +160,11 @@ pub fn date(raw: &str, form: &Form) -> Result<i64, Fault> {
     Ok(wall.div_euclid(DAY))
 }
 
-/// A time of day up to 24:00:00, in microseconds since midnight, with this many digits of a second.
+/// Parses a JSON value as a time of day up to 24:00:00, in microseconds since midnight. The result is
+/// truncated to `digits` fractional digits.
 ///
 /// # Errors
-/// No time of day; a number without a unit, or one that is no time of a day.
+/// Fails if the value is not a time of day, or is a number that has no unit or is out of range.
 pub fn time_of_day(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
     if let Some(unit) = epoch_of(raw, form)? {
         let micros = epoch::micros(raw, unit)?;
@@ -174,10 +180,12 @@ pub fn time_of_day(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
     }
 }
 
-/// A time of day in microseconds since midnight of its own clock, with this many digits of a second, and that clock's seconds east of Greenwich.
+/// Parses a JSON string as a time of day with an offset. Returns the microseconds since local midnight,
+/// truncated to `digits` fractional digits, and the offset in seconds east of Greenwich.
 ///
 /// # Errors
-/// No time of day, one without an offset (a zone's offset depends on the day), an offset of 16 hours or more, which SQL does not have.
+/// Fails if the value is not a time of day, or has an offset of 16 hours or more, which SQL does not allow.
+/// It also fails without an offset, because the offset of a zone depends on the date.
 pub fn time_with_offset(raw: &str, digits: u8) -> Result<(i64, i32), Fault> {
     const OFFSET_BEYOND: i32 = 16 * 3600;
     let text = text(raw)?;
@@ -193,9 +201,10 @@ pub fn time_with_offset(raw: &str, digits: u8) -> Result<(i64, i32), Fault> {
     Ok((cut(i64::from(second) * MICROS + micros, digits), offset))
 }
 
-/// `2026-11-30T23:59:59.123456` of microseconds since 1970-01-01, with this many digits of a second; none beyond the years 1 to 9999.
+/// Formats microseconds since 1970-01-01 with `digits` fractional digits, as in `2026-11-30T23:59:59.123456`.
+/// Returns `None` outside the years 1 to 9999.
 pub fn written(micros: i64, digits: u8) -> Option<String> {
-    // Counted in days: an instant of the calendar's library ends some hours before the year 9999 does.
+    // The date is computed from days, because the timestamps of `jiff` end before the year 9999 does.
     let (days, rest) = (micros.div_euclid(DAY), micros.rem_euclid(DAY));
     let days = jiff::Span::new().try_days(days).ok()?;
     let date = jiff::civil::date(1970, 1, 1).checked_add(days).ok()?;
@@ -213,7 +222,7 @@ pub fn written(micros: i64, digits: u8) -> Option<String> {
     Some(text)
 }
 
-/// The unit of a number, when the file names one; none for a string where no unit is named.
+/// Returns the configured epoch unit for a value, or `None` for a string if no unit is configured.
 fn epoch_of(raw: &str, form: &Form) -> Result<Option<Unit>, Fault> {
     match (form.unit(), raw.as_bytes().first()) {
         (Some(unit), Some(b'"' | b'-' | b'0'..=b'9')) => Ok(Some(unit)),
@@ -234,7 +243,7 @@ fn parse(raw: &str) -> Result<Wall, Fault> {
     Wall::parse(&text(raw)?).ok_or_else(not_a_time)
 }
 
-/// Cuts what a column of fewer digits would round.
+/// Truncates microseconds to `digits` fractional digits of a second, because the database would round them.
 #[inline]
 pub fn cut(micros: i64, digits: u8) -> i64 {
     if digits >= 6 {

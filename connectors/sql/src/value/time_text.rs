@@ -1,12 +1,12 @@
-//! Dates and times as ISO 8601 text, with exactly the digits that a column has.
+//! Formats dates and times as ISO 8601 text, with exactly the fractional digits that a column has.
 //!
-//! Must not: allocate.
+//! These functions must not allocate.
 
 use super::DAY;
 
 const MICROS: i64 = 1_000_000;
 
-/// `2026-11-30`; none outside of the years 1 to 9999.
+/// Appends a date such as `2026-11-30`. Returns `None` outside the years 1 to 9999.
 pub fn date(days: i64, out: &mut Vec<u8>) -> Option<()> {
     let (year, month, day) = civil(i32::try_from(days).ok()?);
     if !(1..=9999).contains(&year) {
@@ -20,7 +20,7 @@ pub fn date(days: i64, out: &mut Vec<u8>) -> Option<()> {
     Some(())
 }
 
-/// `23:59:59.123456`
+/// Appends a time of day such as `23:59:59.123456`.
 pub fn time_of_day(micros: i64, digits: u8, out: &mut Vec<u8>) {
     let (second, rest) = (micros / MICROS, micros % MICROS);
     for (nth, part) in [second / 3600, second / 60 % 60, second % 60].into_iter().enumerate() {
@@ -35,7 +35,7 @@ pub fn time_of_day(micros: i64, digits: u8, out: &mut Vec<u8>) {
     }
 }
 
-/// Both, of microseconds since 1970-01-01, with a `T` or a blank between them.
+/// Appends the date and time for microseconds since 1970-01-01. `between` is the separator, a `T` or a space.
 pub fn date_and_time(micros: i64, between: u8, digits: u8, out: &mut Vec<u8>) -> Option<()> {
     date(micros.div_euclid(DAY), out)?;
     out.push(between);
@@ -43,7 +43,7 @@ pub fn date_and_time(micros: i64, between: u8, digits: u8, out: &mut Vec<u8>) ->
     Some(())
 }
 
-/// Year, month and day of a number of days since 1970-01-01.
+/// Converts days since 1970-01-01 to the year, month and day.
 pub(super) fn civil(days: i32) -> (i64, i64, i64) {
     const MARCH_0000_TO_1970: i64 = 719_468;
     const DAYS_OF_400_YEARS: i64 = 146_097;

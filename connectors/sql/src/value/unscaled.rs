@@ -1,13 +1,14 @@
-//! Numbers that come as bytes.
+//! Decodes numbers that are sent as bytes.
 
 use num_bigint::{BigInt, BigUint};
 use oncesink_engine::Reason;
 
 use super::{Fault, Form, Reading, bytes};
 
-/// Making digits of bytes takes time by the square of their number. These are nearly 20,000 digits.
+/// The maximum length of a number in bytes, which gives nearly 20,000 digits. It is limited because the
+/// conversion to digits takes quadratic time.
 pub(crate) const BYTES_MAX: usize = 8192;
-/// Beyond this scale an exponent stands for the zeros, so that a short record gives no long text.
+/// A larger scale than this is written as an exponent, so that a short record cannot produce a long text.
 const ZEROS_MAX: usize = 100;
 
 fn base64(raw: &str) -> Result<Vec<u8>, Fault> {
@@ -19,7 +20,7 @@ fn base64(raw: &str) -> Result<Vec<u8>, Fault> {
     }
 }
 
-/// The digits of a decimal that a string holds as base64: unscaled, in two's complement, highest byte first.
+/// Returns the digits of a decimal whose unscaled value is a big-endian two's complement integer in base64.
 pub(crate) fn decimal(raw: &str, scale: i32) -> Result<String, Fault> {
     let bytes = base64(raw)?;
     if bytes.is_empty() {
@@ -28,7 +29,7 @@ pub(crate) fn decimal(raw: &str, scale: i32) -> Result<String, Fault> {
     Ok(scaled(&BigInt::from_signed_bytes_be(&bytes).to_string(), scale))
 }
 
-/// A whole number with a point in front of so many of its digits.
+/// Inserts a decimal point before the last `scale` digits of an integer.
 pub(crate) fn scaled(whole: &str, scale: i32) -> String {
     match usize::try_from(scale) {
         Ok(0) => whole.to_owned(),
@@ -42,12 +43,12 @@ pub(crate) fn scaled(whole: &str, scale: i32) -> String {
     }
 }
 
-/// Bits that a string holds as base64, lowest byte first.
+/// Decodes a little-endian bit string from base64.
 pub(crate) fn bits(raw: &str) -> Result<BigUint, Fault> {
     Ok(BigUint::from_bytes_le(&base64(raw)?))
 }
 
-/// The digits of a whole number as Java's serializers write it.
+/// Returns the digits of a big-endian integer, as Kafka's Java serializers write it.
 pub(crate) fn big_endian(bytes: &[u8]) -> Result<String, Fault> {
     match bytes.len() {
         1 | 2 | 4 | 8 => Ok(BigInt::from_signed_bytes_be(bytes).to_string()),

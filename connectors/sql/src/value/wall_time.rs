@@ -1,30 +1,32 @@
-//! Dates and times as ISO 8601 and the databases write them, read without a conversion: seconds and the minutes of an offset may be left out where they are zero, an
-//! hour's minutes never.
+//! Parses dates and times as ISO 8601 and the databases write them, without converting between zones. The
+//! seconds of a time and the minutes of an offset are optional, but the minutes of a time are required.
 //!
-//! Invariant: only times that exist are read: no month zero, no 30 February and no leap second. 24:00:00 is
-//! a time of day, but not a part of a timestamp. Digits of a second beyond the sixth are cut, as documented.
+//! Invariant: only valid times are accepted, so there is no month zero, no 30 February and no leap second.
+//! 24:00:00 is valid as a time of day, but not in a timestamp. Fractional digits beyond the sixth are
+//! truncated.
 
 const SECONDS_OF_DAY: i32 = 86_400;
 
-/// What a text says about a time.
+/// The fields of a parsed timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Wall {
-    /// As in ISO 8601, where 0 is the year 1 BC.
+    /// The year as in ISO 8601, where 0 is the year 1 BC.
     pub(super) year: i32,
-    /// 1 to 12.
+    /// The month, from 1 to 12.
     pub(super) month: i8,
-    /// 1 to 31.
+    /// The day of the month, from 1 to 31.
     pub(super) day: i8,
     /// Seconds since midnight.
     pub(super) second: i32,
     /// Microseconds of the second.
     pub(super) micros: i64,
-    /// Seconds east of Greenwich, when the text says so.
+    /// The offset in seconds east of Greenwich, if the text has one.
     pub(super) offset: Option<i32>,
 }
 
 impl Wall {
-    /// Reads `YYYY-MM-DDThh:mm[:ss[.digits]][Z|+hh:mm|+hhmm|+hh]`; a blank may stand for the `T`, and `-` for the `+`.
+    /// Parses `YYYY-MM-DDThh:mm[:ss[.digits]][Z|+hh:mm|+hhmm|+hh]`. A space can replace the `T`, and `-` can
+    /// replace the `+`.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let bytes = text.as_bytes();
         let is_separator = |byte: &u8| matches!(byte, b'T' | b't' | b' ');
@@ -42,7 +44,8 @@ impl Wall {
     }
 }
 
-/// Reads `hh:mm[:ss[.digits]]`: seconds since midnight, microseconds of the second, and what follows.
+/// Parses `hh:mm[:ss[.digits]]`. Returns the seconds since midnight, the microseconds of the second, and the
+/// remaining bytes.
 pub(super) fn time_of_day(bytes: &[u8]) -> Option<(i32, i64, &[u8])> {
     let ([h1, h2, b':', m1, m2], rest) = bytes.split_first_chunk::<5>()? else {
         return None;
@@ -80,7 +83,7 @@ pub(super) fn date(bytes: &[u8]) -> Option<(i32, i8, i8)> {
     Some((year, month as i8, day as i8))
 }
 
-/// Days since 1970-01-01 in the Gregorian calendar: whole years of 365 days, a leap day for every one of the rule that has passed, whole months.
+/// Returns the days since 1970-01-01 of a date in the Gregorian calendar.
 pub(super) fn days_since_epoch(year: i32, month: i8, day: i8) -> i64 {
     // A year that begins in March has its leap day at the end, and its months then follow a line of slope 153/5.
     let (year, month, day) = (i64::from(year), i64::from(month), i64::from(day));
@@ -104,7 +107,7 @@ fn two(tens: u8, ones: u8) -> Option<i32> {
         .then(|| i32::from(tens - b'0') * 10 + i32::from(ones - b'0'))
 }
 
-/// Reads `.digits` when it is there, down to microseconds.
+/// Parses an optional `.digits`. Returns the microseconds and the remaining bytes.
 fn fraction(bytes: &[u8]) -> Option<(i64, &[u8])> {
     let [b'.', rest @ ..] = bytes else {
         return Some((0, bytes));
@@ -119,7 +122,7 @@ fn fraction(bytes: &[u8]) -> Option<(i64, &[u8])> {
     Some((micros, rest))
 }
 
-/// Reads what may end a time: nothing, `Z`, or an offset in hours with optional minutes and seconds.
+/// Parses the end of a time, which is empty, `Z`, or an offset in hours with optional minutes and seconds.
 pub(super) fn offset(bytes: &[u8]) -> Option<Option<i32>> {
     // The local mean times that preceded standard time zones have seconds.
     let (bytes, extra) = match bytes {

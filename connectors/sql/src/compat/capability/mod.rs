@@ -1,8 +1,9 @@
-//! What holds on which bundled database: modes, keys of the file and classes of column types, each with a reason where it does not.
+//! The capability matrix: which write modes, options and classes of column types each bundled database
+//! supports, with a reason for each that it does not.
 //!
-//! Invariant: this is the only place that says so. What reads the file and the catalogs refuses by it, in its
-//! words; `docs/reference/capabilities.md` is written from it; the tests try every cell on the databases
-//! themselves. Must not: look at a database.
+//! Invariant: this is the only source of that information. The code that validates the configuration and the
+//! catalogs uses its messages, `docs/reference/capabilities.md` is generated from it, and the tests try every
+//! cell on a real database. This module must not use a database.
 
 mod table;
 pub(crate) use table::UNKNOWN_EQUALITY;
@@ -12,7 +13,7 @@ pub use oncesink_engine::config::{Choice, ONE_WRITER};
 
 use super::table_config::Mode;
 
-/// An enumeration whose values can be gone through.
+/// Defines an enum with a constant `ALL` that lists its variants.
 macro_rules! listed {
     ($(#[$about:meta])* $name:ident { $($(#[$doc:meta])* $value:ident),+ $(,)? }) => {
         $(#[$about])*
@@ -20,7 +21,7 @@ macro_rules! listed {
         pub enum $name { $($(#[$doc])* $value),+ }
 
         impl $name {
-            /// Every one, in the order of the manual.
+            /// All variants, in the order of the manual.
             pub const ALL: &'static [Self] = &[$(Self::$value),+];
         }
     };
@@ -39,7 +40,7 @@ listed! {
 }
 
 impl Target {
-    /// Its `kind` in the file.
+    /// Returns the value of the option `kind` that selects this database.
     pub const fn kind(self) -> &'static str {
         match self {
             Self::Postgres => "postgres",
@@ -48,7 +49,7 @@ impl Target {
         }
     }
 
-    /// Its name, for people.
+    /// Returns the name of the database, for use in messages.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Postgres => "Postgres",
@@ -58,21 +59,21 @@ impl Target {
     }
 }
 
-/// Whether something holds on a database.
+/// Whether a database supports a feature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Holds {
-    /// As it is said for all.
+    /// The feature works as documented.
     Yes,
-    /// It does, and this is to be known of it.
+    /// The feature works, with this caveat.
     With(&'static str),
-    /// It is refused: why, and what helps.
+    /// The feature is refused. The text gives the reason and the fix.
     No(&'static str),
-    /// The database has no such thing: what stands in for it.
+    /// The database has no such feature. The text gives an alternative.
     Absent(&'static str),
 }
 
 impl Holds {
-    /// Why it is refused; none where it holds.
+    /// Returns why the feature is refused, or `None` if it is supported.
     pub const fn refusal(self) -> Option<&'static str> {
         match self {
             Self::Yes | Self::With(_) => None,
@@ -80,13 +81,13 @@ impl Holds {
         }
     }
 
-    /// Whether it holds.
+    /// Returns whether the feature is supported.
     pub const fn holds(self) -> bool {
         self.refusal().is_none()
     }
 }
 
-/// A row of the table: one cell for each database.
+/// A row of the capability matrix, which has one cell for each database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Row {
     postgres: Holds,
@@ -95,7 +96,7 @@ pub struct Row {
 }
 
 impl Row {
-    /// The cell of a database.
+    /// Returns the cell for a database.
     pub const fn on(self, target: Target) -> Holds {
         match target {
             Target::Postgres => self.postgres,
@@ -106,55 +107,55 @@ impl Row {
 }
 
 listed! {
-    /// Column types that take the same from a record.
+    /// A class of column types that accept the same values from a record.
     Class {
-        /// Whole numbers with a sign.
+        /// Signed integers.
         Integer,
-        /// Whole numbers from 0.
+        /// Unsigned integers.
         Unsigned,
         /// Decimal numbers.
         Decimal,
-        /// Floats.
+        /// Floating-point numbers.
         Float,
         /// True and false.
         Boolean,
         /// Text.
         Text,
-        /// Text of a type that compares it without regard to case.
+        /// Case-insensitive text.
         FoldedText,
-        /// One of some labels.
+        /// Enums, which hold one of a list of labels.
         Enum,
-        /// Several of some labels.
+        /// Sets, which hold any number of labels from a list.
         Set,
-        /// 128 bits with hyphens.
+        /// UUIDs.
         Uuid,
-        /// Bytes.
+        /// Binary data.
         Bytes,
-        /// A number of bits.
+        /// Bit strings.
         Bits,
-        /// Documents.
+        /// JSON documents.
         Json,
-        /// Days.
+        /// Dates.
         Date,
         /// Times of day.
         TimeOfDay,
         /// Times of day with an offset.
         TimeWithOffset,
-        /// Date and time without a zone.
+        /// Timestamps without a time zone.
         WallTime,
-        /// Moments.
+        /// Timestamps with a time zone.
         Instant,
         /// Years.
         Year,
-        /// Spans of time.
+        /// Intervals of time.
         Interval,
-        /// Addresses and networks.
+        /// Network addresses.
         Network,
         /// Arrays of the other classes.
         Array,
-        /// Types with a rule of the user's.
+        /// Domains, which are types with a user-defined constraint.
         Domain,
-        /// Columns that take each value in its own class.
+        /// Columns that store a value of any type.
         Untyped,
         /// Amounts of money.
         Money,
@@ -164,15 +165,15 @@ listed! {
         Range,
         /// Points, lines and areas.
         Geometry,
-        /// Texts made ready for searching.
+        /// Full-text search vectors and queries.
         Search,
-        /// Names of types that a database reads otherwise than people do.
+        /// Type names that the database interprets differently than the name suggests.
         Misread,
     }
 }
 
 impl Class {
-    /// For people.
+    /// Returns the name of the class, for use in messages and in the manual.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Integer => "integers",
@@ -208,12 +209,13 @@ impl Class {
         }
     }
 
-    /// The types of this class by the names that a database has for them; `an enum` and its like where somebody makes the type.
+    /// Returns the names of the types in this class on a database. User-defined types are described instead,
+    /// as in `an enum`.
     pub fn types(self, target: Target) -> &'static [&'static str] {
         table::types(self, target)
     }
 
-    /// The refused class that a type belongs to, by the name that the catalog has for it.
+    /// Returns the unsupported class that a type belongs to, given its name in the catalog.
     pub fn refused(target: Target, type_name: &str) -> Option<Self> {
         let name = type_name.split('(').next().unwrap_or(type_name).trim();
         let is = |class: &&Self| class.types(target).iter().any(|known| known.eq_ignore_ascii_case(name));
@@ -221,33 +223,33 @@ impl Class {
     }
 }
 
-/// Whether a key of the file goes with a mode.
+/// Whether a write mode requires, allows or forbids an option.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Goes {
-    /// It must be there.
+    /// The option is required.
     Must,
-    /// It can be there.
+    /// The option is allowed.
     May,
-    /// It is refused.
+    /// The option is refused.
     Not,
 }
 
-/// What the keys of the file say together with a mode, whatever the database.
+/// The options that a write mode requires or allows, on every database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rules {
-    /// `key`.
+    /// The rule for `key`.
     pub key: Goes,
-    /// `delete`, in one form or the other.
+    /// The rule for `delete` with any value.
     pub delete: Goes,
-    /// `delete = "tombstone"`.
+    /// The rule for `delete = "tombstone"`.
     pub tombstone: Goes,
-    /// `accept_unique_indexes`.
+    /// The rule for `accept_unique_indexes`.
     pub accept_unique_indexes: Goes,
-    /// The records of one key in a batch are written as what they come to.
+    /// Whether the records with the same key in a batch are folded into their net change.
     pub folds: bool,
 }
 
-/// Why no value goes into a column of a type that is not written, for people.
+/// Returns the part of an error message that says why a column of an unsupported type cannot be written.
 pub(crate) fn unwritten(target: Option<Target>, type_name: &str) -> String {
     const WHY: &str = "of a type that this version does not write";
     let refusal = target.and_then(|target| {
@@ -257,7 +259,8 @@ pub(crate) fn unwritten(target: Option<Target>, type_name: &str) -> String {
     refusal.map_or_else(|| WHY.to_owned(), |why| format!("{WHY}: {why}"))
 }
 
-/// Refuses what does not hold on a database, naming key, database and reason.
+/// Checks that a database supports a write mode and options. The error names the option, the database and the
+/// reason.
 pub(crate) fn check(target: Target, asked: Mode, choices: &[Choice]) -> Result<(), String> {
     if let Some(why) = mode(asked).on(target).refusal() {
         return Err(format!("mode = {:?} is not supported on {}: {why}", asked.name(), target.name()));
@@ -298,7 +301,8 @@ mod tests {
             for class in Class::ALL {
                 let absent = matches!(written(*class).on(*target), Holds::Absent(_));
                 assert_eq!(class.types(*target).is_empty(), absent, "{class:?} on {target:?}");
-                // What is refused may be a name that is fine elsewhere, as ANY of a STRICT table is.
+                // The name of an unsupported type may also be listed in a supported class, as `ANY` is for
+                // STRICT tables.
                 if written(*class).on(*target).holds() {
                     seen.extend(class.types(*target));
                 } else {

@@ -1,4 +1,5 @@
-//! The table itself: a function of a row's name for each part of it, so that no row and no cell can be missing.
+//! The content of the capability matrix. Each part is an exhaustive `match`, so that no row or cell can be
+//! missing.
 
 use super::Holds::{Absent, No, With, Yes};
 use super::{Choice, Class, Goes, Holds, ONE_WRITER, Row, Rules, Target};
@@ -8,7 +9,7 @@ const fn row(postgres: Holds, mysql: Holds, sqlite: Holds) -> Row {
     Row { postgres, mysql, sqlite }
 }
 
-/// Ways of writing.
+/// Returns which databases support a write mode.
 pub const fn mode(mode: Mode) -> Row {
     match mode {
         Mode::Insert | Mode::Update => row(Yes, Yes, Yes),
@@ -29,7 +30,7 @@ pub const fn mode(mode: Mode) -> Row {
     }
 }
 
-/// What else the file may ask for.
+/// Returns which databases support an option.
 pub const fn option(choice: Choice) -> Row {
     match choice {
         Choice::Tombstone | Choice::Zone | Choice::DeadLetters => row(Yes, Yes, Yes),
@@ -86,7 +87,7 @@ pub const fn option(choice: Choice) -> Row {
     }
 }
 
-/// What the keys of the file say together with a mode.
+/// Returns the options that a write mode requires or allows.
 pub const fn rules(mode: Mode) -> Rules {
     match mode {
         Mode::Insert => Rules {
@@ -120,7 +121,7 @@ pub const fn rules(mode: Mode) -> Rules {
     }
 }
 
-/// Whether values of a class are written.
+/// Returns on which databases a class of column types can be written.
 pub const fn written(class: Class) -> Row {
     match class {
         Class::Integer | Class::Date | Class::TimeOfDay | Class::Bytes => row(Yes, Yes, Yes),
@@ -258,7 +259,8 @@ const NO_TYPE: &str = "there is no such type";
 pub(crate) const UNKNOWN_EQUALITY: &str =
     "oncesink cannot tell reliably whether two values of this type are equal";
 
-/// Whether a column of a class can be a key column: then it is certain when two of its values are one key.
+/// Returns on which databases a column of this class can be a key column. That requires knowing for certain
+/// when two of its values are equal.
 pub const fn as_key(class: Class) -> Row {
     match class {
         Class::Text => row(
@@ -272,7 +274,7 @@ pub const fn as_key(class: Class) -> Row {
         Class::Money | Class::Xml | Class::Range | Class::Geometry | Class::Search => {
             Row { postgres: No(UNKNOWN_EQUALITY), ..written(class) }
         }
-        // Where every value that is written has one form, or one is made of it.
+        // The values of the remaining classes have a canonical form, so every writable type can be a key.
         other => {
             let row = written(other);
             Row { postgres: bare(row.postgres), mysql: bare(row.mysql), sqlite: bare(row.sqlite) }
@@ -280,7 +282,7 @@ pub const fn as_key(class: Class) -> Row {
     }
 }
 
-/// Without what is to be known of the values themselves.
+/// Removes the caveat from a supported cell, because it is about writing values and not about keys.
 const fn bare(holds: Holds) -> Holds {
     match holds {
         Yes | With(_) => Yes,
@@ -288,7 +290,7 @@ const fn bare(holds: Holds) -> Holds {
     }
 }
 
-/// The types of a class on a database.
+/// Returns the names of the types in a class on a database.
 pub(super) const fn types(class: Class, target: Target) -> &'static [&'static str] {
     match target {
         Target::Postgres => postgres(class),

@@ -1,6 +1,7 @@
-//! Tables out of a file of SQL, as people and the tools for dumps write it: columns, types, NOT NULL and keys.
+//! Reads table definitions from a SQL file or a schema dump: the columns, their types, NOT NULL and the keys.
 //!
-//! Invariant: a table whose columns a statement changes in a way that is not read here is marked, never taken as it was before. Must not: judge the SQL.
+//! Invariant: if a statement changes a table's columns in a way that this parser does not understand, the
+//! table is marked as unreadable. Its earlier definition is never used. The parser does not validate the SQL.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,7 @@ use crate::compat::capability::Target;
 use crate::plan::TableName;
 use crate::statement::{Token, token};
 
-/// What ends the type of a column.
+/// The keywords that end the type in a column definition.
 const BEHIND_TYPES: [&str; 19] = [
     "not",
     "null",
@@ -32,10 +33,10 @@ const BEHIND_TYPES: [&str; 19] = [
     "compression",
 ];
 
-/// The tables that a text declares.
+/// Returns the tables that a SQL text declares.
 ///
 /// # Errors
-/// Something in it is not closed.
+/// Returns a message if a quote, a comment or a parenthesis is not closed.
 pub fn tables(text: &str, file: &str, target: Target) -> Result<Vec<Declared>, String> {
     let place = |word: &str| {
         format!("{file}:{}", 1 + text[..word.as_ptr().addr() - text.as_ptr().addr()].matches('\n').count())
@@ -56,17 +57,18 @@ pub fn tables(text: &str, file: &str, target: Target) -> Result<Vec<Declared>, S
     Ok(reader.tables)
 }
 
-/// A type that stands alone.
+/// Parses a text that consists only of a type.
 pub(super) fn type_of(text: &str, target: Target) -> DeclaredType {
     Words(&words(text, target).unwrap_or_default()).type_name(target)
 }
 
-/// Tokens without blanks and comments; parentheses with all in them are one. The error is the text from what is not closed on.
+/// Splits a text into tokens, without whitespace and comments. A parenthesized group is one token. The error
+/// is the rest of the text, starting at the quote, comment or parenthesis that is not closed.
 fn words(text: &str, target: Target) -> Result<Vec<&str>, &str> {
     let (mut words, mut at, mut start, mut depth) = (Vec::new(), 0, 0, 0_usize);
     while at < text.len() {
         let rest = &text[at..];
-        // A command to psql, as pg_dump writes some, ends with its line.
+        // A psql meta-command, as found in the output of pg_dump, extends to the end of its line.
         let (kind, length) = if rest.starts_with('\\') {
             (Token::Blank, rest.find('\n').unwrap_or(rest.len()))
         } else {
@@ -85,13 +87,13 @@ fn words(text: &str, target: Target) -> Result<Vec<&str>, &str> {
     if depth == 0 { Ok(words) } else { Err(&text[start..]) }
 }
 
-/// The parts between the commas of a word in parentheses.
+/// Splits a parenthesized token at its commas, and returns the tokens of each part.
 fn list(word: &str, target: Target) -> Option<Vec<Vec<&str>>> {
     let inner = words(word.strip_prefix('(')?.strip_suffix(')')?, target).ok()?;
     Some(inner.split(|word| *word == ",").map(<[_]>::to_vec).collect())
 }
 
-/// What is left of a statement.
+/// The remaining tokens of a statement.
 #[derive(Clone, Copy)]
 struct Words<'w>(&'w [&'w str]);
 
@@ -100,7 +102,7 @@ impl<'w> Words<'w> {
         self.0.split_off_first().copied()
     }
 
-    /// Passes a phrase, if it comes next.
+    /// Consumes a phrase if it comes next, and returns whether it did.
     fn take(&mut self, phrase: &str) -> bool {
         let mut rest = *self;
         let is_next =
@@ -157,7 +159,7 @@ impl<'w> Words<'w> {
         DeclaredType { name: names.join(" "), ..of }
     }
 
-    /// The columns of an index; none for one on expressions, on prefixes or on some rows.
+    /// Returns the columns of an index, or `None` for an expression index, a prefix index or a partial index.
     fn key(self, table: &Declared, target: Target) -> Option<Vec<String>> {
         let parts = self.0.iter().find_map(|word| list(word, target)).filter(|_| !self.has("where"))?;
         let column = |part: &Vec<&str>| {
@@ -174,12 +176,12 @@ impl<'w> Words<'w> {
 struct Reader {
     target: Target,
     tables: Vec<Declared>,
-    /// Enums and domains.
+    /// The declared enums and domains, by name.
     types: BTreeMap<String, DeclaredType>,
 }
 
 impl Reader {
-    /// Gives the table of which the statement makes something that is not known.
+    /// Applies one statement. Returns the affected table if the statement's effect on it is not understood.
     fn statement(&mut self, mut words: Words<'_>) -> Option<&mut Declared> {
         let target = self.target;
         if words.take("create table")
@@ -195,7 +197,7 @@ impl Reader {
             let read = parts
                 .and_then(|parts| parts.iter().try_for_each(|part| self.element(&mut table, Words(part))));
             self.tables.push(table);
-            // Without its semicolon it has swallowed the next statement.
+            // A `CREATE TABLE` that lacks its semicolon has swallowed the next statement.
             return self
                 .tables
                 .last_mut()
@@ -248,7 +250,7 @@ impl Reader {
         Some(())
     }
 
-    /// What dumps say apart from `CREATE TABLE`, and new columns.
+    /// Applies one action of `ALTER TABLE`. It understands new columns and the actions that schema dumps use.
     fn alter(&self, table: &mut Declared, mut words: Words<'_>) -> Option<()> {
         if words.take("add column if not exists") || words.take("add column") || words.take("add") {
             return self.element(table, words);
@@ -264,7 +266,7 @@ impl Reader {
         words.begins(&["owner", "enable", "disable", "force", "replica", "cluster", "attach"]).then_some(())
     }
 
-    /// A column or a constraint.
+    /// Parses one column or constraint of a table definition.
     fn element(&self, table: &mut Declared, mut words: Words<'_>) -> Option<()> {
         let target = self.target;
         let constraint = if words.take("constraint") { words.name(target) } else { None };
@@ -290,7 +292,7 @@ impl Reader {
         let name =
             words.name(self.target).filter(|name| table.columns.iter().all(|column| column.name != *name))?;
         let mut of = self.resolved(words.type_name(self.target));
-        // So MariaDB prints a column that was declared json.
+        // This is how MariaDB prints a column that was declared as json.
         if of.name == "longtext" && words.0.iter().any(|word| word.starts_with("(json_valid(")) {
             of.name = "json".to_owned();
         }

@@ -1,77 +1,78 @@
-//! A table as `CREATE TABLE` says it, in any database.
+//! Table definitions as `CREATE TABLE` declares them, for any database.
 
 use crate::compat::capability::{Class, Target};
 use crate::plan::{Column, Section, TableName, Takes};
 use crate::statement::{NAME, Parameter, Statement};
 use crate::value::Reading;
 
-/// A table.
+/// A table as it is declared in SQL.
 #[derive(Clone, Debug, Default)]
 pub struct Declared {
-    /// Where one is named.
+    /// The schema, if the table's name is qualified.
     pub schema: Option<String>,
-    /// As the catalog would spell it.
+    /// The table's name, as the catalog would spell it.
     pub name: String,
-    /// In their order.
+    /// The columns, in the order of their declaration.
     pub columns: Vec<DeclaredColumn>,
-    /// The columns of its primary key.
+    /// The columns of the primary key.
     pub primary: Vec<String>,
     /// Other unique indexes on plain columns, with their names.
     pub unique: Vec<(String, Vec<String>)>,
-    /// Why its columns are not known, which matters only when it is written to.
+    /// The reason why the table's definition could not be read. It is reported only if a mapping uses the
+    /// table.
     pub(super) unread: Option<String>,
 }
 
-/// A column.
+/// A column as it is declared in SQL.
 #[derive(Clone, Debug, Default)]
 pub struct DeclaredColumn {
-    /// As the catalog would spell it.
+    /// The column's name, as the catalog would spell it.
     pub name: String,
-    /// Its type.
+    /// The column's type.
     pub of: DeclaredType,
     pub(super) not_null: bool,
-    /// By a default or a counter.
+    /// Whether a default or a sequence fills the column.
     pub(super) is_filled: bool,
     pub(super) is_generated: bool,
 }
 
-/// A type.
+/// A column type as it is declared in SQL.
 #[derive(Clone, Debug, Default)]
 pub struct DeclaredType {
-    /// Its words in small letters: `timestamp with time zone`.
+    /// The name of the type in lower case, such as `timestamp with time zone`.
     pub name: String,
-    /// What stands in parentheses.
+    /// The arguments in parentheses, such as the precision and scale.
     pub arguments: Vec<String>,
-    /// An array of it.
+    /// Whether the column is an array of this type.
     pub is_array: bool,
 }
 
 impl DeclaredType {
-    /// An argument as a number.
+    /// Returns the `nth` argument as a number.
     pub fn number(&self, nth: usize) -> Option<i32> {
         self.arguments.get(nth)?.parse().ok()
     }
 
-    /// The arguments in their parentheses, if there are any.
+    /// Returns the arguments in parentheses, or an empty string if there are none.
     pub fn list(&self) -> String {
         if self.arguments.is_empty() { String::new() } else { format!("({})", self.arguments.join(",")) }
     }
 }
 
 impl DeclaredColumn {
-    /// Of a type as a statement has it.
+    /// Creates a column from its name and the SQL text of its type.
     pub(crate) fn new(name: &str, of: &str, target: Target) -> Self {
         Self { name: name.to_owned(), of: super::ddl::type_of(of, target), ..Self::default() }
     }
 }
 
 impl Declared {
-    /// Without columns.
+    /// Creates a table without columns.
     pub(crate) fn named(name: &TableName) -> Self {
         Self { schema: name.schema.clone(), name: name.table.clone(), ..Self::default() }
     }
 
-    /// One of its columns for the plan. Every grant is taken as given.
+    /// Converts a declared column to the form that a mapping uses. All privileges are assumed to be granted.
     pub fn column(&self, column: &DeclaredColumn, takes: Takes) -> Column {
         let not_null = column.not_null || self.primary.contains(&column.name);
         Column {
@@ -91,19 +92,20 @@ impl Declared {
         }
     }
 
-    /// All unique indexes with their names, the primary key first.
+    /// Returns all unique indexes with their names, starting with the primary key.
     pub fn keys(&self) -> impl Iterator<Item = (String, Vec<String>)> {
         let primary = (!self.primary.is_empty()).then(|| ("PRIMARY".to_owned(), self.primary.clone()));
         primary.into_iter().chain(self.unique.clone())
     }
 
-    /// A schema that either side leaves out is any: the search path is the database's.
+    /// Returns whether a name refers to this table. An omitted schema matches any schema, because only the
+    /// database knows its search path.
     pub(super) fn is(&self, name: &TableName) -> bool {
         self.name == name.table
             && self.schema.as_ref().zip(name.schema.as_ref()).is_none_or(|(one, other)| one == other)
     }
 
-    /// The parameters of a statement as columns.
+    /// Creates a table whose columns are the parameters of a custom statement.
     pub(super) fn of_statement(statement: &Statement, section: &Section, target: Target) -> Self {
         let column = |parameter: &Parameter| {
             let keys = section.columns.get(&parameter.name).map(|keys| &keys.value);
@@ -116,7 +118,8 @@ impl Declared {
                 (Class::Bytes, Target::Postgres) => "bytea",
                 (Class::Bytes, Target::Mysql) => "longblob",
                 (Class::Bytes, Target::Sqlite) => "blob",
-                // The server would tell the type. These take a value as it stands.
+                // Only the server knows the real type of the parameter. The following types accept any value
+                // unchanged.
                 (_, Target::Postgres) if is_text => "text",
                 (_, Target::Postgres) => "json",
                 _ => "any",

@@ -1,4 +1,5 @@
-//! What a record does, with each value as its column understands it: a wrong unit or zone shows, a mere spelling does not.
+//! Describes the changes that a record makes. Each value is shown as its column would interpret it, so a
+//! wrong unit or time zone is visible but a different spelling is not.
 
 use oncesink_engine::{Record, SinkError};
 
@@ -12,16 +13,16 @@ use crate::route::records::Records;
 use crate::route::topic::Action;
 use crate::value::{self, Form, Reading, iso};
 
-/// One thing that a record does.
+/// One change that a record makes to a table.
 #[derive(Debug)]
 pub struct Effect {
-    /// The table, or `sql` for a statement.
+    /// The name of the table, or `sql` for a custom statement.
     pub table: String,
-    /// A mode, `delete`, `truncate` or `run`.
+    /// The action: the name of a write mode, `delete`, `soft-delete`, `truncate` or `run`.
     pub verb: &'static str,
-    /// Columns with their values as JSON.
+    /// The columns that are set, with their values as JSON.
     pub cells: Vec<(String, String)>,
-    /// The same for those that are added to.
+    /// The columns that are added to, with their amounts as JSON.
     pub adds: Vec<(String, String)>,
 }
 
@@ -54,7 +55,8 @@ impl<T: Table> Mappings<T> {
     }
 }
 
-/// As the file names it: which schema a bare name is in, only the database knows.
+/// Returns the table's name as it is configured, because only the database knows the schema of an unqualified
+/// name.
 fn name<T: Table>(mapping: &Mapping<T>, record: &Record<'_>) -> String {
     if mapping.is_statement() {
         return crate::statement::NAME.to_owned();
@@ -72,7 +74,7 @@ fn verb<T: Table>(mapping: &Mapping<T>, action: Action) -> &'static str {
     }
 }
 
-/// What only the database can say of a mapping.
+/// Returns the aspects of a mapping that cannot be checked without the database.
 pub(super) fn unknown<T: Table>(mapping: &Mapping<T>) -> Vec<String> {
     let asked = [
         (mapping.is_statement(), "what the statement in sql does, and the types of its parameters"),
@@ -109,7 +111,7 @@ fn hexadecimal(bytes: &[u8]) -> String {
     json::string(&format!("\\x{}", hex::encode(bytes)))
 }
 
-/// None where the value says it as it stands.
+/// Returns the JSON of a value as its column interprets it, or `None` if the value can be shown unchanged.
 fn understood(raw: &str, form: &Form, converter: &Converter) -> Option<String> {
     let digits = converter.detail.digits;
     let trimmed = |time: String| time.trim_end_matches('0').trim_end_matches('.').to_owned();

@@ -1,6 +1,8 @@
-//! Mappings without a database: tables as SQL declares them, what records would do to them, and the table that records ask for.
+//! Runs table mappings without a database. It reads tables from SQL, shows what records would do to them, and
+//! proposes a table for a sample of records.
 //!
-//! Invariant: values are judged by the connector's own encoder, so that there is no second opinion on what a column takes.
+//! Invariant: values are checked by the connector's own encoder, so the result agrees with that of a real
+//! run.
 
 mod ddl;
 mod declared;
@@ -24,12 +26,12 @@ use crate::plan::{Keys, Mappings, Section, Table, TableKeys, TableName};
 use crate::route::topic::Taker;
 use crate::statement::Statement;
 
-/// A connector without its database. Errors are for people.
+/// The operations of a connector that need no database. The errors are messages for the user.
 pub trait Dry {
-    /// Which database that is.
+    /// Returns the database that the connector writes to.
     fn target(&self) -> Target;
 
-    /// What records of one topic would do to these tables.
+    /// Returns what the records of one topic would do to these tables.
     fn trial(
         &self,
         keys: &Keys,
@@ -38,32 +40,34 @@ pub trait Dry {
         records: &[Record<'_>],
     ) -> Result<Trial, String>;
 
-    /// The table and the keys that records of one topic ask for.
+    /// Proposes a table and a table mapping for the records of one topic.
     fn propose(&self, wish: &Wish<'_>, records: &[Record<'_>]) -> Result<Proposal, String>;
 
-    /// Name and CREATE TABLE of each table for which these records have rows: after their schema as `create` would, else after their values.
+    /// Returns the name and the `CREATE TABLE` statement of each table for which these records have rows. The
+    /// column types come from the records' schema, as with `create = true`, or otherwise from their values.
     fn ddl(&self, keys: &Keys, topic: &str, records: &[Record<'_>]) -> Result<Vec<(String, String)>, String>;
 }
 
-/// What some records come to.
+/// The result of running a sample of records through their table mappings without a database.
 #[derive(Debug)]
 pub struct Trial {
-    /// By record: what it does, or why it is bad.
+    /// For each record, the changes that it makes or the reason why it is bad.
     pub effects: Vec<Result<Vec<Effect>, SinkError>>,
-    /// What the records have of the places that the file names.
+    /// The report on which of the configured field paths the records have.
     pub account: Account,
-    /// What of this mapping only the database can judge.
+    /// The aspects of the mappings that cannot be checked without the database.
     pub unknown: Vec<String>,
 }
 
-/// All that a connector needs to be [`Dry`].
+/// The functions with which a connector builds its tables from SQL declarations. They suffice to implement
+/// [`Dry`].
 #[derive(Debug)]
 pub struct Declarer<T> {
-    /// Its database.
+    /// The connector's database.
     pub target: Target,
-    /// The table as its catalog would tell it.
+    /// Builds a table as the connector would read it from the catalog.
     pub table: fn(&Declared) -> T,
-    /// A table with the columns of another behind its own.
+    /// Returns the first table with the columns of the second one appended.
     pub extended: fn(&T, T) -> T,
 }
 
@@ -114,7 +118,7 @@ impl<T: Table> Dry for Declarer<T> {
 }
 
 impl<T: Table> Declarer<T> {
-    /// To try what a type takes.
+    /// Builds a table with one column of the given type, to test which values the type accepts.
     pub(crate) fn of_one_column(&self, of: &str) -> T {
         (self.table)(&Declared {
             columns: vec![DeclaredColumn::new("", of, self.target)],

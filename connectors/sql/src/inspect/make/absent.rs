@@ -1,4 +1,4 @@
-//! A section before its table is there: it tells which records it takes, and writes nothing.
+//! Table mappings whose table does not exist yet. Such a mapping selects its records but writes nothing.
 
 use std::sync::Arc;
 
@@ -12,14 +12,15 @@ use crate::route::topic::Taker;
 use crate::route::topic::{Action, Outcome, Step, Topic, Walker};
 
 impl<T: Table> Declarer<T> {
-    /// A section with its table.
+    /// Compiles a table mapping for an existing table.
     pub(crate) fn onto(self, section: Section, table: Arc<T>) -> Result<Taker<T>, String> {
         let mut mapping = Mapping::of(section, table)?;
         mapping.declarer = mapping.section.manages().then_some(self);
         Ok(Taker::Write(Box::new(mapping)))
     }
 
-    /// A section without it. A table of no columns stands in, under the name that the real one will have.
+    /// Compiles a table mapping for a table that does not exist yet. It uses a placeholder table with the
+    /// right name and no columns.
     pub(crate) fn before(self, section: Section, name: TableName) -> Result<Taker<T>, String> {
         let TableConfig { delete, zone, unknown_fields, .. } = section.config.clone();
         let unknown_fields =
@@ -29,7 +30,7 @@ impl<T: Table> Declarer<T> {
         let mut mapping = Mapping::of(bare, Arc::new((self.table)(&Declared::named(&name))))?;
         (mapping.mode, mapping.section) = (section.config.mode, section.clone());
         mapping.reads_key = mapping.mode != Mode::Insert || mapping.replaces();
-        // What it will take is nothing that another section has to have a column for.
+        // Mark the fields that this mapping will use, so that other mappings do not need columns for them.
         for keys in section.columns.values().map(|keys| &keys.value) {
             for place in &keys.from {
                 match place {
@@ -51,7 +52,8 @@ impl<T: Table> Declarer<T> {
 }
 
 impl<T: Table> Step<'_, '_, T> {
-    /// Whether it would leave something in an empty table: a row, or the version of a soft delete.
+    /// Returns whether this step would leave something in an empty table: a row, or the version of a soft
+    /// delete.
     pub(super) fn needs_table(&self) -> bool {
         let section = &self.mapping.section;
         let (Action::Delete, Some(_), Some(newer)) = (self.action, &section.soft, &section.newer) else {
@@ -68,7 +70,8 @@ impl<T: Table> Step<'_, '_, T> {
             })
     }
 
-    /// There is nothing to delete yet. A row with a schema has its table made first, so that only the others stay bad.
+    /// Handles a step whose table does not exist. A delete succeeds, and a write is a bad record. If the row
+    /// has a schema, the sink then creates the table and retries, so only rows without a schema stay bad.
     #[cold]
     pub(crate) fn without_table(&self) -> Outcome {
         if !self.needs_table() {
@@ -90,7 +93,8 @@ fn by_hand() -> String {
 }
 
 impl<T: Table> Topic<T> {
-    /// What to tell where records have rows for sections that need a schema, and none of them has one.
+    /// Returns a warning if the records have rows for mappings that need a schema, but none of those rows has
+    /// one.
     pub(crate) fn without_schema(&self, records: &[Record<'_>]) -> Option<String> {
         let needs = |mapping: &Mapping<T>| mapping.absent.is_some() || mapping.section.adds_columns;
         self.mappings().find(|mapping| needs(mapping))?;

@@ -1,6 +1,8 @@
-//! The columns that a section asks for: one for each field of its rows, and those that the file names.
+//! Determines the columns that a table mapping needs: one for each field of its rows, and those in its
+//! options.
 //!
-//! Invariant: a type comes from a schema or from the file. Values are looked at only for a statement that a person reads before it runs.
+//! Invariant: a column's type comes from a schema or from the configuration. Values are examined only for a
+//! statement that the user reviews before running it.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -18,30 +20,31 @@ use crate::map::used::Used;
 use crate::plan::{Column, Mode, Path, Section, UnknownFields};
 use crate::value::{Reading, Unit};
 
-/// No database has more in a table. A small schema whose types hold each other could be flattened into millions.
+/// The highest column limit of any database. Without a limit, a small schema whose types contain each other
+/// could be flattened into millions of columns.
 const COLUMNS_MAX: usize = 2000;
-/// Bytes, far beyond what anybody means as a name.
+/// The maximum length in bytes of a field name for which a column is created. No real name is this long.
 const NAME_MAX: usize = 1000;
 
 /// Chooses the type for sampled values. The flag says that they are a column's values in change events.
 pub(super) type ByValue<'s> = &'s dyn Fn(&[Node<'_>], bool) -> Typed;
 
-/// A type, and whether it is an array of that.
+/// A column type, and whether the column is an array of that type.
 type Typed = (Type, bool);
 
-/// What a section was given, by where places begin.
+/// The rows, values and keys that a table mapping received, from which its columns are derived.
 pub(super) struct Given<'s> {
     pub(super) section: &'s Section,
     pub(super) rows: Vec<Node<'s>>,
     pub(super) values: Vec<Node<'s>>,
     pub(super) keys: Vec<Node<'s>>,
-    /// What of a row goes to a column of another name, or to another table.
+    /// The fields of a row that go to a column with another name, or to another table.
     pub(super) elsewhere: Used,
     pub(super) by_value: Option<ByValue<'s>>,
 }
 
 impl<'s> Given<'s> {
-    /// All of a new table. Errors are for people.
+    /// Returns the columns and key of a new table. The error is a message for the user.
     pub(super) fn table(&self) -> Result<Layout, String> {
         let mut section = self.section.clone();
         section.rename_columns(|name| self.section.naming.column_name(name))?;
@@ -61,7 +64,8 @@ impl<'s> Given<'s> {
                 own.iter().find(|column| column.name == *name).map(|column| (column.of, column.is_array));
             let field = field.or_else(|| self.by_name(name, &key));
             let typed = match section.columns.get(name) {
-                // Debezium's transform, whose place this mapping takes, writes the mark as a string.
+                // This mapping replaces Debezium's flattening transform, which writes the `__deleted` flag as
+                // a string.
                 _ if soft == Some(name) && name == DELETED && section.events.writes_deletes() => {
                     Some((Type::Text, false))
                 }
@@ -87,7 +91,8 @@ impl<'s> Given<'s> {
         Ok(layout)
     }
 
-    /// A column for each field of the rows that goes nowhere else, but for those that are `there`.
+    /// Returns a column for each field of the rows that is not mapped elsewhere and for which `there` returns
+    /// false.
     pub(super) fn own(&self, there: &dyn Fn(&str) -> bool) -> Result<Vec<NewColumn>, String> {
         let top = self.fields(&self.rows);
         let is_change = ["before", "after", "op"]
@@ -123,7 +128,8 @@ impl<'s> Given<'s> {
                         .rev()
                         .map(|(inner, nodes)| (below(used, &inner), format!("{name}{joint}{inner}"), nodes)),
                 ),
-                // Two fields of one joined name make their record bad.
+                // Two fields with the same flattened name get one column, and their record is rejected when
+                // it is written.
                 None if columns.iter().any(|column: &NewColumn| column.name == column_name) => {}
                 None => columns.extend(self.typed(&nodes, true).map(|(of, is_array)| NewColumn {
                     name: column_name,
@@ -135,7 +141,8 @@ impl<'s> Given<'s> {
         Err(format!("its rows have more than {COLUMNS_MAX} fields"))
     }
 
-    /// Returns the columns to add to an existing table. `is_taken` returns whether another mapping uses a field.
+    /// Returns the columns to add to an existing table. `is_taken` returns whether another mapping uses a
+    /// field.
     pub(super) fn added(
         &self,
         existing: &[Column],
@@ -160,7 +167,7 @@ impl<'s> Given<'s> {
         Ok(added)
     }
 
-    /// Whether nothing would be left of such values.
+    /// Returns whether the field paths in `used` cover every field of these values.
     fn covers(&self, used: Option<&Used>, nodes: &[Node<'s>]) -> bool {
         let Some(Used::Below(_)) = used else { return used.is_some() };
         let fields = self.fields(nodes);
@@ -190,7 +197,7 @@ impl<'s> Given<'s> {
         Ok(key)
     }
 
-    /// Of a column for which the file names no place.
+    /// Returns the type of a column that has no field path in the configuration.
     fn by_name(&self, name: &String, key: &[String]) -> Option<Typed> {
         let at = |roots: &[Node<'s>], is_of_source| {
             let mut fields = self.fields(roots).into_iter().map(|(field, _)| field);
@@ -210,7 +217,8 @@ impl<'s> Given<'s> {
         of_row.or_else(|| at(&self.keys, true)).or_else(|| at(&self.values, false)).or_else(bare)
     }
 
-    /// Of a column of `columns`; `field` is that of its name.
+    /// Returns the type of a column that is listed in `columns`. `field` is the type of the field with the
+    /// same name.
     fn named(&self, keys: &ColumnKeys, field: Option<Typed>) -> Option<Typed> {
         let found = match &keys.constant {
             Some(raw) => Some((of_constant(raw), false)),
@@ -228,7 +236,7 @@ impl<'s> Given<'s> {
             (_, Some(Conversion::Decimal(scale)), _) => Type::Scaled(None, scale),
             (_, Some(Conversion::Unsigned), _) => Type::Uint64,
             (_, Some(Conversion::Number), _) => Type::AnyDecimal,
-            // A sum outgrows its parts.
+            // A sum needs a wider type than its amounts.
             (.., Some(Type::Int16 | Type::Int32 | Type::Uint32)) if keys.add => Type::Integer,
             (.., Some(Type::Scaled(_, scale))) if keys.add => Type::Scaled(None, scale),
             (.., of) => of?,
@@ -272,7 +280,8 @@ impl<'s> Given<'s> {
         self.typed(&roots.iter().filter_map(below).collect::<Vec<_>>(), is_of_source)
     }
 
-    /// `is_of_source`: in a change event they are a column's, and not what the event says of itself.
+    /// Returns the column type for these values. `is_of_source` says that, in a change event, they come from
+    /// a column of the source table and not from the event's metadata.
     fn typed(&self, nodes: &[Node<'s>], is_of_source: bool) -> Option<Typed> {
         let is_debezium = self.section.is_debezium && is_of_source;
         match self.by_value {
@@ -283,7 +292,8 @@ impl<'s> Given<'s> {
         }
     }
 
-    /// The fields of objects in the order in which they first come: all that their schemas have, whatever they carry.
+    /// Returns the fields of some objects in order of first appearance. It includes every field of their
+    /// schemas, even those without a value.
     fn fields(&self, objects: &[Node<'s>]) -> Vec<(String, Vec<Node<'s>>)> {
         let (mut fields, mut places) = (Vec::<(String, Vec<Node<'s>>)>::new(), HashMap::new());
         let mut add = |name: &str, raw, schema| {
@@ -311,7 +321,8 @@ impl<'s> Given<'s> {
     }
 }
 
-/// Any other field stays unknown, and its record bad: no message could show the statement for it.
+/// Returns whether a column can be created for a field name. Any other field stays unknown and makes its
+/// record bad, because the statement could not be shown in a message.
 fn is_name(name: &str) -> bool {
     (1..=NAME_MAX).contains(&name.len()) && !name.contains(char::is_control)
 }

@@ -1,4 +1,4 @@
-//! Foresees which tables and columns a database refuses to create, and says what to change.
+//! Predicts which tables and columns a database refuses to create, and says what to change.
 //!
 //! Invariant: only limits that hold on every server of a database are checked here, because a sink never
 //! runs a statement that is refused here. Limits that depend on a server's settings belong to its store.

@@ -1,7 +1,8 @@
-//! `create = true` and `unknown_fields = "add"`: the statements that records need before they can be rows.
+//! Implements `create = true` and `unknown_fields = "add"`, by generating the DDL that records need before
+//! they can be written.
 //!
-//! Invariant: records are taken in their order, so that the tables are the same however batches are cut. Must not: change or drop what is there, or touch
-//! a database.
+//! Invariant: records are examined in order, so batch boundaries do not affect the resulting tables. This
+//! module must not change or drop an existing column, or use a database.
 
 mod absent;
 mod columns;
@@ -26,14 +27,14 @@ use crate::plan::{Mapping, Mappings, Table, TableName};
 use crate::route::topic::Taker;
 use crate::route::topic::{Step, Topic, Walker};
 
-/// What a section lacks for a record.
+/// A mapping with the table or the columns that it lacks for a record.
 type Need<'m, T> = (&'m Mapping<T>, Result<Layout, String>);
 
-/// A section, with the types of a row and of its key.
+/// The index of a table mapping, with the schemas of a row and of its record key.
 type Shape = (usize, [Option<Arc<Schema>>; 2]);
 
 impl<T: Table> Mappings<T> {
-    /// The tables of a topic that may be made or extended.
+    /// Returns the tables of a topic that the sink may create or add columns to.
     pub(crate) fn managed(&self, topic: &str) -> Vec<Managed> {
         let mappings = self.all_of(topic).unwrap_or_default().into_iter();
         let managed = mappings.filter(|mapping| mapping.section.manages()).map(|mapping| Managed {
@@ -45,7 +46,8 @@ impl<T: Table> Mappings<T> {
         managed.collect()
     }
 
-    /// What these records need, and the mappings afterwards. Fails only when nothing more can be done for any of them.
+    /// Returns the DDL that these records need, and the mappings that result from it. It fails only if some
+    /// DDL is refused and no other can be run.
     pub(crate) fn foresee(&self, records: &[Record<'_>]) -> Result<Option<Foreseen<Self>>, Failure> {
         let (mut alterations, mut altered, mut refusal) = (Vec::new(), None::<Self>, None);
         for mut records in records.chunk_by(|one, other| one.topic() == other.topic()) {
@@ -62,7 +64,8 @@ impl<T: Table> Mappings<T> {
         }
     }
 
-    /// The first alteration that records of one topic need and can have, with the place of its record.
+    /// Returns the first DDL statement that the records of one topic need and that is not refused, with the
+    /// index of its record and the resulting mappings.
     fn next(
         &self,
         records: &[Record<'_>],
@@ -74,14 +77,15 @@ impl<T: Table> Mappings<T> {
         let (mut walker, mut seen) = (Walker::new(topic, &arena), Vec::new());
         for (nth, record) in records.iter().enumerate() {
             let mut needs = Vec::new();
-            // What is wrong with a record is told by whoever writes it.
+            // Errors are ignored here, because a bad record is reported when it is written.
             let _ = walker.walk(record, &mut |step| {
                 if step.needs_table() && is_new(step, &mut seen) {
                     needs.extend(topic.need(step));
                 }
                 Ok(())
             });
-            // A new table may take fields for which another would get columns.
+            // Create tables first, because a new table may take fields for which another table would
+            // otherwise get columns.
             needs.sort_by_key(|(mapping, _)| mapping.absent.is_none());
             match needs.into_iter().next().map(|need| self.meet(need, declarer, record)) {
                 Some(Ok((alteration, next))) => return Some((nth, alteration, next)),
@@ -92,7 +96,8 @@ impl<T: Table> Mappings<T> {
         None
     }
 
-    /// No statement is given out unless the file fits its result.
+    /// Generates the DDL for a missing table or columns. It fails unless the configuration is valid for the
+    /// resulting table.
     fn meet(
         &self,
         (mapping, layout): Need<'_, T>,
@@ -123,7 +128,7 @@ impl<T: Table> Mappings<T> {
         Ok((alteration, next))
     }
 
-    /// The same with this table in the place of its namesake.
+    /// Returns a copy of the mappings in which `new` replaces the table with the same name.
     fn with(&self, new: &Arc<T>, declarer: Declarer<T>) -> Result<Self, String> {
         let again = |taker: &Taker<T>| match taker {
             Taker::Skip(when) => Ok(Taker::Skip(when.clone())),
@@ -143,7 +148,7 @@ impl<T: Table> Mappings<T> {
     }
 }
 
-/// Whether a row has a schema, and another one than those just before it.
+/// Returns whether a row has a schema that differs from those of the recent rows.
 fn is_new<T: Table>(step: &Step<'_, '_, T>, seen: &mut Vec<Shape>) -> bool {
     const COMPARED: usize = 64;
     let key = step.input.key.as_ref().ok().and_then(|key| key.at(&[])?.schema);
@@ -152,7 +157,8 @@ fn is_new<T: Table>(step: &Step<'_, '_, T>, seen: &mut Vec<Shape>) -> bool {
         |types: &[Option<Arc<Schema>>; 2]| types.each_ref().map(|one| one.as_ref().map(Arc::as_ptr));
     let is_same =
         |(section, others): &Shape| *section == step.section && addresses(others) == addresses(&types);
-    // Which fields other sections take may differ from record to record.
+    // If mappings share a record, it is always examined, because the fields that the others use can vary
+    // between records.
     let is_new =
         types[0].is_some() && (step.input.is_shared() || !seen.iter().rev().take(COMPARED).any(is_same));
     if is_new && !step.input.is_shared() {
@@ -188,7 +194,7 @@ impl<T: Table> Topic<T> {
         for rows in takers.filter_map(|other| other.section.rows.as_ref()).filter(|rows| !rows.is_empty()) {
             given.elsewhere.ask(rows);
         }
-        // What a source adds when it flattens its events is no column of its table.
+        // The metadata fields that a source adds to a flattened event are not columns of its table.
         let section = given.section;
         let members = step.input.value.filter(|_| section.is_debezium).and_then(|value| value.members().ok());
         for (name, _) in members.into_iter().flatten().filter(|(name, _)| section.is_event_field(name)) {
@@ -197,7 +203,7 @@ impl<T: Table> Topic<T> {
     }
 }
 
-/// Nothing yet but what the file says.
+/// Returns an empty sample for a mapping, in which only the configured field paths are marked as used.
 fn given<T: Table>(mapping: &Mapping<T>) -> Given<'_> {
     let (section, mut elsewhere) = (&mapping.section, Used::default());
     for (name, keys) in &section.columns {

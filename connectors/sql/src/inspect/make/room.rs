@@ -1,6 +1,8 @@
-//! The ALTER TABLE that would make room for a value that does not fit. It is only told, never run.
+//! Suggests the `ALTER TABLE` statement that would widen a column for a value that does not fit. The
+//! statement appears in the error message and is never run.
 //!
-//! Invariant: the type that is named is seen to take the value, and is one that the database can turn the column into.
+//! Invariant: the suggested type has been checked to accept the value, and the database can convert the
+//! column to it.
 
 use oncesink_engine::BadRecord;
 
@@ -13,7 +15,7 @@ use crate::plan::{Cell, Mapping, Table};
 use crate::route::topic::Step;
 
 impl<T: Table> Step<'_, '_, T> {
-    /// Ends the message of a misfit with the statement, where the sink keeps its table in shape.
+    /// Appends the statement that widens the column to a bad record's message, if the sink manages the table.
     #[cold]
     pub(crate) fn with_room(&self, row: &RowReader<'_>, mut bad: Box<BadRecord>) -> Box<BadRecord> {
         let index =
@@ -43,7 +45,7 @@ impl<T: Table> Step<'_, '_, T> {
     }
 }
 
-/// The wider types for a class, the nearest first.
+/// Returns the wider types for a class, starting with the narrowest.
 fn wider(class: Class, scale: i32) -> Vec<Type> {
     match class {
         Class::Integer | Class::Year => vec![Type::Integer, Type::AnyDecimal, Type::Text],

@@ -1,4 +1,5 @@
-//! The tables that the sections of a file ask for, from some records, for a person to read and run.
+//! Generates `CREATE TABLE` statements for table mappings from a sample of records, for the user to review
+//! and run.
 
 use oncesink_engine::Record;
 
@@ -44,7 +45,7 @@ impl<T: Table> Declarer<T> {
         tables.collect()
     }
 
-    /// None where no record has a row for it.
+    /// Returns the `CREATE TABLE` statement for one mapping, or `None` if no record has a row for it.
     fn create(
         self,
         topic: &Topic<T>,
@@ -59,7 +60,8 @@ impl<T: Table> Declarer<T> {
         for record in records {
             let walked = walker.walk(record, &mut |step| {
                 if step.action == Action::Write && std::ptr::eq(step.mapping, mapping) {
-                    // Several objects in one value are found by this fault.
+                    // The walker detects a value that contains several objects through this error, so it must
+                    // be returned.
                     let read = step.input.value.filter(|_| step.is_at_top()).map(|value| value.members());
                     read.transpose().map_err(|(reason, why)| record.bad_record(reason, why))?;
                     topic.gather(step, &mut given);

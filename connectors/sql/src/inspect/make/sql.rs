@@ -1,28 +1,28 @@
-//! CREATE TABLE and ALTER TABLE for some columns.
+//! Generates `CREATE TABLE` and `ALTER TABLE` statements.
 //!
-//! Invariant: a name is quoted, whatever it holds.
+//! Invariant: every name is quoted.
 
 use super::types::{KEY_CHARACTERS, Type};
 use crate::compat::capability::Target;
 use crate::inspect::dry::{Declared, DeclaredColumn};
 use crate::plan::{TableName, quote};
 
-/// A column that is to be.
+/// A column to create.
 #[derive(Clone, Debug)]
 pub(crate) struct NewColumn {
     pub(crate) name: String,
     pub(crate) of: Type,
-    /// An array of that type, where the database has arrays.
+    /// Whether the column is an array of its type. Databases without arrays use JSON instead.
     pub(crate) is_array: bool,
 }
 
-/// A new table, or the new columns of one.
+/// The columns and key of a new table, or the columns to add to an existing one.
 #[derive(Debug, Default)]
 pub(crate) struct Layout {
     pub(crate) columns: Vec<NewColumn>,
-    /// So many of the first are the key.
+    /// The number of leading columns that form the key.
     pub(crate) key: usize,
-    /// Several rows have one key.
+    /// Whether several rows can have the same key, so that its index is not unique.
     pub(crate) is_shared: bool,
 }
 
@@ -30,7 +30,7 @@ fn identifier(name: &str, target: Target) -> String {
     if target == Target::Mysql { format!("`{}`", name.replace('`', "``")) } else { quote::identifier(name) }
 }
 
-/// What stands behind the columns of a CREATE TABLE.
+/// Returns the text that follows the columns in a `CREATE TABLE` statement.
 fn ending(target: Target) -> &'static str {
     if target == Target::Mysql { ") ENGINE = InnoDB CHARACTER SET utf8mb4;\n" } else { ");\n" }
 }
@@ -72,7 +72,7 @@ impl Layout {
         match target {
             _ if self.key == 0 => {}
             _ if !self.is_shared => lines.push(format!("PRIMARY KEY ({key})")),
-            // Or each record that replaces its rows would read the whole table.
+            // Without an index, each record that replaces its rows would scan the whole table.
             Target::Mysql => lines.push(format!("KEY ({key})")),
             Target::Postgres => index = format!("CREATE INDEX ON {table} ({key});\n"),
             Target::Sqlite => {
@@ -89,11 +89,11 @@ impl Layout {
         sql + ending(target) + &index
     }
 
-    /// `table` is quoted.
+    /// Returns the `ALTER TABLE` statements that add the columns. `table` must already be quoted.
     pub(super) fn add(&self, table: &str, target: Target) -> String {
         let add = |nth| {
             let of = self.type_name(nth, target);
-            // The table's own character set may be a small one.
+            // The table's default character set may not cover all of Unicode.
             let charset = if of == "longtext" { " CHARACTER SET utf8mb4" } else { "" };
             format!("ADD COLUMN {} {of}{charset}", self.name(nth, target))
         };

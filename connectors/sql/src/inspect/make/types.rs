@@ -1,17 +1,19 @@
-//! The table of types: what a column is declared as, for a type of a schema or the values of a sample.
+//! Chooses the SQL type of a new column, for a type in a schema or for the values of a sample.
 
 use crate::compat::capability::Target;
 use crate::decode::schema::{self, Kind, Schema};
 use crate::value::Unit;
 
-/// Characters in one index of MySQL, which ends at 3,072 bytes.
+/// The number of characters that fit into one MySQL index, whose limit is 3,072 bytes.
 pub(crate) const KEY_CHARACTERS: usize = 760;
 
-/// A type, in any database. Samples go by the order of those up to `JsonText`.
+/// A column type, independent of the database. Type inference from samples relies on the order of the
+/// variants up to `JsonText`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Type {
     Integer,
-    /// Of a sample, whose values SQLite is seen to keep as numbers.
+    /// A decimal that was inferred from a sample, whose values SQLite was checked to store exactly as
+    /// numbers.
     Decimal,
     WideDecimal,
     Double,
@@ -23,14 +25,14 @@ pub(crate) enum Type {
     Bytes,
     Text,
     Json,
-    /// Text that holds JSON as it came: it takes every value.
+    /// Text that stores JSON unchanged, and so accepts every value.
     JsonText,
     Int16,
     Int32,
     Uint32,
     Uint64,
     Float,
-    /// Precision and scale.
+    /// A decimal with this precision and scale.
     Scaled(Option<u32>, i32),
     AnyDecimal,
     TimeWithOffset,
@@ -58,7 +60,7 @@ impl Type {
         }
     }
 
-    /// Of a value with this schema; an array is a document here.
+    /// Returns the type for a value with this schema. An array counts as JSON here.
     pub(crate) fn of(schema: &Schema, is_debezium: bool) -> Self {
         use schema::Type as Of;
         match (schema.of, &schema.kind) {
@@ -77,7 +79,7 @@ impl Type {
             (Of::Day, _) => Self::Date,
             (Of::TimeOfDay, _) => Self::Time,
             (Of::Wall, _) => Self::Wall,
-            // With time.precision.mode=connect a wall time is written as if it were UTC.
+            // With time.precision.mode=connect, Debezium writes a local timestamp as if it were UTC.
             (Of::Instant, Kind::Instant(_)) if is_debezium => Self::Wall,
             (Of::Instant, _) => Self::Instant,
             (Of::TimeWithOffset, _) => Self::TimeWithOffset,
@@ -132,8 +134,10 @@ impl Type {
         .to_owned()
     }
 
-    /// In a key, where MySQL wants a length. Its usual collations take `a`, `A` and `a ` for one key; the one that does not has another name on MariaDB,
-    /// and each server reads its own comment.
+    /// Returns the name of the type for a key column, which needs a length on MySQL.
+    ///
+    /// MySQL's usual collations treat `a`, `A` and `a ` as the same key. The collation that does not has
+    /// another name on MariaDB, so each server gets its own executable comment.
     pub(crate) fn name_in_key(self, target: Target, length: usize) -> String {
         match (self, target) {
             (Self::Text, Target::Mysql) => format!(
@@ -145,9 +149,10 @@ impl Type {
     }
 }
 
-/// Text where the database has no number that keeps all digits.
+/// Returns the name of a decimal type, or of the text type if no numeric type of the database keeps all
+/// digits.
 fn scaled(precision: Option<u32>, scale: i32, target: Target) -> String {
-    // A scale below 0 stands for zeros in front of the point.
+    // A negative scale stands for zeros before the decimal point.
     let (zeros, scale) = (scale.min(0).unsigned_abs(), scale.max(0).unsigned_abs());
     let digits = precision.filter(|digits| *digits > 0).map(|digits| digits.saturating_add(zeros).max(scale));
     match (target, digits) {

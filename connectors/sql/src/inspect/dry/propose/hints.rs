@@ -1,6 +1,6 @@
 //! Notices columns for which the user may want something other than the proposal.
 //!
-//! Must not: quote a value.
+//! A hint must never quote a value from a record.
 
 use super::sample::Field;
 

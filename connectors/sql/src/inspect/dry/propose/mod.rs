@@ -1,6 +1,7 @@
-//! The table and the keys that some records ask for.
+//! Proposes a table and a table mapping for a sample of records.
 //!
-//! Invariant: every field that was seen has a place, and what else of a record is not written is said in a note. Must not: quote a value.
+//! Invariant: every sampled field is stored somewhere, and a note mentions each other part of a record that
+//! is not written. The proposal must never quote a value from a record.
 
 mod hints;
 mod names;
@@ -23,39 +24,40 @@ use crate::inspect::make::types::Type;
 use crate::map::convert::Writer;
 use crate::plan::{Table, TableName, snake_case};
 
-/// An object with more fields, or deeper down, stays one document: its names are likely to be data.
+/// An object with more fields than this, or nested deeper than `DEPTH_MAX`, stays one JSON column, because
+/// its field names are probably data.
 const FIELDS_MAX: usize = 20;
 const DEPTH_MAX: usize = 3;
-/// So many columns of text fit into a row of every database.
+/// The number of text columns that fit into a row on every database.
 const COLUMNS_MAX: usize = 180;
 
-/// What is asked for.
+/// The options for a proposed table.
 #[derive(Debug)]
 pub struct Wish<'w> {
-    /// Gives the table its name.
+    /// The topic, from which the table's name is derived.
     pub topic: &'w str,
-    /// Names of other tables.
+    /// The names of other tables, which the new table must not use.
     pub taken: &'w [String],
-    /// A column of this name takes the record's key, and the table has no key of its own.
+    /// The name of a column for the record's key. If it is set, the table gets no primary key.
     pub ledger: Option<&'w str>,
-    /// Names the columns in snake case.
+    /// Whether the columns are named in snake case.
     pub snake_case: bool,
-    /// Adds columns for the partition and the offset of each record.
+    /// Whether to add columns for the partition and the offset of each record.
     pub offsets: bool,
 }
 
-/// A table with its section.
+/// A proposed table with its table mapping.
 #[derive(Debug)]
 pub struct Proposal {
     /// The table's name.
     pub table: String,
-    /// `CREATE TABLE`, with its semicolon.
+    /// The `CREATE TABLE` statement, including its semicolon.
     pub sql: String,
-    /// The lines below the section's heading.
+    /// The options of the table mapping in TOML, without the section heading.
     pub keys: String,
-    /// What the records are, in a few words.
+    /// A short description of the records' format.
     pub format: &'static str,
-    /// What a person has to decide, or should know; a line each.
+    /// Things that the user has to decide or should know, one line each.
     pub notes: Vec<String>,
     /// The first column whose name is in camel case.
     pub camel_case: Option<String>,
@@ -68,12 +70,12 @@ struct Column {
     of: Type,
     is_array: bool,
     remark: Option<String>,
-    /// Where it is not the field of its name.
+    /// The field path, if the column is not filled from the field with the same name.
     from: Option<String>,
     optional: bool,
 }
 
-/// A proposal in the making.
+/// A proposal that is being built.
 struct Draft<'d, 'b, T> {
     declarer: &'d Declarer<T>,
     sample: &'d Sample<'b>,
@@ -81,7 +83,7 @@ struct Draft<'d, 'b, T> {
     is_snake_case: bool,
     columns: Vec<Column>,
     primary: Vec<String>,
-    /// The column for fields that have none of their own.
+    /// The JSON column for the fields that have no column of their own.
     rest: Option<String>,
     keys: Vec<String>,
     notes: Vec<String>,
@@ -166,7 +168,8 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
         }
     }
 
-    /// Objects stay whole in change events: an update must replace all of one.
+    /// Proposes a replica of the source table of change events. Objects are not flattened, because an update
+    /// must replace a whole object.
     fn copy(&mut self) -> Result<&'static str, &'static str> {
         let (key, mut fields) = (self.sample.key()?, fields(&self.sample.rows));
         let is_whole = self.sample.is_whole();
@@ -206,7 +209,8 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
         "change events, as a history"
     }
 
-    /// Gives each field its column. Those that keep their names choose first, so that no other takes one of them.
+    /// Adds a column for each field. Fields that can keep their names are handled first, so that no generated
+    /// name takes one of them.
     fn place(&mut self, mut fields: Vec<Field<'b>>) {
         let Sample { is_debezium, has_envelopes, ref rows, .. } = *self.sample;
         let writer = if is_debezium { Writer::Debezium(None) } else { Writer::Anybody };
@@ -247,7 +251,7 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
                     Type::Instant.name(self.declarer.target)
                 ));
             }
-            // Or `check` would take a rare place for a misspelt one.
+            // Without `optional`, `check` would mistake a rare field for a misspelled one.
             let optional = from.is_some() && field.present().count() < rows.len();
             self.columns.push(Column { name, of, is_array, remark, from, optional });
             left -= 1;
@@ -325,7 +329,7 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
         }
     }
 
-    /// Adds a column that is no field of the row, and gives its name.
+    /// Adds a column that does not correspond to a field of the row, and returns its name.
     fn beside(&mut self, name: &str, of: Type, from: Option<&str>, optional: bool) -> String {
         let name = self.names.like(name);
         self.columns.push(Column {
@@ -377,7 +381,7 @@ impl Column {
         !self.is_array && !matches!(self.of, Type::Json | Type::JsonText)
     }
 
-    /// None where its name says it all.
+    /// Returns the column's line in the table mapping, or `None` if it needs no options.
     fn line(&self) -> Option<String> {
         let more = [(self.of == Type::JsonText, "as = \"json-text\""), (self.optional, "optional = true")];
         let more =
@@ -391,7 +395,7 @@ impl Column {
     }
 }
 
-/// The fields within one that is always a small object; else itself.
+/// Returns the nested fields of a field that is always a small object. Otherwise returns the field itself.
 fn flattened(field: Field<'_>) -> Vec<Field<'_>> {
     let is_struct = field.present().all(|node| {
         node.raw.starts_with('{')

@@ -1,6 +1,7 @@
-//! Names out of records and topics, on their way into SQL and TOML.
+//! Turns the names of fields and topics into names for SQL and TOML.
 //!
-//! Invariant: whatever a name holds, it stays a name. It ends no quote, no comment and no line, and refers to no variable or file.
+//! Invariant: the content of a name is never interpreted. It cannot end a quote, a comment or a line, or
+//! refer to a variable or a file.
 
 use std::collections::HashSet;
 
@@ -9,14 +10,14 @@ use crate::decode::json;
 use crate::inspect::make::limits::system_columns;
 use crate::plan::Path;
 
-/// Of Postgres, which has the shortest.
+/// The maximum length of a name in Postgres, which has the lowest limit.
 const BYTES_MAX: usize = 63;
 
-/// The names that are given away. MySQL and SQLite compare them without case.
+/// The names that are already in use, in lower case because MySQL and SQLite ignore case.
 pub(super) struct Names(HashSet<String>);
 
 impl Names {
-    /// With the columns that the database keeps for itself.
+    /// Starts with the names of the database's system columns.
     pub(super) fn of_columns(target: Target) -> Self {
         // SQLite allows a column named rowid, but it would hide the row's own id.
         Self::without(if target == Target::Sqlite { &["rowid"] } else { system_columns(target) })
@@ -26,7 +27,7 @@ impl Names {
         Self(taken.iter().map(|name| name.as_ref().to_lowercase()).collect())
     }
 
-    /// Takes a name as it stands, if every database can have it.
+    /// Reserves a name unchanged, and returns true, if it is free and valid on every database.
     pub(super) fn keep(&mut self, name: &str) -> bool {
         let is_odd = |c: char| c.is_control() || c > '\u{ffff}';
         (1..=BYTES_MAX).contains(&name.len())
@@ -35,7 +36,7 @@ impl Names {
             && self.0.insert(name.to_lowercase())
     }
 
-    /// Takes a name that is like this one.
+    /// Reserves and returns a valid, free name that is similar to this one.
     pub(super) fn like(&mut self, name: &str) -> String {
         let words: Vec<&str> = name
             .split(|c: char| !c.is_alphanumeric() || c > '\u{ffff}')
@@ -49,7 +50,8 @@ impl Names {
     }
 }
 
-/// A name for a table that will do for a sink too, and is none of ours or the database's.
+/// Returns a table name for a topic. It is also valid as a sink name, and is not reserved by oncesink or the
+/// database.
 pub(super) fn table(topic: &str, taken: &[String]) -> String {
     let name = topic.to_lowercase().replace(['.', '-'], "_");
     let is_reserved =
@@ -58,7 +60,7 @@ pub(super) fn table(topic: &str, taken: &[String]) -> String {
     Names::without(taken).like(&format!("{prefix}{name}"))
 }
 
-/// A text as a string of TOML, whose escapes are those of JSON and one more.
+/// Quotes a text as a TOML string. TOML has the escapes of JSON, and also requires one for U+007F.
 pub fn toml_string(text: &str) -> String {
     json::string(text).replace('\u{7f}', "\\u007f")
 }
@@ -71,7 +73,8 @@ pub(super) fn toml_key(name: &str) -> String {
     }
 }
 
-/// A place below `value` or `row` as the file names it; none where it cannot.
+/// Returns the field path below `value` or `row` as it is written in the configuration, or `None` if the
+/// names cannot be written as a path.
 pub(super) fn place(root: &str, names: &[String]) -> Option<String> {
     let path = Path::Value(names.to_vec());
     let text = path.to_string();

@@ -1,4 +1,4 @@
-//! The rows in some records, read as a sink would read them, and what else the records have.
+//! Reads the rows from a sample of records as a sink would, and detects the records' format.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -11,18 +11,18 @@ use crate::decode::document::{Document, Envelopes, Node, may_be_envelope};
 use crate::decode::json::{self, Refusal};
 use crate::decode::key::Key;
 
-/// What the records of a topic hold.
+/// The rows, keys and format of a sample of records from one topic.
 #[derive(Default)]
 pub(super) struct Sample<'b> {
-    /// The values that are objects.
+    /// The record values that are objects.
     pub(super) values: Vec<Node<'b>>,
-    /// The same, or the rows in change events.
+    /// The rows to write: the values themselves, or the rows inside change events.
     pub(super) rows: Vec<Node<'b>>,
-    /// What delete events tell of their rows.
+    /// The `before` rows of delete events.
     pub(super) gone: Vec<Node<'b>>,
-    /// Of each of these rows the record's key, where that is an object.
+    /// The record key of each written or deleted row of a change event, if the key is an object.
     keys: Vec<Option<Node<'b>>>,
-    /// The tables that change events name.
+    /// The database, schema and table that each change event comes from.
     sources: BTreeSet<[Option<&'b str>; 3]>,
     pub(super) is_debezium: bool,
     pub(super) has_envelopes: bool,
@@ -31,7 +31,7 @@ pub(super) struct Sample<'b> {
 }
 
 impl<'b> Sample<'b> {
-    /// Records that cannot be read are left out; the error says why none can.
+    /// Reads a sample, and skips the records that cannot be read. If no record has a row, the error says why.
     pub(super) fn of(records: &[Record<'b>], arena: &'b Arena) -> Result<Self, String> {
         let (mut sample, mut envelopes) = (Self::default(), Envelopes::new(true, arena));
         let (mut read, mut refusal) = (Vec::new(), None);
@@ -102,12 +102,14 @@ impl<'b> Sample<'b> {
         }));
     }
 
-    /// Whether change events have their row in `after`.
+    /// Returns whether the records are full change events, which have their row in `after`, rather than
+    /// flattened ones.
     pub(super) fn is_whole(&self) -> bool {
         self.rows.first().is_some_and(|row| !self.values.iter().any(|value| std::ptr::eq(value.raw, row.raw)))
     }
 
-    /// The fields of the key that all change events have; the error says why writing by key could merge rows.
+    /// Returns the key fields that all change events have. The error says why writing by key could merge
+    /// distinct rows.
     pub(super) fn key(&self) -> Result<Vec<Field<'b>>, &'static str> {
         if self.sources.len() > 1 {
             return Err("they come from several tables");
@@ -120,7 +122,8 @@ impl<'b> Sample<'b> {
     }
 }
 
-/// None for heartbeats and the like, which may outnumber the rest.
+/// Returns whether a value is a change event. Returns `None` for heartbeats and similar messages, which may
+/// outnumber the other records.
 fn is_event<'b>(value: &Document<'b>, key: Option<&Key<'b>>) -> Option<bool> {
     Some(match Event::read(value, key) {
         Ok(Event::Other) => return None,
@@ -134,7 +137,7 @@ fn is_event<'b>(value: &Document<'b>, key: Option<&Key<'b>>) -> Option<bool> {
     })
 }
 
-/// A place in rows, with the values that stand there.
+/// A field path with the values that the sampled rows have there.
 #[derive(Clone)]
 pub(super) struct Field<'b> {
     pub(super) path: Vec<String>,
@@ -142,7 +145,7 @@ pub(super) struct Field<'b> {
 }
 
 impl<'b> Field<'b> {
-    /// Without nulls, and without what a source left out.
+    /// Returns the values other than nulls and Debezium's placeholders for unavailable values.
     pub(super) fn present(&self) -> impl Iterator<Item = &Node<'b>> {
         self.values.iter().filter(|node| node.raw != "null" && !is_unavailable(node.raw))
     }

@@ -24,7 +24,8 @@ pub(super) struct Choice {
 }
 
 impl<T: Table> Declarer<T> {
-    /// Chooses a type for a mapping that already exists, so it cannot rely on an `as` that it lacks.
+    /// Chooses a type for a mapping that already exists. The type must not need an `as` option, which the
+    /// mapping lacks.
     pub(crate) fn type_of(&self, values: &[Node<'_>], is_debezium: bool) -> (Type, bool) {
         let writer = if is_debezium { Writer::Debezium(None) } else { Writer::Anybody };
         let field = Field { path: Vec::new(), values: values.to_vec() };
@@ -36,7 +37,7 @@ impl<T: Table> Declarer<T> {
 }
 
 impl Type {
-    /// The types that are tried for such values, in their order.
+    /// Returns the types to try, in order, for values that suggest this type.
     fn wider(self, target: Target) -> &'static [Self] {
         match self {
             Self::Integer => &[Self::Integer, Self::Decimal, Self::WideDecimal, Self::Text],
@@ -118,7 +119,8 @@ fn widen<T: Table>(
     (chosen, remark)
 }
 
-/// The type for the values of two types. Text would not tell 1 from "1".
+/// Returns a type that holds the values of both types. It is JSON for unrelated types, because text would not
+/// distinguish 1 from "1".
 fn both(one: Type, other: Type) -> Type {
     use Type::{Date, Decimal, Double, Instant, Integer, Json, Text, Time, Wall};
     match (one.min(other), one.max(other)) {
@@ -130,11 +132,12 @@ fn both(one: Type, other: Type) -> Type {
     }
 }
 
-/// As `create` would, but with room to spare; none for times in strings, whose digits only the values show.
+/// Returns the type that `create` would choose for the value's schema, but wider. Returns `None` for times in
+/// strings, because only the values show their precision.
 fn by_schema(node: &Node<'_>, writer: Writer<'_, '_>) -> Option<Type> {
     let schema = node.schema.as_ref()?;
     Some(match (Type::of(schema, !matches!(writer, Writer::Anybody)), &schema.kind) {
-        // Columns of times end at microseconds: the count is kept.
+        // Time columns store at most microseconds, so the number itself is kept.
         (
             _,
             Kind::TimeOfDay(Unit::Nanoseconds)
@@ -166,7 +169,7 @@ fn by_value(raw: &str) -> Type {
     }
 }
 
-/// The kind of time in a string, where a column would keep all its digits.
+/// Returns the time type of a string, if a column of that type would keep all its digits.
 fn time(raw: &str) -> Option<Type> {
     let form = Form::default();
     let digits = raw
