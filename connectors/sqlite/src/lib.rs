@@ -1,8 +1,11 @@
-//! The bundled SQLite sink: JSON records become rows of existing tables, by exact column name, in the transaction that moves the stored offsets.
+//! The built-in SQLite connector. It writes records as table rows in the transaction that advances the stored
+//! offsets.
 //!
-//! Data flows as the modules stand: the file's keys ([`oncesink_sql::plan::Keys`]) and the live catalog give a mapping per topic; [`Sink::encode`] turns a batch
-//! into rows whose values are of the storage class that the declared type asks for; [`Sink::write`] binds them to statements of few shapes. Nothing from a
-//! record ever becomes SQL text, and no value is altered on its way, by us or by a column's affinity: what a column cannot hold as it stands is a bad record.
+//! The configuration ([`oncesink_sql::plan::Keys`]) and the catalog give a mapping for each topic.
+//! [`Sink::encode`] turns a batch into rows whose values have the storage class of their declared type, and
+//! [`Sink::write`] binds them to a small set of prepared statements. No part of a record ever becomes SQL
+//! text. Neither the connector nor a column's affinity silently changes a value: a value that its column
+//! cannot hold makes the record a bad record.
 //!
 //! [`Sink::encode`]: oncesink_engine::Sink::encode
 //! [`Sink::write`]: oncesink_engine::Sink::write

@@ -1,4 +1,5 @@
-//! A sink onto a table with a column of every type, without a server: for trying what becomes of records. No part of the interface.
+//! Builds a sink for a table with a column of every type, so that tests can encode records without a
+//! database. It is not part of the public API.
 
 use std::sync::Arc;
 
@@ -7,13 +8,14 @@ use oncesink_sql::plan::{Column, Mapping, Mappings, Section};
 use crate::Tables;
 use crate::catalog::{Kind, NAMES, Table, Unique};
 
-/// Types with limits.
+/// Additional types that have a length or a precision.
 const BOUNDED: [&str; 5] = ["DECIMAL(12,2)", "VARCHAR(3)", "BLOB(3)", "TIME(3)", "TIMESTAMP(0)"];
 
-/// Opened for one topic. The columns are named after their types; the key that the configuration names is one.
+/// Returns a sink that is opened for one topic. Each column is named after its type, and the configured key
+/// has a unique index.
 ///
 /// # Errors
-/// As [`Mapping::compile`].
+/// Fails like [`Mapping::compile`].
 #[doc(hidden)]
 pub fn of_every_type(section: impl Into<Section>, topic: &str) -> Result<Tables, String> {
     let mut mappings = Mappings::default();
@@ -35,7 +37,7 @@ fn table(key: &[String]) -> Table {
             name: name.to_owned(),
             type_name: name.to_owned(),
             takes: kind.takes(),
-            // Of one, so that this is tried too.
+            // One column is NOT NULL, so that this check is tested too.
             not_null: name == "BOOLEAN",
             required: false,
             insert_only: false,

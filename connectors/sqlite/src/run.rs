@@ -1,4 +1,4 @@
-//! A statement of the file, prepared once and run for each row.
+//! Prepares a custom statement once, and runs it for each row.
 
 use oncesink_engine::{Batch, Failure, SinkError};
 use oncesink_sql::plan::capability::Class;
@@ -14,9 +14,9 @@ fn text(statement: &Statement) -> String {
     statement.text(|index| format!("?{}", index + 1))
 }
 
-/// Lets SQLite check the statement. Its parameters have no types.
+/// Has SQLite validate a custom statement. SQLite reports no types for its parameters.
 pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
-    // Nothing is bound yet, so SQLite's own words quote no record.
+    // Nothing is bound yet, so SQLite's message cannot quote a record.
     tx.sql().prepare(&text(&statement)).await.map_err(|error| match error.as_database_error() {
         Some(refusal) => Failure::fatal(refusal.message()),
         None => error.into(),

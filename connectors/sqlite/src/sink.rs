@@ -1,4 +1,4 @@
-//! What SQLite has of its own for the sink of tables, which is the same for every database.
+//! The SQLite-specific part of the shared table sink.
 
 use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
@@ -12,16 +12,16 @@ use crate::catalog::{self, Table};
 use crate::store::Tx;
 use crate::{run, write};
 
-/// JSON objects as rows of the tables that their topics name; opened with a [`Config`], as programs make it.
+/// A sink that writes records to SQLite tables, configured in code with a [`Config`].
 pub type Tables = TableSink<Config>;
 
-/// The same for whatever says where the rows go.
+/// A sink that writes records to SQLite tables, with options of type `C`.
 pub type TableSink<C> = sink::TableSink<Sqlite, C>;
 
 pub(crate) type Plan = sink::Plan<Table>;
 pub(crate) type Work = sink::Work<Table>;
 
-/// Tables of SQLite.
+/// The marker type that selects SQLite for the shared table sink.
 #[derive(Debug)]
 pub enum Sqlite {}
 

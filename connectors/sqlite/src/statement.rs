@@ -1,8 +1,9 @@
-//! The texts of statements: one for each shape, which is a number of rows and the columns that they carry.
+//! Builds the SQL of statements for a given number of rows and set of columns.
 //!
-//! Invariant: a text is made of quoted catalog names, of the catalog's own defaults, and of places for variables, of nothing else. Rows that are there are
-//! changed in place: no REPLACE, which deletes and inserts, and no OR IGNORE, which swallows more than a key that is there. Names of columns in expressions
-//! are qualified: SQLite takes an unknown name in double quotes for a text.
+//! Invariant: SQL text contains only quoted catalog names, defaults from the catalog, and parameter
+//! placeholders. Existing rows are updated in place. REPLACE is not used because it deletes and inserts, and
+//! OR IGNORE is not used because it hides more than duplicate keys. Column names in expressions are
+//! qualified, because SQLite reads an unknown name in double quotes as a string.
 
 use std::fmt::Write;
 
@@ -10,18 +11,19 @@ use oncesink_sql::plan::{Merge, Mode, quote};
 
 use crate::catalog::{Bounds, Kind, Table};
 
-/// Rows of one statement: more were slower.
+/// The maximum number of rows in one statement. Larger statements were measured to be slower.
 const ROWS_MAX: usize = 100;
-/// Rows of the statements for what is left over.
+/// The row counts of the statements for the remaining rows.
 const ROWS_LEFT: [usize; 2] = [10, 1];
 
-/// Rows of the next statement, where so many are left, of so many variables each. Few different numbers, so that statements stay prepared.
+/// Returns the number of rows for the next statement, given `left` remaining rows with `variables` parameters
+/// each. It uses only a few different counts, so that prepared statements can be reused.
 pub(crate) fn rows_of_next(left: usize, variables: usize, limit: usize) -> usize {
     let most = limit.checked_div(variables).unwrap_or(1).min(ROWS_MAX);
     [most].into_iter().chain(ROWS_LEFT).find(|rows| *rows <= left && *rows <= most).unwrap_or(0)
 }
 
-/// New rows, by what the mode says of keys that are there.
+/// Returns an INSERT for `rows` rows. The mode decides what happens if a key already exists.
 pub(crate) fn insert(
     table: &Table,
     mode: Mode,
@@ -45,7 +47,8 @@ pub(crate) fn insert(
     sql
 }
 
-/// DEFAULT VALUES takes no ON CONFLICT: the first column that may be named is named with its own default.
+/// Appends a row that consists only of defaults. DEFAULT VALUES does not allow ON CONFLICT, so this names the
+/// first writable column and repeats its default.
 fn default_row(table: &Table, sql: &mut String) {
     let first = table.columns.iter().position(|column| column.takes != oncesink_sql::plan::Takes::Generated);
     let named: Vec<usize> = first.into_iter().collect();
@@ -80,9 +83,10 @@ fn name(table: &Table, column: usize) -> String {
     quote::identifier(&table.columns[column].name)
 }
 
-/// Sets a column of this row to a new value, or adds it. SQLite would go on in floats where a sum outgrows its column: here that is an error.
+/// Returns the assignment that sets a column to a new value, or adds to it. A sum that outgrows its column
+/// raises an error, because SQLite would otherwise switch to floats.
 fn assignment(table: &Table, merge: &Merge, column: usize, row: &str, new: &str) -> String {
-    /// Decimal digits that a float keeps.
+    /// The number of significant decimal digits that a 64-bit float always preserves.
     const EXACT: u32 = 15;
     let name = name(table, column);
     if !merge.sums.contains(&column) {
@@ -103,17 +107,17 @@ fn assignment(table: &Table, merge: &Merge, column: usize, row: &str, new: &str)
         }
         _ => (format!("abs({sum}) < 9e999"), sum),
     };
-    // The only way for an expression to fail: "integer overflow".
+    // An integer overflow in `abs` is the only way to make an expression fail.
     format!("{name} = CASE WHEN {fits} THEN {exact} ELSE abs({}) END", i64::MIN)
 }
 
 /// The collation that orders versions in text columns. Every session registers it.
 pub(crate) const VERSION_COLLATION: &str = "oncesink_version";
 
-/// Whether a new version is not older than that of this row.
+/// Returns the condition that the version `new` is not older than the stored one.
 fn not_older(table: &Table, column: usize, row: &str, new: &str) -> String {
     let compared = |value: &str| match table.kind(column) {
-        // A row of somebody else's has a blank before the hour, as SQLite writes times.
+        // A row from another program may have a space before the hour, as SQLite's own functions write it.
         Some(Kind::Timestamp(_) | Kind::TimestampTz(_)) => format!("rtrim(replace({value}, ' ', 'T'), 'Z')"),
         _ => value.to_owned(),
     };
@@ -126,7 +130,8 @@ fn not_older(table: &Table, column: usize, row: &str, new: &str) -> String {
     )
 }
 
-/// Deletes the rows with these keys; a key that has none is no error. (A row of columns IN (VALUES ..) would read the whole table.)
+/// Returns a DELETE for `rows` keys. A key without a row is not an error. Composite keys are joined with OR,
+/// because a row value with `IN (VALUES ..)` would scan the whole table.
 pub(crate) fn delete(table: &Table, key: &[usize], version: Option<usize>, rows: usize) -> String {
     let mut sql = format!("DELETE FROM {} AS t WHERE ", table.sql());
     if let ([column], None) = (key, version) {
@@ -140,7 +145,7 @@ pub(crate) fn delete(table: &Table, key: &[usize], version: Option<usize>, rows:
     sql
 }
 
-/// The places, from 0, of keys that have no row.
+/// Returns a query for the zero-based positions of the keys that have no row.
 pub(crate) fn missing(table: &Table, key: &[usize], rows: usize) -> String {
     let mut sql = "WITH k AS (VALUES ".to_owned();
     values(rows, key.len(), Some(0), &mut sql);
@@ -153,7 +158,7 @@ pub(crate) fn missing(table: &Table, key: &[usize], rows: usize) -> String {
     sql
 }
 
-/// The carried columns of rows that are there; none when a row carries nothing but its key.
+/// Returns an UPDATE of the given columns of existing rows, or `None` if the rows have only key columns.
 pub(crate) fn update(
     table: &Table,
     key: &[usize],
@@ -185,7 +190,8 @@ pub(crate) fn update(
     Some(sql)
 }
 
-/// `(?, ?), (?, ?)`, each row with its place in front where the first place is given.
+/// Appends placeholders in the form `(?, ?), (?, ?)`. If `first` is given, each row starts with its number,
+/// counted from `first`.
 fn values(rows: usize, variables: usize, first: Option<usize>, sql: &mut String) {
     sql.reserve(rows * (3 * variables + 8));
     for row in 0..rows {
@@ -206,7 +212,8 @@ fn same_key(table: &Table, key: &[usize], other: impl Fn(usize) -> String) -> St
     same.collect::<Vec<_>>().join(" AND ")
 }
 
-/// A key column in a comparison: as its index compares, whatever collation the column itself was declared with.
+/// Returns a key column for a comparison. It uses the collation of the unique index, whatever the column's
+/// own collation is.
 fn compared(table: &Table, column: usize) -> String {
     let name = table.names(&[column]).next().map(quote::identifier).unwrap_or_default();
     match table.kind(column) {
@@ -222,7 +229,7 @@ mod tests {
 
     use super::*;
 
-    /// A table of text columns, of which the first two are a key.
+    /// Builds a table of text columns, of which the first two form a key.
     fn table(names: &[&str]) -> Table {
         let column = |name: &&str| Column {
             name: (*name).to_owned(),

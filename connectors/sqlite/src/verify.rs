@@ -16,8 +16,8 @@ use crate::store::{self, HASH_FUNCTION, Tx};
 /// The number of arguments for one call of a function, which SQLite limits.
 const ARGUMENTS_MAX: usize = 100;
 
-/// The definition of a table, its number of partial unique indexes, and whether it has triggers or foreign
-/// keys.
+/// A query for the definition of a table, its number of partial unique indexes, and whether it has triggers
+/// or foreign keys.
 const RULES: &str = "
     SELECT s.sql,
            (SELECT count(*) FROM pragma_index_list(?1, 'main') WHERE \"unique\" AND partial),
@@ -70,7 +70,7 @@ impl Verifiable for Sqlite {
                     facts.generated_defaults.push(index)
                 }
                 Some(default) if !options.is_partial => item = format!("{item} DEFAULT {default}"),
-                // It is the rowid if it need not be given although it cannot be NULL.
+                // A column that is NOT NULL but optional, without a default, is the rowid.
                 None if column.not_null && !column.required => facts.generated_defaults.push(index),
                 _ => {}
             }

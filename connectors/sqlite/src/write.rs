@@ -1,6 +1,8 @@
-//! Rows onto the connection: the catalog compared, then statements of few shapes.
+//! Checks that the tables have not been altered, and then writes a batch with a small set of prepared
+//! statements.
 //!
-//! Invariant: the write lock is held since BEGIN, so that the catalog that was compared is the one that the rows meet. Must not: keep anything between batches.
+//! Invariant: the write lock is held from BEGIN, so the catalog cannot change between the check and the
+//! writes. This module keeps no state between batches.
 
 use oncesink_engine::{Batch, Class, Failure, SinkError, Written};
 use oncesink_sql::plan::{self, Changes, Chosen, Group, Mode, RecordAt, Table as _};
@@ -17,7 +19,8 @@ use crate::value::Bound;
 /// Writes a batch.
 ///
 /// # Errors
-/// SQLite's, by class; `StaleCatalog` when a table is no longer the one that was encoded for.
+/// Returns the classified database error, or `StaleCatalog` if a table was altered after the batch was
+/// encoded.
 pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &Plan) -> Result<Written, SinkError> {
     if !plan.work.is_empty() {
         compare(tx, plan).await?;
@@ -29,7 +32,7 @@ pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &Plan) -> Result<Wri
     Ok(plan.written.clone())
 }
 
-/// The same version means the same definitions; another one means to look at ours.
+/// Fails if a table was altered. Definitions are compared only if the file's schema version has changed.
 async fn compare(tx: &mut Tx, plan: &Plan) -> Result<(), SinkError> {
     let version = catalog::schema_version(tx).await?;
     let mut compared = std::collections::HashSet::new();
@@ -48,7 +51,8 @@ async fn compare(tx: &mut Tx, plan: &Plan) -> Result<(), SinkError> {
     Ok(())
 }
 
-/// Rows in the order of their records, those of one shape together as far as none of another stands between; none where the order does not matter.
+/// Splits the rows, in record order, into consecutive runs that have the same columns. The result is empty if
+/// the order does not matter.
 fn runs(changes: &Changes) -> Vec<(&Group, Vec<usize>)> {
     let mut runs: Vec<(&Group, Vec<usize>)> = Vec::new();
     for (group, row) in changes.in_order() {
@@ -63,7 +67,7 @@ fn runs(changes: &Changes) -> Vec<(&Group, Vec<usize>)> {
 struct Writer<'w> {
     tx: &'w mut Tx,
     work: &'w Work,
-    /// Variables of one statement.
+    /// The maximum number of parameters in one statement.
     limit: usize,
 }
 
@@ -87,7 +91,7 @@ impl Writer<'_> {
         .await?;
         let updates: Vec<Chosen<'_>> =
             changes.groups().filter(|_| *mode == Mode::Update).chain(changes.updates()).collect();
-        // All keys are looked for before the first row is changed.
+        // Check that all keys exist before updating any row.
         self.all_there(batch, updates.clone()).await?;
         for chosen in updates {
             let columns = &chosen.group.columns;
@@ -97,7 +101,7 @@ impl Writer<'_> {
         if *mode == Mode::Update {
             return Ok(());
         }
-        // Rows of several shapes, of which a row may exclude another: the first one stays, so they go in the order of their records.
+        // Rows from different groups can conflict. The first must win, so keep the order of the records.
         let runs = if changes.groups().nth(1).is_some() { runs(changes) } else { Vec::new() };
         let in_order = runs.iter().map(|(group, rows)| Chosen { group, rows, sources: &[] });
         let chosen: Vec<Chosen<'_>> =
@@ -110,7 +114,7 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// Records whose key has no row are bad.
+    /// Reports the records whose key has no row as bad.
     async fn all_there<'c>(
         &mut self,
         batch: &Batch,
@@ -124,7 +128,8 @@ impl Writer<'_> {
         if bad.is_empty() { Ok(()) } else { Err(SinkError::Bad(bad)) }
     }
 
-    /// Runs the statement of each shape over rows, which bind these of their columns.
+    /// Runs a statement over the chosen rows in chunks, and binds these columns of each row. `text` returns
+    /// the SQL for a number of rows.
     async fn each(
         &mut self,
         chosen: Chosen<'_>,
@@ -152,7 +157,7 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// The records whose keys have no row.
+    /// Returns the records whose keys have no row.
     async fn missing<'c>(&mut self, chosen: Chosen<'c>) -> Result<Vec<&'c RecordAt>, SinkError> {
         const VERB: &str = "SELECT FROM";
         let Work { table, key, .. } = self.work;
@@ -210,7 +215,7 @@ impl Writer<'_> {
         Ok(arguments)
     }
 
-    /// Adds what was being done, and the table where SQLite names none.
+    /// Converts a database error, and adds the operation and the table.
     fn failed(&self, verb: &str, error: sqlx::Error) -> SinkError {
         let table = self.work.table.display();
         match SinkError::from(error) {

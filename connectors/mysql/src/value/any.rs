@@ -1,4 +1,4 @@
-//! A value for a parameter without a type: a letter for what JSON says that it is, then its text.
+//! Encodes a value for an untyped parameter, as a tag byte for its JSON type followed by its text.
 
 use oncesink_sql::value::{self, Fault, Form, TextRule};
 
@@ -30,7 +30,8 @@ pub(super) fn encode(raw: &str, form: &Form, out: &mut Vec<u8>) -> Result<(), Fa
     Ok(())
 }
 
-/// The type that a cell is cast to, and its text. As a text or a float, an amount would be added up in doubles.
+/// Returns the SQL type to cast an encoded value to, and its text. Numbers are cast to exact types, because
+/// text or floats would be added as doubles.
 pub(crate) fn typed(cell: &[u8]) -> (String, &[u8]) {
     const WHOLE_MAX: usize = 18;
     let Some((&NUMBER, digits)) = cell.split_first() else {

@@ -1,11 +1,12 @@
-//! JSON documents. MariaDB keeps the text; MySQL takes it apart and keeps numbers as integers of 64 bits or doubles.
+//! Encodes JSON documents. MariaDB stores the text, but MySQL parses it and stores each number as a 64-bit
+//! integer or a double.
 //!
-//! Must not: change a byte; what passes is sent as it was received.
+//! This module changes nothing. A document that passes is sent as it was received.
 
 use oncesink_engine::Reason;
 use oncesink_sql::value::{self, Decimal, Fault};
 
-/// Decimal digits that survive the way through a 64-bit float, whatever they are.
+/// The number of significant decimal digits that a 64-bit float always preserves.
 const DOUBLE_DIGITS: i64 = 15;
 
 pub(super) fn document(raw: &str, native: bool, out: &mut Vec<u8>) -> Result<(), Fault> {
@@ -16,7 +17,7 @@ pub(super) fn document(raw: &str, native: bool, out: &mut Vec<u8>) -> Result<(),
     Ok(())
 }
 
-/// Every number outside of strings must come back as the same number.
+/// Checks that MySQL will preserve every number in a document.
 fn numbers(raw: &str) -> Result<(), Fault> {
     let bytes = raw.as_bytes();
     let mut at = 0;
@@ -53,7 +54,7 @@ fn survives(text: &str) -> Result<(), Fault> {
     if double.is_normal() { Ok(()) } else { Err(super::out_of_range()) }
 }
 
-/// Whether a number is a double as programs write one: with the 16 or 17 digits that tell it from every other.
+/// Returns whether a number is a double that was printed with the 16 or 17 digits that identify it.
 fn is_written(decimal: &Decimal<'_>, double: f64) -> bool {
     [15, 16].into_iter().any(|behind| {
         let written = format!("{double:.behind$e}");
@@ -61,7 +62,7 @@ fn is_written(decimal: &Decimal<'_>, double: f64) -> bool {
     })
 }
 
-/// Behind the closing quote of the string that opens at `at`.
+/// Returns the position after the closing quote of the string that starts at `at`.
 fn string_end(bytes: &[u8], mut at: usize) -> usize {
     at += 1;
     while let Some(byte) = bytes.get(at) {

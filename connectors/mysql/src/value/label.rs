@@ -1,12 +1,12 @@
-//! Labels of ENUM and SET.
+//! Encodes the labels of ENUM and SET columns.
 //!
-//! Invariant: a label is met exactly. The server itself folds case, cuts blanks, takes a number for a place in the list, and in a SET leaves out what it does not know
-//! in less strict times.
+//! Invariant: a label must match exactly. The server itself would ignore case and trailing spaces, and would
+//! read a number as an index. Outside strict mode it would also drop unknown members of a SET.
 
 use oncesink_engine::Reason;
 use oncesink_sql::value::{self, Fault};
 
-/// One of the labels.
+/// Appends an ENUM value, which must be one of the labels.
 pub(super) fn one(raw: &str, labels: &[String], out: &mut Vec<u8>) -> Result<(), Fault> {
     let text = value::text(raw)?;
     if !labels.iter().any(|label| *label == *text) {
@@ -16,7 +16,8 @@ pub(super) fn one(raw: &str, labels: &[String], out: &mut Vec<u8>) -> Result<(),
     Ok(())
 }
 
-/// Any of the labels, each at most once: a string with commas between them, or a JSON array of strings. Written in the column's order, as the server gives them back.
+/// Appends a SET value, given as a comma-separated string or a JSON array of strings. Each label may appear
+/// once. The labels are written in the column's order, as the server returns them.
 pub(super) fn several(raw: &str, labels: &[String], out: &mut Vec<u8>) -> Result<(), Fault> {
     let mut present = vec![false; labels.len()];
     let mut add = |text: &str| match labels.iter().position(|label| label == text) {
@@ -35,7 +36,7 @@ pub(super) fn several(raw: &str, labels: &[String], out: &mut Vec<u8>) -> Result
         items.iter().try_for_each(|item| add(item))?;
     } else {
         let text = value::text(raw)?;
-        // A label has no comma; the empty string is the empty set.
+        // A label cannot contain a comma, and the empty string means the empty set.
         text.split(',').filter(|_| !text.is_empty()).try_for_each(&mut add)?;
     }
     let start = out.len();

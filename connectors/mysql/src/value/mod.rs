@@ -1,7 +1,10 @@
-//! One value into one column: a cell in a form of ours, which says what the column would give back, or the reason why not.
+//! Converts one value to the encoded form for its MySQL column, or reports why it cannot.
 //!
-//! Invariant: what passes is stored as it stands, whatever the server would do in silence with something else. Cells are bytes that sort as their values do where
-//! that costs nothing: whole numbers of eight bytes, floats by their bits, everything else as the text or bytes that are sent. Must not: quote a value in a message.
+//! Invariants: an accepted value is stored exactly, so the server never gets a value that it would silently
+//! change. An error message never quotes a value.
+//!
+//! Integers are encoded as eight bytes that sort in numeric order, and floats as their bits. Everything else
+//! is the text or the bytes that are sent.
 
 pub(crate) mod any;
 mod document;
@@ -21,7 +24,7 @@ use crate::catalog::Kind;
 
 pub(crate) use wire::{Bound, PARAMETER_BYTES, Wire};
 
-/// Appends a cell. What was appended before a fault is the caller's to cut off.
+/// Appends an encoded value. After an error, the caller must remove any partial output.
 pub(crate) fn encode(kind: &Kind, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
     let raw = match (kind, cell) {
         (_, Cell::Json(raw)) => raw,
@@ -56,15 +59,15 @@ pub(crate) fn encode(kind: &Kind, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>
     Ok(())
 }
 
-/// Appends a form in which two cells of a key column are the same bytes only if the server takes them for equal; the other way round it holds for cells that are
-/// certain ([`Kind::is_certain`]).
+/// Appends the normalized form of a key value. Two values have the same form only if the server considers
+/// them equal. The converse holds if [`Kind::is_certain`] is true for both.
 pub(crate) fn key_form(kind: &Kind, cell: &[u8], out: &mut Vec<u8>) {
     match kind {
         Kind::Text(text) => match &text.collation {
             Some(collation) => collation.form(text.fixed, cell, out),
             None => out.extend_from_slice(cell),
         },
-        // Zero has two signs, and is one number.
+        // Negative zero equals positive zero.
         Kind::Float { .. } | Kind::Double { .. } if number::is_zero(cell) => {
             out.extend(cell.iter().map(|_| 0))
         }

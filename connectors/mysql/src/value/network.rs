@@ -1,4 +1,4 @@
-//! MariaDB's own types: each value in the one form in which the server gives it back.
+//! Encodes MariaDB's UUID, INET4 and INET6 types, in the canonical form that the server returns.
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 

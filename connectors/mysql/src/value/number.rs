@@ -1,6 +1,8 @@
-//! Numbers: whole ones of eight bytes that sort as they count, decimals as canonical text, floats by their bits.
+//! Encodes integers as eight bytes that sort in numeric order, decimals as canonical text, and floats as
+//! their bits.
 //!
-//! Invariant: the server never rounds: digits behind the point of a decimal, and of a `float(m,d)`, are counted here; beyond them it would cut with a mere note.
+//! Invariant: the server never has to round. The fractional digits for a decimal or a `float(m,d)` are
+//! checked here, because the server would drop extra ones with only a note.
 
 use oncesink_engine::Reason;
 use oncesink_sql::value::{self, Decimal, Fault};
@@ -9,7 +11,7 @@ use super::out_of_range;
 use crate::catalog::Bounds;
 
 pub(super) fn signed(value: i64, out: &mut Vec<u8>) {
-    // With the sign turned over, bytes sort as numbers do.
+    // Flip the sign bit, so that the bytes sort in numeric order.
     out.extend_from_slice(&(value ^ i64::MIN).to_be_bytes());
 }
 
@@ -17,21 +19,21 @@ pub(super) fn unsigned(value: u64, out: &mut Vec<u8>) {
     out.extend_from_slice(&value.to_be_bytes());
 }
 
-/// A whole number of so many bits.
+/// Parses a signed integer that must fit into `bits` bits.
 pub(super) fn within(raw: &str, bits: u8) -> Result<i64, Fault> {
     let number = value::integer::<i64>(&value::number(raw)?)?;
     let beyond = i64::BITS - u32::from(bits).min(i64::BITS);
-    // What stays the same when it is cut to these bits fits into them.
+    // A number fits if truncating and sign-extending it leaves it unchanged.
     if number << beyond >> beyond == number { Ok(number) } else { Err(out_of_range()) }
 }
 
-/// A whole number from 0, of so many bits.
+/// Parses an unsigned integer that must fit into `bits` bits.
 pub(super) fn natural(raw: &str, bits: u8) -> Result<u64, Fault> {
     let number = value::integer::<u64>(&value::number(raw)?)?;
     if number.checked_shr(u32::from(bits)).unwrap_or(0) == 0 { Ok(number) } else { Err(out_of_range()) }
 }
 
-/// `true`, `false`, or a whole number of eight bits.
+/// Appends a `tinyint(1)` value, which is `true`, `false` or an 8-bit integer.
 pub(super) fn boolean(raw: &str, is_unsigned: bool, out: &mut Vec<u8>) -> Result<(), Fault> {
     let truth = match raw {
         "true" => Some(1),
@@ -47,7 +49,8 @@ pub(super) fn boolean(raw: &str, is_unsigned: bool, out: &mut Vec<u8>) -> Result
     Ok(())
 }
 
-/// A whole number of so many bits, or a string of exactly as many of `0` and `1`; of one bit also `true` and `false`.
+/// Parses a `bit(n)` value, which is an integer that fits or a string of exactly `bits` binary digits. A
+/// single bit can also be `true` or `false`.
 pub(super) fn bits(raw: &str, bits: u8) -> Result<u64, Fault> {
     match raw.as_bytes().first() {
         Some(b't') if bits == 1 => return Ok(1),
@@ -65,13 +68,15 @@ pub(super) fn bits(raw: &str, bits: u8) -> Result<u64, Fault> {
     Ok(text.bytes().fold(0, |value, byte| value << 1 | u64::from(byte - b'0')))
 }
 
-/// 1901 to 2155, or 0 for the year 0000. MySQL would turn a two-digit year such as 70 into 1970.
+/// Parses a year from 1901 to 2155, or 0 for the year 0000. MySQL would turn a two-digit year such as 70 into
+/// 1970.
 pub(super) fn year(raw: &str) -> Result<i64, Fault> {
     let year = value::integer::<i64>(&value::number(raw)?)?;
     if year == 0 || (1901..=2155).contains(&year) { Ok(year) } else { Err(out_of_range()) }
 }
 
-/// A number within the bounds in one form: no zeros that say nothing, no sign of zero.
+/// Appends a decimal in canonical form, without redundant zeros or a negative zero. It must be within the
+/// bounds.
 pub(super) fn decimal(raw: &str, bounds: Bounds, unsigned: bool, out: &mut Vec<u8>) -> Result<(), Fault> {
     let text = value::number(raw)?;
     let decimal = value::decimal(&text)?;
@@ -120,7 +125,7 @@ pub(super) fn double(
     Ok(())
 }
 
-/// Whether the bits of a float are those of a zero, whatever its sign.
+/// Returns whether the bits of a float are positive or negative zero.
 pub(super) fn is_zero(bits: &[u8]) -> bool {
     bits.split_first().is_some_and(|(first, rest)| first & 0x7f == 0 && rest.iter().all(|byte| *byte == 0))
 }

@@ -1,9 +1,9 @@
-//! Values in the forms that are ours alone; what the server makes of them is tested against one.
+//! Tests the encoded forms of values. The integration tests check how a real server reads them.
 
 use super::*;
 use crate::catalog::Bounds;
 
-/// What is sent as text, or the code of the fault.
+/// Returns the text that is sent for a value, or the reason code of its error.
 fn text(kind: &Kind, raw: &str) -> String {
     let mut out = Vec::new();
     match encode(kind, Cell::Json(raw), &Form::default(), &mut out) {
@@ -43,7 +43,8 @@ fn documents_are_as_they_were_and_mysql_gets_none_whose_numbers_it_would_change(
         ("-0.0", None),
         ("18446744073709551616", Some("inexact")),
         ("[0.12345678901234567]", Some("inexact")),
-        // Doubles as programs write them: 0.1 + 0.2, a coordinate, a large one, and one with all 17 digits.
+        // These are doubles as programs print them: 0.1 + 0.2, a coordinate, a large number, and one with all
+        // 17 digits.
         ("0.30000000000000004", None),
         ("[-52.520006599999995]", None),
         ("6.02214076e23", None),

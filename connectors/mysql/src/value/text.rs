@@ -1,7 +1,7 @@
-//! Text and bytes.
+//! Encodes text and binary values.
 //!
-//! Invariant: lengths are counted here, in the unit in which the column has them: the server would cut blanks beyond the end of a VARCHAR, and fill a BINARY up with
-//! zeros, and say nothing.
+//! Invariant: lengths are checked here, in the column's own unit. The server would silently trim spaces
+//! beyond the length of a VARCHAR, and pad a BINARY with zeros.
 
 use oncesink_engine::Reason;
 use oncesink_sql::value::{Fault, Reading, TextRule};
@@ -19,7 +19,8 @@ pub(super) fn text(
     check(column, out.get(start..).unwrap_or_default())
 }
 
-/// Whether the column's character set has all characters, and the column room for them in it.
+/// Checks that the column's character set has all characters of a text, and that its bytes fit into the
+/// column.
 pub(super) fn check(column: &Text, text: &[u8]) -> Result<(), Fault> {
     column.charset.check(text)?;
     if let Some(limit) = column.bytes
@@ -34,7 +35,7 @@ pub(super) fn bytes(kind: &Kind, bytes: &[u8], out: &mut Vec<u8>) -> Result<(), 
     let length = bytes.len() as u64;
     let fault = match kind {
         Kind::Binary(exactly) if length < u64::from(*exactly) => {
-            // It would be filled up with bytes that nobody sent.
+            // The server would pad the value with bytes that the record does not have.
             Some(Fault::new(Reason::WrongType, "a value shorter than the column"))
         }
         Kind::Binary(limit) if length > u64::from(*limit) => Some(too_long()),

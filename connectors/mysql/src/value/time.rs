@@ -1,4 +1,5 @@
-//! Times as MySQL reads them, with exactly the digits that the column has, so that nothing is left to round.
+//! Formats dates and times for MySQL. They have exactly the column's number of fractional digits, so the
+//! server never rounds.
 
 use oncesink_engine::Reason;
 pub(super) use oncesink_sql::value::time_text::time_of_day;
@@ -6,14 +7,14 @@ use oncesink_sql::value::{self, Fault, Form, time_text};
 
 const MICROS: i64 = 1_000_000;
 const HOUR: i64 = 3600 * MICROS;
-/// `1970-01-01 00:00:01`: the second before is MySQL's zero timestamp.
+/// The earliest TIMESTAMP, `1970-01-01 00:00:01`. The second before it is MySQL's zero timestamp.
 const TIMESTAMP_MIN: i64 = MICROS;
-/// Behind `2038-01-19 03:14:07.999999`.
+/// The first microsecond after the latest TIMESTAMP, `2038-01-19 03:14:07.999999`.
 const TIMESTAMP_BEYOND: i64 = (1 << 31) * MICROS;
-/// Behind `2106-02-07 06:28:15.999999`, the last one of MariaDB from 11.5 on.
+/// The first microsecond after `2106-02-07 06:28:15.999999`, the latest TIMESTAMP since MariaDB 11.5.
 const LATE_BEYOND: i64 = (1 << 32) * MICROS;
 
-/// `838:59:59`, the longest `time` in either direction.
+/// The largest magnitude of a TIME, `838:59:59`.
 const TIME_MAX: i64 = (839 * 3600 - 1) * MICROS;
 
 /// Appends a time of day, or a string such as `-838:59:59` from the rest of the type's range.
@@ -44,17 +45,17 @@ fn long_time(raw: &str) -> Option<i64> {
     Some(sign * (hours.parse::<i64>().ok()? * HOUR + rest))
 }
 
-/// `2026-11-30`
+/// Appends a date in the form `2026-11-30`.
 pub(super) fn date(days: i64, out: &mut Vec<u8>) -> Result<(), Fault> {
     time_text::date(days, out).ok_or_else(outside_calendar)
 }
 
-/// `2026-11-30 23:59:59.123456`
+/// Appends a date and time in the form `2026-11-30 23:59:59.123456`.
 pub(super) fn datetime(micros: i64, digits: u8, out: &mut Vec<u8>) -> Result<(), Fault> {
     time_text::date_and_time(micros, b' ', digits, out).ok_or_else(outside_calendar)
 }
 
-/// The same of an instant, in UTC, which is the zone of every session.
+/// Appends a point in time in UTC, which is the time zone of every session.
 pub(super) fn timestamp(micros: i64, digits: u8, late: bool, out: &mut Vec<u8>) -> Result<(), Fault> {
     let beyond = if late { LATE_BEYOND } else { TIMESTAMP_BEYOND };
     if !(TIMESTAMP_MIN..beyond).contains(&micros) {

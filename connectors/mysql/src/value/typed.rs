@@ -1,4 +1,5 @@
-//! A typed value into a column of its own kind: the same bytes as for its JSON, which takes all other cases and tells the faults.
+//! Fast path that encodes a typed value for a column of the matching type. It produces the same bytes as the
+//! JSON path, which handles all other cases and reports errors.
 
 use std::io::Write;
 

@@ -1,4 +1,4 @@
-//! Cells on their way into a statement, in the binary protocol's form (MySQL documentation, "Binary Protocol Value").
+//! Binds encoded values as statement parameters. See "Binary Protocol Value" in the MySQL documentation.
 
 use sqlx::encode::IsNull;
 use sqlx::error::BoxDynError;
@@ -7,20 +7,21 @@ use sqlx::{Encode, MySql, Type};
 
 use crate::catalog::Kind;
 
-/// The type in which a column's values are sent; the server makes the column's own of it, which is exact for what was encoded.
+/// The MySQL protocol type in which a column's values are sent. The server converts it to the column's type,
+/// which is exact for every value that we accept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Wire {
     Signed,
     Unsigned,
     Float,
     Double,
-    /// Text of the session's character set: numbers, times and labels, too.
+    /// Text in the session's character set. Decimals, times and labels are also sent this way.
     Text,
     Bytes,
 }
 
 impl Wire {
-    /// Of a column.
+    /// Returns the protocol type for a column type.
     pub(crate) fn of(kind: &Kind) -> Self {
         match kind {
             Kind::Signed(_) | Kind::Boolean { unsigned: false } | Kind::Year => Self::Signed,
@@ -33,10 +34,11 @@ impl Wire {
     }
 }
 
-/// Most bytes that a parameter takes in a packet beside its value: its length, its type and its bit among the nulls.
+/// The maximum overhead of one parameter in a packet, for its length, its type and its bit in the NULL
+/// bitmap.
 pub(crate) const PARAMETER_BYTES: usize = 9 + 2 + 1;
 
-/// A cell; none is NULL.
+/// An encoded value that can be bound to a statement. `None` means NULL.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Bound<'c> {
     pub(crate) wire: Wire,

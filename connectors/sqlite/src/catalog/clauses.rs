@@ -1,8 +1,10 @@
-//! `ON CONFLICT` clauses in the definition of a table: with them a plain INSERT drops rows, deletes others, or ends the transaction, and reports success.
+//! Finds `ON CONFLICT` clauses in a table definition. They can make a plain INSERT drop its row, delete other
+//! rows or end the transaction, and still report success.
 //!
-//! A clause of the statement's own would overrule them, but it would overrule those in the bodies of triggers too; so such tables are refused.
+//! A conflict clause in our own statement would override them, but it would also override those in triggers.
+//! Such tables are therefore rejected.
 
-/// What a table does on a conflict that no caller hears of: `IGNORE`, `REPLACE` or `ROLLBACK`, when its definition says so.
+/// Returns `IGNORE`, `REPLACE` or `ROLLBACK` if a table definition resolves conflicts in one of these ways.
 pub(super) fn silent_conflict(definition: &str) -> Option<&'static str> {
     let words: Vec<String> = words(definition);
     words.windows(3).find_map(|three| match three {
@@ -13,7 +15,8 @@ pub(super) fn silent_conflict(definition: &str) -> Option<&'static str> {
     })
 }
 
-/// The bare words of a statement in upper case; a dot for everything else, so that words which something stands between are not neighbours.
+/// Returns the unquoted words of a statement in upper case. Every other token becomes a dot, so that the
+/// words around it do not look adjacent.
 fn words(sql: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut rest = sql;
@@ -49,7 +52,7 @@ fn words(sql: &str) -> Vec<String> {
     words
 }
 
-/// Bytes of a quoted text, in which the quote is doubled.
+/// Returns the length in bytes of the quoted text at the start. A doubled quote does not end it.
 fn quoted(text: &str, quote: char) -> usize {
     let mut inside = text.char_indices().skip(1).peekable();
     while let Some((at, next)) = inside.next() {

@@ -1,4 +1,4 @@
-//! What the catalog would say of a table that is only declared.
+//! Builds the description of a table from its declaration, without opening a database.
 
 use oncesink_sql::plan::Takes;
 use oncesink_sql::plan::capability::Target;
@@ -6,7 +6,7 @@ use oncesink_sql::plan::dry::{Declared, Declarer, Dry};
 
 use super::{Kind, Table, Unique};
 
-/// This connector without a file.
+/// The SQLite type rules for commands that map records without a database.
 pub const DRY: &dyn Dry = &DECLARER;
 
 pub(crate) const DECLARER: Declarer<Table> = Declarer { target: Target::Sqlite, table, extended };

@@ -1,55 +1,57 @@
-//! The declared types that this sink writes, whatever SQLite itself would put into a column.
+//! The declared column types that the sink can write. They are stricter than SQLite, which would accept any
+//! value.
 //!
-//! Invariant: a kind is only given to a declaration under whose affinity SQLite stores what [`crate::value`] binds unaltered. (A column declared `STRING` has
-//! numeric affinity and turns '007' into 7; so has `ANY` outside of a STRICT table.)
+//! Invariant: a declared type is supported only if its affinity stores the values from [`crate::value`]
+//! unchanged. For example, `STRING` has numeric affinity and would turn '007' into 7. So does `ANY` outside a
+//! STRICT table.
 
 use oncesink_sql::plan::Takes;
 use oncesink_sql::plan::capability::Class;
 
-/// What a declared type takes.
+/// The type of a SQLite column, as derived from its declaration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// Whole numbers of so many bits.
+    /// A signed integer with this many bits.
     Integer(u8),
-    /// 64-bit floats.
+    /// A 64-bit float.
     Real,
-    /// Numbers as they are, within the bounds of `DECIMAL(precision, scale)` when the column has them.
+    /// An exact number, with the bounds of `DECIMAL(precision, scale)` if the column has them.
     Numeric(Option<Bounds>),
     /// Text of at most this many characters.
     Text(Option<u32>),
     /// At most this many bytes.
     Blob(Option<u32>),
-    /// 0 or 1.
+    /// A boolean, stored as 0 or 1.
     Boolean,
-    /// `2026-11-30`
+    /// A date, such as `2026-11-30`.
     Date,
-    /// `23:59:59.123456`, with this many digits of a second.
+    /// A time of day, such as `23:59:59.123456`, with this many fractional digits.
     Time(u8),
-    /// A wall time, with this many digits of a second.
+    /// A date and time without a time zone, with this many fractional digits.
     Timestamp(u8),
-    /// An instant in UTC, with this many digits of a second.
+    /// A point in time in UTC, with this many fractional digits.
     TimestampTz(u8),
-    /// Hyphenated, in lower case.
+    /// A UUID, stored as lower-case text with hyphens.
     Uuid,
     /// A JSON document as text.
     Json,
-    /// Each value in its own storage class.
+    /// Any scalar value, stored in the storage class of its JSON type.
     Any,
 }
 
-/// `DECIMAL(precision, scale)`.
+/// The arguments of `DECIMAL(precision, scale)`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Bounds {
-    /// Decimal digits in all.
+    /// The total number of decimal digits.
     pub(crate) precision: u32,
-    /// Decimal digits behind the point.
+    /// The number of digits after the decimal point.
     pub(crate) scale: u32,
 }
 
-/// Digits of a second where a type names none.
+/// The default number of fractional digits for time types, which is also the maximum.
 const DIGITS: u8 = 6;
 
-/// Declared types by their names in upper case, without what stands in parentheses.
+/// The supported declared types, by their upper-case names without arguments.
 pub(crate) const NAMES: [(&str, Kind); 42] = [
     ("INTEGER", Kind::Integer(64)),
     ("INT", Kind::Integer(64)),
@@ -96,7 +98,7 @@ pub(crate) const NAMES: [(&str, Kind); 42] = [
 ];
 
 impl Kind {
-    /// The kind of a declared type as the catalog writes it; none for one that this sink does not know.
+    /// Parses a declared type from the catalog. Returns `None` if the sink does not support it.
     pub(crate) fn of(declared: &str, strict: bool) -> Option<Self> {
         let (name, arguments) = parts(declared)?;
         let kind = NAMES.iter().find(|(known, _)| *known == name).map(|(_, kind)| *kind)?;
@@ -106,12 +108,12 @@ impl Kind {
         kind.with(&arguments)
     }
 
-    /// With what stands in parentheses behind the name.
+    /// Applies the arguments in parentheses after the type's name.
     fn with(self, arguments: &[u32]) -> Option<Self> {
         let digits = |number: u32| u8::try_from(number).ok().filter(|digits| *digits <= DIGITS);
         Some(match (self, arguments) {
             (kind, []) => kind,
-            // A width for display, or a precision that no float of SQLite has.
+            // The argument is a display width or a float precision, which has no effect in SQLite.
             (Self::Integer(_) | Self::Real, [_]) => self,
             (_, [0, ..]) if !self.is_time() => return None,
             (Self::Numeric(_), [precision]) => {
@@ -133,7 +135,7 @@ impl Kind {
         matches!(self.takes(), Takes::Time)
     }
 
-    /// What kind of values such a column takes, as far as the file's keys depend on it.
+    /// Returns the category of values that the column accepts, which decides the options that apply to it.
     pub(crate) const fn takes(self) -> Takes {
         match self {
             Self::Date | Self::Time(_) | Self::Timestamp(_) | Self::TimestampTz(_) => Takes::Time,
@@ -144,7 +146,7 @@ impl Kind {
         }
     }
 
-    /// The class of such a type.
+    /// Returns the database-independent class of the type.
     pub(crate) const fn class(self) -> Class {
         match self {
             Self::Integer(_) => Class::Integer,
@@ -164,7 +166,8 @@ impl Kind {
     }
 }
 
-/// Name and arguments of `VARCHAR(10)`; none where the arguments are no whole numbers.
+/// Splits a type such as `VARCHAR(10)` into its name and arguments. Returns `None` if an argument is not an
+/// integer.
 fn parts(declared: &str) -> Option<(String, Vec<u32>)> {
     let (name, inside) = match declared.trim().strip_suffix(')').and_then(|open| open.split_once('(')) {
         Some((name, inside)) => (name, Some(inside)),
@@ -214,7 +217,7 @@ mod tests {
         assert_eq!(Kind::of("any", true), Some(Kind::Any));
     }
 
-    /// As SQLite finds it ("Determination Of Column Affinity").
+    /// Returns the affinity by the rules in "Determination Of Column Affinity" in the SQLite documentation.
     fn affinity(declared: &str) -> &'static str {
         let has = |part: &str| declared.contains(part);
         match () {
@@ -233,12 +236,13 @@ mod tests {
                 Kind::Integer(_) => &["integer"],
                 Kind::Real => &["real"],
                 Kind::Text(_) => &["text"],
-                // Neither bytes nor text that is no number are touched by it, and numbers are bound in their own class.
+                // These affinities change neither bytes nor non-numeric text, and numbers are bound in their
+                // final storage class.
                 Kind::Blob(_) | Kind::Date | Kind::Time(_) | Kind::Timestamp(_) | Kind::TimestampTz(_) => {
                     &["blob", "numeric"]
                 }
                 Kind::Uuid | Kind::Json | Kind::Boolean | Kind::Numeric(_) => &["numeric"],
-                // Of STRICT tables, which have no affinity for it.
+                // ANY is supported only in STRICT tables, where it has no affinity.
                 Kind::Any if name == "ANY" => continue,
                 Kind::Any => &["blob"],
             };
@@ -261,7 +265,7 @@ mod tests {
         }
     }
 
-    /// `as = "..."` that a column may have.
+    /// Returns the values of the option `as` that a column allows.
     fn readings(takes: Takes) -> Vec<&'static str> {
         let allowed = |reading| match reading {
             Reading::Epoch(_) => takes == Takes::Time,

@@ -1,7 +1,8 @@
-//! The live catalog: the table behind a name, its columns and its keys.
+//! Reads a table's columns and keys from the SQLite catalog.
 //!
-//! Invariant: what was read is identified by the schema's version, which is compared again in every transaction, under the write lock that shuts every ALTER
-//! out. SQLite keeps whatever it is given: without that comparison a column could take values that its new declaration does not allow.
+//! Invariant: each table description has the schema version, which is checked again in every transaction
+//! while the write lock blocks any ALTER. SQLite stores any value, so without the check a column could get
+//! values that its new declaration does not allow.
 
 mod clauses;
 pub(crate) mod declared;
@@ -21,54 +22,55 @@ pub(crate) use read::{fingerprint, read, schema_version, vacancy};
 
 use crate::value;
 
-/// A table that rows can go to.
+/// The description of a SQLite table that a sink writes to.
 #[derive(Clone, Debug, Default)]
 pub struct Table {
-    /// Exactly as the catalog spells it.
+    /// The name of the table, spelled exactly as in the catalog.
     pub(crate) name: String,
-    /// In the table's order.
+    /// The columns, in the table's order.
     pub(crate) columns: Vec<plan::Column>,
-    /// By column: its type, when this sink writes it.
+    /// For each column, its type if the sink can write it.
     pub(crate) kinds: Vec<Option<Kind>>,
-    /// By column: the expression that fills it where a row does not carry it, as SQL.
+    /// For each column, the SQL expression of its default.
     pub(crate) defaults: Vec<Option<String>>,
-    /// The definitions of the table and its indexes.
+    /// The SQL definitions of the table and its indexes.
     pub(crate) fingerprint: String,
-    /// Of the file, when this was read: the same number means the same definitions.
+    /// The file's schema version when the table was read. If it is unchanged, so are all definitions.
     pub(crate) schema_version: i64,
-    /// What keeps rows apart.
+    /// The unique indexes, including the primary key.
     pub(crate) unique: Vec<Unique>,
-    /// Deleting a row may reach other rows of the table, by foreign keys that lead back to it.
+    /// Whether deleting a row can affect other rows of this table through foreign keys.
     pub(crate) cascades: bool,
-    /// The columns of its primary key.
+    /// The columns of the primary key.
     pub(crate) primary: Vec<String>,
-    /// Where it is no table, but stands for a statement of the file.
+    /// Set if this describes a custom statement from the configuration instead of a table.
     pub(crate) statement: Option<Statement>,
-    /// It is a scratch table of a verification.
+    /// Whether this is a scratch table of `oncesink verify`.
     pub(crate) is_temporary: bool,
 }
 
-/// A unique index that holds for every row, on plain columns.
+/// A unique index that is not partial.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Unique {
     pub(crate) columns: Vec<String>,
-    /// A collation that takes different texts for equal.
+    /// The name of a collation in the index under which different strings can be equal.
     pub(crate) loose: Option<String>,
 }
 
 impl Table {
-    /// The table in SQL; the schema keeps a temporary table of its name from being meant.
+    /// Returns the quoted name of the table. It includes the schema, so that a temporary table with the same
+    /// name cannot hide it.
     pub(crate) fn sql(&self) -> String {
         let schema = if self.is_temporary { "temp" } else { "main" };
         format!("{schema}.{}", quote::identifier(&self.name))
     }
 
-    /// The type of a column that is written.
+    /// Returns the type of a column, if the sink can write it.
     pub(crate) fn kind(&self, column: usize) -> Option<Kind> {
         self.kinds.get(column).copied().flatten()
     }
 
-    /// The names of columns.
+    /// Returns the names of these columns.
     pub(crate) fn names<'t>(&'t self, columns: &'t [usize]) -> impl Iterator<Item = &'t str> + 't {
         columns.iter().filter_map(|index| self.columns.get(*index)).map(|column| column.name.as_str())
     }

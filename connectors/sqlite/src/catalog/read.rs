@@ -1,4 +1,5 @@
-//! The queries on the catalog, and the errors of a start: each names the object and the remedy.
+//! The catalog queries that describe a table, and the startup checks on it. Each error names the object and
+//! the fix.
 
 use oncesink_engine::{Failure, SinkError};
 use oncesink_sql::plan::capability::{self, Choice, Target};
@@ -10,20 +11,20 @@ use super::clauses::silent_conflict;
 use super::{Kind, Table, Unique};
 use crate::store::Tx;
 
-/// The relation of exactly this name.
+/// Finds the table or view with exactly this name.
 const RELATION: &str = "
     SELECT l.type, l.wr, l.strict, COALESCE(s.sql, '') AS definition
       FROM pragma_table_list AS l
       LEFT JOIN main.sqlite_schema AS s ON s.name = l.name AND s.type IN ('table', 'view')
      WHERE l.schema = 'main' AND l.name = ?1";
 
-/// Columns in the table's order, also those that are hidden or generated.
+/// Lists the columns in the table's order, including hidden and generated ones.
 const COLUMNS: &str = "
     SELECT name, type, \"notnull\" AS not_null, dflt_value AS filled, pk, hidden
       FROM pragma_table_xinfo(?1, 'main')
      ORDER BY cid";
 
-/// The columns of unique indexes that hold for every row. What is no plain column has no name.
+/// Lists the columns of the unique indexes that are not partial. The column name is NULL for an expression.
 const UNIQUE: &str = "
     SELECT l.name AS index_name, l.origin, x.name AS column_name, x.coll AS collation
       FROM pragma_index_list(?1, 'main') AS l
@@ -31,12 +32,12 @@ const UNIQUE: &str = "
      WHERE l.\"unique\" AND NOT l.partial AND x.key
      ORDER BY l.seq, x.seqno";
 
-/// Names that differ by case only, for the message.
+/// Finds tables whose names differ only in case, to suggest them in an error message.
 const SIMILAR: &str = "
     SELECT group_concat(name, ', ')
       FROM (SELECT name FROM main.sqlite_schema WHERE type = 'table' AND lower(name) = lower(?1) ORDER BY name LIMIT 3)";
 
-/// Whether deleting a row of the table reaches rows of the same table, by foreign keys that lead back to it.
+/// Finds out whether a chain of cascading foreign keys leads from the table back to itself.
 const CASCADES: &str = "
     WITH RECURSIVE links (child, parent) AS (
              SELECT s.name, f.\"table\" FROM main.sqlite_schema AS s JOIN pragma_foreign_key_list(s.name, 'main') AS f
@@ -47,20 +48,20 @@ const CASCADES: &str = "
              SELECT l.child FROM links AS l JOIN reached AS r ON l.parent = r.name COLLATE NOCASE)
     SELECT EXISTS (SELECT 1 FROM reached WHERE name = ?1 COLLATE NOCASE)";
 
-/// What our values and statements depend on.
+/// Lists the definitions of a table and its indexes, on which our values and statements depend.
 const FINGERPRINT: &str = "
     SELECT type || ' ' || name || ' ' || COALESCE(sql, '')
       FROM main.sqlite_schema
      WHERE tbl_name = ?1 AND type IN ('table', 'index')
      ORDER BY 1";
 
-/// The only schema: other files are not attached, and the temporary one ends with its connection.
+/// The only usable schema. No other files are attached, and the temporary schema ends with its connection.
 const MAIN: &str = "main";
 
-/// Reads a table. `section` is the part of the file that named it.
+/// Reads a table from the catalog. `section` names the configuration section for error messages.
 ///
 /// # Errors
-/// `Fatal` for a table that is missing or cannot take rows exactly once, by name.
+/// Returns a `Fatal` failure if the table is missing, or if rows cannot be written to it exactly once.
 pub(crate) async fn read(tx: &mut Tx, name: &TableName, section: &str) -> Result<Table, SinkError> {
     if let Some(schema) = name.schema.as_deref().filter(|schema| *schema != MAIN) {
         return Err(elsewhere(schema, name, section).into());
@@ -94,12 +95,12 @@ pub(crate) async fn read(tx: &mut Tx, name: &TableName, section: &str) -> Result
     Ok(table)
 }
 
-/// The number that changes with every change of a definition in the file.
+/// Returns the schema version, which changes whenever any definition in the file changes.
 pub(crate) async fn schema_version(tx: &mut Tx) -> Result<i64, sqlx::Error> {
     sqlx::query_scalar("SELECT schema_version FROM pragma_schema_version").fetch_one(tx.sql()).await
 }
 
-/// The definitions of a table and its indexes; empty when it is gone.
+/// Returns the definitions of a table and its indexes, or an empty string if it was dropped.
 pub(crate) async fn fingerprint(tx: &mut Tx, table: &str) -> Result<String, sqlx::Error> {
     let definitions: Vec<String> = sqlx::query_scalar(FINGERPRINT).bind(table).fetch_all(tx.sql()).await?;
     Ok(definitions.join("\n"))
@@ -136,7 +137,8 @@ async fn missing(tx: &mut Tx, name: &TableName, section: &str) -> Result<Failure
     )))
 }
 
-/// Rows and offsets must be committed together, and an INSERT must be one: everything else is refused.
+/// Rejects a relation whose rows may not commit together with the offsets, or in which an INSERT can silently
+/// lose rows.
 fn refuse_unfit(table: &str, relation: &SqliteRow) -> Result<(), SinkError> {
     let kind: String = relation.try_get("type")?;
     let definition: String = relation.try_get("definition")?;
@@ -160,7 +162,8 @@ fn refuse_unfit(table: &str, relation: &SqliteRow) -> Result<(), SinkError> {
     Err(Failure::fatal(format!("table {table} {what}")).into())
 }
 
-/// Reads the unique indexes; answers whether a primary key, if there is one, is the rowid itself, which no index stands for.
+/// Reads the unique indexes. Returns whether the primary key, if there is one, is the rowid and so has no
+/// index.
 async fn read_unique(tx: &mut Tx, table: &mut Table) -> Result<bool, SinkError> {
     let mut alias = true;
     let mut last = None;
@@ -168,7 +171,7 @@ async fn read_unique(tx: &mut Tx, table: &mut Table) -> Result<bool, SinkError> 
         let (index, origin): (String, String) = (row.try_get("index_name")?, row.try_get("origin")?);
         alias &= origin != "pk";
         let collation: String = row.try_get("collation")?;
-        // An expression keeps other things apart than columns do.
+        // An expression gets a placeholder name, so that its index never matches a key of plain columns.
         let column: String =
             row.try_get::<Option<String>, _>("column_name")?.unwrap_or("<expression>".to_owned());
         if last.as_ref() != Some(&index) {
@@ -207,7 +210,7 @@ fn add_column(
         None => Takes::Unsupported,
     };
     let in_key = row.try_get::<i64, _>("pk")? > 0;
-    // SQLite would make up a rowid where it is told NULL.
+    // Treat the rowid as NOT NULL, because SQLite would replace a NULL with a generated number.
     let not_null = row.try_get("not_null")? || (in_key && (rowid || key_not_null));
     let filled: Option<String> = row.try_get("filled")?;
     let filled = filled.filter(|default| !default.eq_ignore_ascii_case("NULL"));

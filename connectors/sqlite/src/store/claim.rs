@@ -1,7 +1,9 @@
-//! Claims: under the file's write lock rows are read, compared, and given a new epoch and token.
+//! Claims partitions. Under the file's write lock, a claim reads the offset rows, checks their identity, and
+//! writes a new epoch and token.
 //!
-//! Invariant: nothing is raised before the identity was compared under the lock, and every position to read from comes out of here. The lock waits for a
-//! transaction under way, so that its outcome is what is read.
+//! Invariants: a fence is raised only after the identity was checked under the lock. Every position from
+//! which a sink reads comes from a claim. The lock waits for a running transaction, so the claim sees its
+//! result.
 
 use std::collections::HashMap;
 
@@ -15,7 +17,7 @@ use super::own_transaction::OwnTransaction;
 use super::places::{PLACES, in_order, list, no_answer, places, token};
 use super::{NOW, Sqlite, is_busy};
 
-/// Claims all rows, or none while somebody else holds the write lock.
+/// Claims all wanted partitions, or none if another connection holds the write lock.
 pub(super) async fn claim(
     store: &Sqlite,
     identity: &Identity,
@@ -39,7 +41,8 @@ pub(super) async fn claim(
     Ok(claims)
 }
 
-/// Claims one row. A holder of the write lock that does not move is named; it cannot be ended from here.
+/// Claims one partition. If `name_holder` is set and the file is locked, it logs who holds the lock, because
+/// it cannot terminate them.
 pub(super) async fn claim_waiting(
     store: &Sqlite,
     identity: &Identity,
@@ -54,7 +57,7 @@ pub(super) async fn claim_waiting(
     Ok(claim)
 }
 
-/// Wanted partitions without a row, and what that means.
+/// Returns the claim results for the wanted partitions that have no row.
 async fn absent(
     control: &mut OwnTransaction,
     identity: &Identity,
@@ -118,8 +121,8 @@ async fn locked(
     })
 }
 
-/// Writes the new fences and fills what the identity lacked. A pause, ordered by a person, stays; and so does what its own process notes of a partition that does not
-/// flow, and tries again and again.
+/// Writes the new fences and fills in missing identity columns. The state `paused` is kept. So is `blocked`
+/// if this process set it, because a blocked partition is claimed again on every retry.
 async fn raise(
     control: &mut OwnTransaction,
     identity: &Identity,

@@ -8,12 +8,12 @@ use oncesink_engine::{Class, DataError, Failure, Reason, Suspicion};
 use sqlx::error::DatabaseError;
 use sqlx::sqlite::SqliteError;
 
-/// An error of this driver.
+/// Classifies an error if it comes from the SQLite driver.
 pub(super) fn translated(error: &(dyn DatabaseError + 'static)) -> Option<Failure> {
     error.try_downcast_ref::<SqliteError>().map(answered)
 }
 
-/// An error that SQLite answered.
+/// Classifies an error that SQLite returned.
 fn answered(error: &SqliteError) -> Failure {
     let code = error.code().and_then(|code| code.parse().ok()).unwrap_or(native::SQLITE_ERROR);
     judged(code, error.message())
@@ -61,7 +61,7 @@ fn is_unexplained(code: i32, words: &str) -> bool {
     }
 }
 
-/// Whether somebody else holds the write lock.
+/// Returns whether a failure means that another connection holds the write lock.
 pub(super) fn is_busy(failure: &Failure) -> bool {
     failure.sql_state.as_deref().is_some_and(|state| state.starts_with("SQLITE_BUSY"))
 }
@@ -70,10 +70,10 @@ fn primary(code: i32) -> i32 {
     code & 0xff
 }
 
-/// What is to be done.
+/// Returns the failure class for a result code, which decides how the failure is handled.
 fn class(code: i32, words: &str) -> Class {
     match code {
-        // Only a COMMIT that is not ours meets the closed gate.
+        // The commit hook rejects only a COMMIT that did not come from us.
         native::SQLITE_CONSTRAINT_COMMITHOOK => return Class::Fatal,
         native::SQLITE_ERROR if about_catalog(words) => return Class::StaleCatalog,
         _ => {}
@@ -93,19 +93,21 @@ fn class(code: i32, words: &str) -> Class {
         | native::SQLITE_AUTH
         | native::SQLITE_MISUSE
         | native::SQLITE_RANGE => Class::Fatal,
-        // BUSY, LOCKED, FULL, IOERR, NOMEM, CANTOPEN, ABORT, PROTOCOL, INTERNAL, NOLFS: waiting or a new connection may mend them.
+        // BUSY, LOCKED, FULL, IOERR, NOMEM, CANTOPEN, ABORT, PROTOCOL, INTERNAL and NOLFS may go away after a
+        // wait or on a new connection.
         _ => Class::Transient,
     }
 }
 
-/// Whether a plain error is about tables, columns or the statement's form.
+/// Returns whether the message of a SQLITE_ERROR is about tables, columns or syntax.
 fn about_catalog(words: &str) -> bool {
     const BEGIN: [&str; 6] =
         ["no such ", "near \"", "foreign key mismatch", "ON CONFLICT clause", "ambiguous column", "table "];
     BEGIN.iter().any(|begin| words.starts_with(begin))
 }
 
-/// For people. What SQLite says of a constraint names no values; of an error raised in a trigger, or by a function, we cannot know.
+/// Returns the message to show. SQLite's messages about constraints quote no values. Those from triggers and
+/// functions might, so they are replaced.
 fn message(code: i32, words: &str) -> String {
     match code {
         native::SQLITE_CONSTRAINT_TRIGGER => return RAISED.to_owned(),
@@ -135,10 +137,10 @@ fn message(code: i32, words: &str) -> String {
     format!("{words}{remedy}")
 }
 
-/// Instead of the words of whoever raised it.
+/// The message that replaces the text of a RAISE.
 const RAISED: &str = "raised by a trigger (the message may quote the row, so it is not shown)";
 
-/// The stable code of a bad record.
+/// Returns the reason code of a bad record for a result code.
 fn reason(code: i32) -> Reason {
     match code {
         native::SQLITE_CONSTRAINT_NOTNULL => Reason::NullInNotNull,
@@ -157,7 +159,7 @@ fn reason(code: i32) -> Reason {
     }
 }
 
-/// SQLite's own name of a result code, as far as people meet it.
+/// Returns SQLite's name for a common result code, and a name with the number for any other.
 fn name(code: i32) -> String {
     let name = match code {
         native::SQLITE_BUSY_RECOVERY => "SQLITE_BUSY_RECOVERY",
@@ -201,7 +203,7 @@ fn name(code: i32) -> String {
         },
     };
     match code {
-        // The kind of an I/O error is what a search finds.
+        // Include the extended code of an I/O error, so that users can look it up.
         code if primary(code) == native::SQLITE_IOERR && code != native::SQLITE_IOERR => {
             format!("{name}_{code}")
         }
@@ -209,7 +211,7 @@ fn name(code: i32) -> String {
     }
 }
 
-/// Where in the target an error stands, as SQLite words it.
+/// The table and column that a SQLite error refers to.
 #[derive(Debug, PartialEq, Eq)]
 struct Place {
     table: Option<String>,
@@ -217,7 +219,8 @@ struct Place {
 }
 
 impl Place {
-    /// Reads `UNIQUE constraint failed: orders.id, orders.line`, and `cannot store TEXT value in INTEGER column orders.id`.
+    /// Parses a message such as `UNIQUE constraint failed: orders.id, orders.line` or `cannot store TEXT
+    /// value in INTEGER column orders.id`.
     fn of(words: &str) -> Self {
         let nowhere = Self { table: None, column: None };
         let list = ["UNIQUE constraint failed: ", "NOT NULL constraint failed: "]

@@ -1,4 +1,4 @@
-//! What the store is told: which file, which table holds the offsets, how long the write lock is waited for.
+//! The settings of the SQLite store: the file, the offsets table and the lock timeout.
 
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
@@ -9,57 +9,59 @@ use oncesink_engine::config::Durability;
 use serde::Deserialize;
 use sqlx::sqlite::SqliteConnectOptions;
 
-/// The connection's keys of `[sinks.<name>.target]`.
+/// The connection options in `[sinks.<name>.target]`.
 #[derive(Clone, Debug, Deserialize)]
 pub struct SqliteConfig {
-    /// `sqlite:///absolute/path.db` or `sqlite:relative.db`.
+    /// The URL of the file, in the form `sqlite:///absolute/path.db` or `sqlite:relative.db`.
     pub url: String,
-    /// Table of the offsets; default `kafka_offsets`. The tables named `oncesink_...` stand in the same file.
+    /// The name of the offsets table. The default is `kafka_offsets`. The `oncesink_...` tables are in the
+    /// same file.
     #[serde(default)]
     pub offsets: Option<String>,
-    /// What the commit of rows waits for; claims always wait for the disk.
+    /// Whether a commit of rows waits for the disk. Claims always do.
     #[serde(skip)]
     pub durability: Durability,
-    /// Waiting for the write lock of the file, at most.
+    /// The maximum wait for the file's write lock.
     #[serde(skip, default = "lock_patience")]
     pub lock: Duration,
 }
 
-/// Below every timer of the framework, so that a contended file is told from one that does not answer.
+/// Returns the default lock timeout. It is below every timeout of the framework, so that a locked file can be
+/// distinguished from an unresponsive one.
 fn lock_patience() -> Duration {
     Duration::from_secs(1)
 }
 
 impl SqliteConfig {
-    /// The file behind a URL, everything else by default.
+    /// Creates a configuration with this URL and defaults for everything else.
     pub fn new(url: impl Into<String>) -> Self {
         Self { url: url.into(), offsets: None, durability: Durability::default(), lock: lock_patience() }
     }
 
-    /// Names the table of the offsets.
+    /// Sets the name of the offsets table.
     #[must_use]
     pub fn with_offsets(mut self, offsets: impl Into<String>) -> Self {
         self.offsets = Some(offsets.into());
         self
     }
 
-    /// The file.
+    /// Returns the path of the database file.
     pub(super) fn path(&self) -> Result<PathBuf, Failure> {
         path_of(&self.url).map_err(Failure::fatal)
     }
 }
 
-/// Looks at a URL without opening anything, so that a flaw is found where it is written.
+/// Validates a URL without opening the file, so that an error can be reported with the configuration.
 ///
 /// # Errors
-/// What is wrong with it.
+/// Returns a description of the problem.
 pub fn check_url(url: &str) -> Result<(), String> {
     path_of(url).map(drop)
 }
 
 const FORM: &str = "write sqlite:///absolute/path.db or sqlite:relative.db";
 
-/// The file that a URL names, as the driver would read it.
+/// Returns the path in a URL, as the driver would parse it.
 fn path_of(url: &str) -> Result<PathBuf, String> {
     let Some(rest) = url.strip_prefix("sqlite:") else {
         return Err(format!("this is not a SQLite URL; {FORM}"));

@@ -1,6 +1,7 @@
-//! Dead letters: bad records with their bytes, upserted within the transaction that passes over them.
+//! Stores bad records as dead letters, in the transaction that advances the offset past them.
 //!
-//! Invariant: on the transaction's own connection, all of them or an error. Must not: let a byte of a record into an error.
+//! Invariants: all dead letters are stored on the transaction's own connection, or the call fails. No error
+//! contains any part of a record.
 
 use oncesink_engine::store::LetterRoom;
 use oncesink_engine::{Class, DeadLetter, Failure};
@@ -8,13 +9,14 @@ use oncesink_engine::{Class, DeadLetter, Failure};
 use super::NOW;
 use super::tx::Tx;
 
-/// SQLITE_MAX_LENGTH, of a value and of a whole row, as SQLite is built here; some room is left for what a letter takes beside its bytes.
+/// The size limit for one dead letter. It is `SQLITE_MAX_LENGTH` of our build, which limits both a value and
+/// a row, minus some room for the other columns.
 pub(super) const ROOM: LetterRoom = LetterRoom {
     bytes: 1_000_000_000 - (64 << 10),
     limit: "SQLite's row size limit, which cannot be raised",
 };
 
-/// Keeps them, one statement each: within the process a statement costs microseconds.
+/// Stores dead letters with one statement each, which takes only microseconds in process.
 pub(super) async fn keep(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
     let table = tx.names.dead_letters.clone();
     let statement = format!(
@@ -62,7 +64,7 @@ pub(super) async fn keep(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -
     Ok(())
 }
 
-/// No record is at fault when the table of dead letters refuses.
+/// Reclassifies an error of the dead letter table, so that no record is blamed for it.
 fn of_the_table(failure: Failure) -> Failure {
     let class = match failure.class {
         Class::BadRecord => Class::SickObject,

@@ -1,7 +1,7 @@
-//! The one place for unsafe code here: what SQLite tells of a connection in C only.
+//! The only unsafe code in this crate. It calls functions of SQLite's C API that the driver does not expose.
 //!
-//! Invariant: a call is made only while the driver's handle is locked out of its worker thread, so that nobody else uses the connection, and never with a
-//! pointer that outlives the lock.
+//! Invariant: a call is made only while the driver's worker thread is locked out of the connection. No
+//! pointer outlives that lock.
 
 #![allow(unsafe_code)]
 
@@ -17,11 +17,11 @@ use sqlx::sqlite::LockedSqliteHandle;
 /// The SQL function that returns a 64-bit hash of the types and values of its arguments.
 pub(crate) const HASH_FUNCTION: &str = "oncesink_hash";
 
-/// A connection whose worker waits.
+/// Exclusive access to a raw SQLite connection, while the driver's worker thread waits.
 pub(super) struct Quiet<'a>(LockedSqliteHandle<'a>);
 
 impl<'a> Quiet<'a> {
-    /// Waits for the statement under way.
+    /// Locks the connection, after waiting for any running statement.
     pub(super) async fn of(connection: &'a mut SqliteConnection) -> Result<Self, Failure> {
         Ok(Self(connection.lock_handle().await?))
     }
@@ -30,29 +30,29 @@ impl<'a> Quiet<'a> {
         self.0.as_raw_handle()
     }
 
-    /// The driver's own calls on the handle.
+    /// Returns the driver's safe wrapper of the handle.
     pub(super) fn handle(&mut self) -> &mut LockedSqliteHandle<'a> {
         &mut self.0
     }
 
-    /// Whether a transaction is open.
+    /// Returns whether a transaction is open.
     pub(super) fn in_transaction(&mut self) -> bool {
-        // SAFETY: the handle is open, and ours alone while `self` lives.
+        // SAFETY: The handle is open, and we have exclusive access while `self` lives.
         let autocommit = unsafe { native::sqlite3_get_autocommit(self.raw().as_ptr()) };
         autocommit == 0
     }
 
-    /// How many variables a statement may bind.
+    /// Returns the maximum number of parameters in one statement.
     pub(super) fn variable_limit(&mut self) -> usize {
-        // SAFETY: as above; a negative value asks and changes nothing.
+        // SAFETY: The handle is open and locked. A negative value only queries the limit.
         let limit =
             unsafe { native::sqlite3_limit(self.raw().as_ptr(), native::SQLITE_LIMIT_VARIABLE_NUMBER, -1) };
         usize::try_from(limit).unwrap_or(0)
     }
 
-    /// From now on no other file can be attached: a commit over two files is not one commit after a crash.
+    /// Prevents other files from being attached, because a commit across two files is not atomic in a crash.
     pub(super) fn refuse_attach(&mut self) {
-        // SAFETY: as above; the limit may be lowered at any time.
+        // SAFETY: The handle is open and locked. The limit may be lowered at any time.
         unsafe { native::sqlite3_limit(self.raw().as_ptr(), native::SQLITE_LIMIT_ATTACHED, 0) };
     }
 
@@ -60,7 +60,8 @@ impl<'a> Quiet<'a> {
     pub(super) fn add_hash_function(&mut self) -> Result<(), Failure> {
         let name = CString::new(HASH_FUNCTION).unwrap_or_default();
         let (handle, flags) = (self.raw().as_ptr(), native::SQLITE_UTF8 | native::SQLITE_DETERMINISTIC);
-        // SAFETY: as above; SQLite copies the name, and the function uses no data of ours.
+        // SAFETY: The handle is open and locked. SQLite copies the name, and the function uses no data of
+        // ours.
         let status = unsafe {
             native::sqlite3_create_function_v2(
                 handle,
@@ -81,13 +82,13 @@ impl<'a> Quiet<'a> {
         }
     }
 
-    /// Whether a row refers to one that is not there, by a foreign key whose check is deferred.
+    /// Returns whether a deferred foreign key is currently violated.
     ///
     /// # Errors
-    /// When the library does not know the question.
+    /// Fails if the SQLite library cannot report this.
     pub(super) fn owes_foreign_keys(&mut self) -> Result<bool, Failure> {
         let (mut owed, mut most) = (0, 0);
-        // SAFETY: as above; both numbers outlive the call.
+        // SAFETY: The handle is open and locked. Both output variables outlive the call.
         let status = unsafe {
             native::sqlite3_db_status(
                 self.raw().as_ptr(),

@@ -1,12 +1,15 @@
-//! One process per file: a running sink holds an advisory lock on a file beside the database, which the system frees when the process ends, however it ends.
+//! Ensures that only one process runs sinks on a database file. The process holds an advisory lock on a file
+//! next to the database, which the operating system releases however the process ends.
 //!
-//! Why: the write lock of SQLite belongs to a transaction. Two processes that share a group on one file would fence each other by turns and wait for each other's
-//! commits, and a frozen one could not be told from a slow one.
+//! SQLite's own write lock lasts only for a transaction. Two processes with the same group and file would
+//! keep fencing each other and waiting for each other's commits. A frozen process would also look like a slow
+//! one.
 //!
-//! The file also takes the one word that the database cannot take: why nothing can be written into it. Like the states in its rows it tells what was so last, also of a
-//! process that was killed.
+//! The lock file also stores the one thing that the database cannot: the reason why the database is not
+//! writable. Like the states in the offset rows, that reason remains after the process is killed.
 //!
-//! Must not: open the database or its log by any other means than SQLite. Closing such a descriptor would drop SQLite's own locks of the whole process.
+//! This module must never open the database or its log directly. Closing such a descriptor would release all
+//! of SQLite's own locks in this process.
 
 use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions, TryLockError};
@@ -18,30 +21,30 @@ use std::time::{Duration, Instant};
 
 use oncesink_engine::{Class, Failure};
 
-/// Locks of this process, by the canonical path of the database.
+/// The locks that this process holds, by the canonical path of the database.
 static HELD: Mutex<BTreeMap<PathBuf, Weak<ProcessLock>>> = Mutex::new(BTreeMap::new());
 
-/// Another store of this process may be about to let go.
+/// How long to wait for another store in this process that may be about to release the lock.
 const OWN_PATIENCE: Duration = Duration::from_secs(1);
 const PAUSE: Duration = Duration::from_millis(5);
 
-/// Held while it lives.
+/// The exclusive right of this process to run sinks on a database file. Dropping it releases the lock.
 pub(super) struct ProcessLock {
-    /// Closing it frees the lock.
+    /// The lock file. Closing it releases the lock.
     file: Mutex<File>,
     name: String,
-    /// Whether a word stands behind the name.
+    /// Whether the lock file currently contains a write error.
     speaks: AtomicBool,
 }
 
 impl ProcessLock {
-    /// Says why nothing can be written into the database.
+    /// Records in the lock file why the database is not writable.
     pub(super) fn say(&self, word: &str) {
         self.speaks.store(true, Ordering::SeqCst);
         self.write(&word.replace('\n', " "));
     }
 
-    /// Something was written into it.
+    /// Clears the recorded error after a successful write.
     pub(super) fn unsay(&self) {
         if self.speaks.swap(false, Ordering::SeqCst) {
             self.write("");
@@ -58,14 +61,14 @@ impl ProcessLock {
     }
 }
 
-/// The file that is locked.
+/// Returns the path of the lock file for a database.
 fn side_file(database: &Path) -> PathBuf {
     let mut name = database.as_os_str().to_owned();
     name.push("-oncesink");
     name.into()
 }
 
-/// What the lock file says of its holder.
+/// Returns the description of the process that is recorded in the lock file.
 pub(super) fn holder(database: &Path) -> Option<String> {
     let path = std::fs::canonicalize(database).ok()?;
     let text = std::fs::read_to_string(side_file(&path)).ok()?;
@@ -73,7 +76,7 @@ pub(super) fn holder(database: &Path) -> Option<String> {
     (!line.is_empty()).then(|| line.to_owned())
 }
 
-/// Why its holder could write nothing into the database when it tried last; none where it could.
+/// Returns the reason why the lock holder's last write to the database failed, or `None` if it succeeded.
 pub(super) fn word(database: &Path) -> Option<String> {
     let path = std::fs::canonicalize(database).ok()?;
     let text = std::fs::read_to_string(side_file(&path)).ok()?;
@@ -81,14 +84,14 @@ pub(super) fn word(database: &Path) -> Option<String> {
     (!line.is_empty()).then(|| line.to_owned())
 }
 
-/// How this process is named there.
+/// Returns the description of this process for the lock file.
 fn myself() -> String {
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
     let host = host.as_deref().map_or("unknown", str::trim);
     format!("process {} on {host}", std::process::id())
 }
 
-/// Takes the lock, or joins the other stores of this process that hold it.
+/// Takes the lock, or shares it with the other stores in this process that hold it.
 pub(super) fn acquire(database: &Path) -> Result<Arc<ProcessLock>, Failure> {
     let path = std::fs::canonicalize(database).map_err(|error| {
         Failure::fatal(format!(
@@ -125,7 +128,7 @@ pub(super) fn acquire(database: &Path) -> Result<Arc<ProcessLock>, Failure> {
     }
 }
 
-/// Takes the lock if nobody has it.
+/// Takes the lock if it is free.
 fn attempt(database: &Path) -> Result<Option<ProcessLock>, Failure> {
     let path = side_file(database);
     let failed = |error: std::io::Error| {
@@ -145,7 +148,7 @@ fn attempt(database: &Path) -> Result<Option<ProcessLock>, Failure> {
     Ok(Some(ProcessLock { file: Mutex::new(file), name, speaks: AtomicBool::new(false) }))
 }
 
-/// Over what is there, so that a full disk has room for it.
+/// Overwrites the lock file in place, so that this also works on a full disk.
 fn write_lines(file: &mut File, name: &str, word: &str) -> std::io::Result<()> {
     let text = format!("{name}\n{word}\n");
     file.seek(SeekFrom::Start(0))?;

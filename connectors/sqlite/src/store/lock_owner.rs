@@ -1,16 +1,17 @@
-//! Who holds the write lock of a file, for people: as far as the system tells, without touching the file.
+//! Finds the process that holds SQLite's write lock, for error messages.
 //!
-//! Must not: open the database, its log or its index (see `lock.rs`); only the kernel's own list of locks is read.
+//! It reads only the kernel's list of locks. It must never open the database, its log or its index; see
+//! `lock.rs`.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-/// The byte of the log's index on which SQLite locks for writing.
+/// The offset of the byte in the WAL index that SQLite locks for writing.
 const WRITE_LOCK: u64 = 120;
-/// So often the list is read.
+/// How many times the kernel's list of locks is read before giving up.
 const LOOKS: u32 = 4;
 
-/// The process that holds the write lock now, by the kernel's list.
+/// Describes the process that currently holds the write lock, according to `/proc/locks`.
 pub(super) fn write_lock_holder(database: &Path) -> Option<String> {
     let path = std::fs::canonicalize(database).ok()?;
     let mut index = path.into_os_string();
@@ -18,7 +19,7 @@ pub(super) fn write_lock_holder(database: &Path) -> Option<String> {
     let inode = std::fs::metadata(index).ok()?.ino();
     let look =
         || std::fs::read_to_string("/proc/locks").ok()?.lines().find_map(|line| holder_in(line, inode));
-    // The kernel tells a long list in pieces, and leaves out some where others let go of locks meanwhile.
+    // The kernel returns a long list in pieces, and can skip entries if locks are released in between.
     let pid = (0..LOOKS).find_map(|_| look())?;
     if pid == u64::from(std::process::id()) {
         return Some("this process itself".to_owned());
@@ -30,7 +31,8 @@ pub(super) fn write_lock_holder(database: &Path) -> Option<String> {
     })
 }
 
-/// Reads `3: POSIX  ADVISORY  WRITE 4711 08:01:1234 120 120`.
+/// Returns the process id if a line such as `3: POSIX ADVISORY WRITE 4711 08:01:1234 120 120` covers the
+/// write lock.
 fn holder_in(line: &str, inode: u64) -> Option<u64> {
     let mut words = line.split_whitespace().skip(1);
     if words.next()? != "POSIX" {

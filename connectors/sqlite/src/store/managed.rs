@@ -1,4 +1,5 @@
-//! Tables that a sink makes and extends need no lock and no right here: a transaction has the file for itself.
+//! Supports tables that a sink creates and alters. SQLite needs no extra lock or privilege, because a write
+//! transaction has the whole file to itself.
 
 use async_trait::async_trait;
 use oncesink_engine::Failure;

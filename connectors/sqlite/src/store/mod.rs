@@ -1,7 +1,9 @@
-//! The store for SQLite: offsets, claims and the transaction that rows share with them, in one file of one process.
+//! The SQLite store. It keeps offsets and claims in a file that one process owns, and provides the
+//! transaction that covers both rows and offsets.
 //!
-//! Invariant: whoever writes holds the file's write lock from his first statement on, so that a claim or a settle that gets it finds every earlier transaction
-//! ended. Plain connections, never a pool: dropping a call in mid-statement closes its connection.
+//! Invariants: every writer holds the file's write lock from its first statement. A claim or settlement that
+//! gets the lock therefore knows that all earlier transactions have ended. There is no pool, so cancelling a
+//! call in the middle of a statement closes its connection.
 
 mod config;
 pub use config::{SqliteConfig, check_url};
@@ -60,40 +62,42 @@ use self::own_transaction::OwnTransaction;
 use self::session::Opening;
 use self::write_queue::Queue;
 
-/// The present time as it stands in columns: UTC, with milliseconds.
+/// An expression for the current time in the form that time columns store: UTC with milliseconds.
 const NOW: &str = "strftime('%Y-%m-%dT%H:%M:%fZ', 'now')";
-/// How often a holder of the write lock is named.
+/// The minimum interval between warnings about the holder of the write lock.
 const NAME_AGAIN: Duration = Duration::from_secs(30);
 
-/// Offsets of one group in one SQLite file.
+/// Stores the offsets of one consumer group in a SQLite file.
 pub struct Sqlite {
     path: PathBuf,
     patience: Duration,
-    /// Of rows.
+    /// The durability of the transactions that write a sink's rows.
     durability: Durability,
     names: Arc<Names>,
     group: Arc<str>,
     who: Arc<str>,
-    /// From the first claim on, or what comes before it, until the store is dropped.
+    /// The lock that excludes other processes. It is taken by the first claim at the latest, and held until
+    /// the store is dropped.
     process: OnceLock<Arc<ProcessLock>>,
     queue: OnceLock<Queue>,
-    /// A session for looks, which come every second. Taken out while in use, so that a dropped call drops it too.
+    /// An idle session for the short queries that run every second. It is taken out while in use, so a
+    /// cancelled call drops it too.
     spare: Mutex<Option<Session>>,
     named: Mutex<Option<Instant>>,
     read_only: bool,
 }
 
-/// Has the errors of this driver read as what they are, also for who asks the database before there is a store.
+/// Registers the SQLite error classifier. Call it before running a query without a store.
 #[doc(hidden)]
 pub fn know_errors() {
     translate_errors_of("sqlite", classify::translated);
 }
 
 impl Sqlite {
-    /// The store of a group. Nothing is opened yet.
+    /// Creates the store for a consumer group, without opening the file.
     ///
     /// # Errors
-    /// `Fatal` for a URL, a table name or a group that cannot be.
+    /// Returns a `Fatal` failure for an invalid URL, table name or group name.
     pub fn new(config: SqliteConfig, group: &str) -> Result<Self, Failure> {
         know_errors();
         let names = Arc::new(names::parse(config.offsets.as_deref())?);
@@ -113,7 +117,7 @@ impl Sqlite {
         })
     }
 
-    /// Names who acts, for `oncesink_events`.
+    /// Sets the name that is recorded as the author of events in `oncesink_events`.
     #[must_use]
     pub fn acting_as(mut self, who: &str) -> Self {
         self.who = who.into();
@@ -132,11 +136,11 @@ impl Sqlite {
         &self.group
     }
 
-    /// One store is one group, and from here on this process is the one that claims in this file.
+    /// Checks that `group` is this store's consumer group, and takes the lock that excludes other processes.
     fn enter(&self, group: &str) -> Result<(), Failure> {
         bookkeeping::same_group(&self.group, group)?;
         if self.process.get().is_none() {
-            // A lock taken twice at the same time is one lock.
+            // Concurrent calls get the same lock, so it does not matter which one stores it.
             let _ = self.process.set(lock::acquire(&self.path)?);
         }
         Ok(())
@@ -153,12 +157,13 @@ impl Sqlite {
         tx::begin_snapshot(session, Arc::clone(&self.names)).await
     }
 
-    /// A transaction of our own that writes, on a new session.
+    /// Begins a control transaction for writing, on a new session.
     async fn control(&self) -> Result<OwnTransaction, Failure> {
         self.write(self.patience, false).await
     }
 
-    /// The same with another patience for the write lock, in a file that may not be there yet if `create` says so.
+    /// Begins a control transaction for writing, with this lock timeout. With `create`, a missing file is
+    /// created.
     async fn write(&self, patience: Duration, create: bool) -> Result<OwnTransaction, Failure> {
         let session = self.open(write_queue::ATTEMPT, patience, create).await?;
         let waiting = async {
@@ -168,12 +173,12 @@ impl Sqlite {
         waiting.await.map_err(|failure| self.held(failure))
     }
 
-    /// The queue at the write lock; asked for when the file is there.
+    /// Returns the queue for the write lock. It must be called only once the file exists.
     fn queue(&self) -> &Queue {
         self.queue.get_or_init(|| write_queue::queue(&self.path))
     }
 
-    /// A look of our own: one snapshot, on the spare session if that still answers.
+    /// Begins a control transaction for reading, on the spare session if that still works.
     async fn look(&self) -> Result<OwnTransaction, Failure> {
         let spare = self.spare.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some(session) = spare
@@ -185,12 +190,12 @@ impl Sqlite {
         OwnTransaction::reading(session, Arc::clone(&self.names)).await
     }
 
-    /// Keeps a session for the next look.
+    /// Keeps a session as the spare for the next short query.
     fn keep(&self, session: Session) {
         *self.spare.lock().unwrap_or_else(PoisonError::into_inner) = Some(session);
     }
 
-    /// Says of a lock that was not to be had who has it.
+    /// Adds the holder of the write lock to a SQLITE_BUSY failure.
     fn held(&self, mut failure: Failure) -> Failure {
         if is_busy(&failure) {
             failure.message = format!("{}: held by {}", failure.message, self.holder());
@@ -204,7 +209,8 @@ impl Sqlite {
             .unwrap_or_else(|| "an unknown process".to_owned())
     }
 
-    /// Why the file takes no note is left beside it, for `status`, until something is written into it.
+    /// Records a failed write in the lock file, where `status` finds it, or clears it after a successful
+    /// write.
     fn noted(&self, noted: Result<(), Failure>) -> Result<(), Failure> {
         match (&noted, self.process.get()) {
             (Err(failure), Some(process)) => process.say(&failure.to_string()),
@@ -214,7 +220,7 @@ impl Sqlite {
         noted
     }
 
-    /// Says who holds the write lock and does not let go, now and then.
+    /// Logs a rate-limited warning that names the holder of the write lock.
     fn name_holder(&self) {
         let mut named = self.named.lock().unwrap_or_else(PoisonError::into_inner);
         if named.is_some_and(|named| named.elapsed() < NAME_AGAIN) {

@@ -1,13 +1,14 @@
-//! Names of our tables, quoted once, used in every statement.
+//! Parses and quotes the names of oncesink's tables.
 //!
-//! Must not: let a name into a statement unquoted, or without `main`, which a temporary table of the same name would hide.
+//! Invariant: a name enters a statement only in quotes and qualified with `main`, so that a temporary table
+//! cannot hide it.
 
 use oncesink_engine::Failure;
 use oncesink_sql::offsets::Names;
 
 use super::tables::DIALECT;
 
-/// The table of the offsets when none is named.
+/// The default name of the offsets table.
 const DEFAULT_OFFSETS: &str = "kafka_offsets";
 
 /// Quotes an identifier.
@@ -15,7 +16,7 @@ pub(super) fn quote(identifier: &str) -> String {
     format!("\"{}\"", identifier.replace('"', "\"\""))
 }
 
-/// Reads `table` or `main.table`.
+/// Parses `table` or `main.table`.
 pub(super) fn parse(offsets: Option<&str>) -> Result<Names, Failure> {
     let text = offsets.unwrap_or(DEFAULT_OFFSETS);
     let table = text.strip_prefix("main.").unwrap_or(text);

@@ -1,7 +1,8 @@
-//! A transaction of our own: claims, settles, looks and verbs, which hold no rows of a sink.
+//! Control transactions, which write no rows of a sink. They are used for claims, settlements, queries and
+//! operator commands.
 //!
-//! Invariant: what writes holds the file's write lock from its first statement on, so that what it reads is what it changes. Dropping one closes the
-//! connection, which is a rollback.
+//! Invariant: a writing transaction holds the file's write lock from its first statement, so nothing changes
+//! between its reads and its writes. Dropping a transaction closes the connection, which rolls it back.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,16 +16,16 @@ use super::write_queue::{self, Turn};
 
 type Manager = <sqlx::Sqlite as Database>::TransactionManager;
 
-/// An open transaction of our own.
+/// An open transaction on oncesink's own tables, which writes no rows of a sink.
 pub struct OwnTransaction {
     session: Session,
     names: Arc<Names>,
-    /// Of what writes.
+    /// The permit from the write queue, if the transaction writes.
     turn: Option<Turn>,
 }
 
 impl OwnTransaction {
-    /// Takes the write lock, waiting for it.
+    /// Begins a writing transaction, and waits for the write lock.
     pub(super) async fn writing(
         mut session: Session,
         names: Arc<Names>,
@@ -35,7 +36,7 @@ impl OwnTransaction {
         Ok(Self { session, names, turn: Some(turn) })
     }
 
-    /// One snapshot, which waits for nobody.
+    /// Begins a reading transaction, which sees one snapshot and never waits for a lock.
     pub(super) async fn reading(mut session: Session, names: Arc<Names>) -> Result<Self, Failure> {
         write_queue::begin(&mut session.connection, "BEGIN DEFERRED", Duration::ZERO).await?;
         Ok(Self { session, names, turn: None })
@@ -45,7 +46,7 @@ impl OwnTransaction {
         &mut self.session.connection
     }
 
-    /// Whether it holds the write lock.
+    /// Returns whether the transaction holds the write lock.
     pub(super) fn writes(&self) -> bool {
         self.turn.is_some()
     }
@@ -54,7 +55,7 @@ impl OwnTransaction {
         Arc::clone(&self.names)
     }
 
-    /// Commits. Whoever calls this may call again from the start when it fails: everything done here can be done twice.
+    /// Commits. These transactions are idempotent, so the caller may start again after any failure.
     pub(super) async fn commit(mut self) -> Result<Session, Failure> {
         self.session.gate().open();
         let done = Manager::commit(&mut self.session.connection).await;
@@ -64,7 +65,7 @@ impl OwnTransaction {
         Ok(self.session)
     }
 
-    /// Rolls back.
+    /// Rolls back and returns the session.
     pub(super) async fn rollback(mut self) -> Result<Session, Failure> {
         Manager::rollback(&mut self.session.connection).await?;
         Ok(self.session)
@@ -89,7 +90,7 @@ mod tests {
         let store = Sqlite::new(config, "g").unwrap();
         let mut control = store.write(Duration::from_secs(15), true).await.unwrap();
         let waits: i64 = control.sql().fetch_one("PRAGMA synchronous").await.unwrap().get(0);
-        // FULL.
+        // The value 2 means FULL.
         assert_eq!(waits, 2);
     }
 }

@@ -1,6 +1,7 @@
-//! Partitions as one bound list, and answers put back into the order asked for.
+//! Binds lists of partitions as JSON, and indexes result rows by partition.
 //!
-//! Why a list: SQLite has no arrays; a JSON text read by `json_each` is one variable, however many partitions it names.
+//! SQLite has no arrays. A JSON array for `json_each` needs only one parameter, however many partitions it
+//! has.
 
 use std::collections::HashMap;
 
@@ -9,26 +10,26 @@ use serde_json::{Value, json};
 use sqlx::Row;
 use sqlx::sqlite::SqliteRow;
 
-/// A list of rows for `json_each`.
+/// Formats rows as a JSON array for `json_each`.
 pub(super) fn list(rows: impl Iterator<Item = Value>) -> String {
     Value::Array(rows.collect()).to_string()
 }
 
-/// Topic and number of each partition.
+/// Formats partitions as a JSON array of topic and partition pairs.
 pub(super) fn places<'a>(places: impl Iterator<Item = &'a TopicPartition>) -> String {
     list(places.map(|place| json!([&*place.topic, place.partition])))
 }
 
-/// What a list of [`places`] reads as, bound as the second variable.
+/// A FROM item that reads the output of [`places`] from the second parameter.
 pub(super) const PLACES: &str =
     "(SELECT value ->> 0 AS topic, value ->> 1 AS partition_id FROM json_each(?2)) AS w";
 
-/// The partition that the first two columns of a row name.
+/// Reads a topic and a partition from the first two columns.
 pub(super) fn place(row: &SqliteRow) -> Result<TopicPartition, sqlx::Error> {
     Ok(TopicPartition::new(row.try_get::<String, _>(0)?, row.try_get(1)?))
 }
 
-/// Rows by partition.
+/// Collects result rows into a map by the partition in their first two columns.
 pub(super) fn in_order<T>(
     rows: &[SqliteRow],
     read: impl Fn(&SqliteRow) -> Result<T, sqlx::Error>,
@@ -36,7 +37,7 @@ pub(super) fn in_order<T>(
     rows.iter().map(|row| Ok((place(row)?, read(row)?))).collect()
 }
 
-/// A token as it stands in a column.
+/// Reads a fence token from a text column.
 pub(super) fn token(row: &SqliteRow, column: usize) -> Result<uuid::Uuid, sqlx::Error> {
     let text: String = row.try_get(column)?;
     text.parse().map_err(|_| sqlx::Error::ColumnDecode {
@@ -45,7 +46,7 @@ pub(super) fn token(row: &SqliteRow, column: usize) -> Result<uuid::Uuid, sqlx::
     })
 }
 
-/// A call that must have an answer.
+/// Returns the failure for a claim that produced no result.
 pub(super) fn no_answer() -> Failure {
     Failure::new(Class::Transient, "claiming a partition returned no result")
 }

@@ -1,4 +1,4 @@
-//! The table of event ids as SQLite takes it, see [`oncesink_sql::offsets::seen`].
+//! The SQLite-specific SQL for the inbox table. See [`oncesink_sql::offsets::seen`].
 
 use async_trait::async_trait;
 use oncesink_engine::Failure;
@@ -11,7 +11,7 @@ use super::own_transaction::OwnTransaction;
 use super::tables::DIALECT;
 use super::tx::Tx;
 
-/// Rows in one statement: few enough for the lowest limit on variables, 999.
+/// The number of rows in one statement, which stays within the lowest possible limit of 999 parameters.
 const CHUNK: usize = 199;
 
 #[async_trait]
@@ -31,7 +31,7 @@ impl SeenTable for Sqlite {
         for rows in rows.chunks(CHUNK) {
             let values = vec!["(?,?,?,?,?)"; rows.len()].join(",");
             let statement = format!("INSERT INTO {table} ({COLUMNS}) VALUES {values}");
-            // Rests of every length would push the statements of the rows out of the cache.
+            // Do not cache the last chunk. Its varying lengths would evict the sink's own statements.
             let mut insert = sqlx::query(&statement).persistent(rows.len() == CHUNK);
             for (Sighting { id, place, offset, .. }, topic) in rows {
                 insert = insert.bind(&id.as_bytes()[..]).bind(&*self.group);
@@ -42,7 +42,7 @@ impl SeenTable for Sqlite {
         Ok(took)
     }
 
-    /// A file has no privileges, and one kind of storage.
+    /// Finds no problems, because SQLite has no privileges and only one storage engine.
     async fn unfit(_: &mut OwnTransaction) -> Result<Option<String>, Failure> {
         Ok(None)
     }

@@ -1,7 +1,9 @@
-//! A connection to the file, and what keeps it honest: no COMMIT but ours, no second file, none that has left its path, no statement that outlives its caller.
+//! Opens connections to the file, with their safeguards. Only we can commit, no other file can be attached, a
+//! replaced file is detected, and no statement outlives its caller.
 //!
-//! Invariant: a transaction commits only while its gate is open, and only [`super::tx::commit`] and [`super::own_transaction::OwnTransaction`] open it. Dropping a session
-//! closes its connection; the driver's thread ends the statement under way, and the file is rolled back.
+//! Invariant: a transaction can commit only while its gate is open, and only [`super::tx::commit`] and
+//! [`super::own_transaction::OwnTransaction`] open it. Dropping a session closes its connection. The driver's
+//! thread then interrupts any running statement, and the transaction is rolled back.
 
 use std::fmt;
 use std::os::unix::fs::MetadataExt;
@@ -18,21 +20,26 @@ use sqlx::{ConnectOptions, Connection, Executor, Row, SqliteConnection};
 use super::ffi::Quiet;
 use super::is_busy;
 
-/// How often a running statement looks whether its caller has gone, in steps of SQLite's virtual machine: some tenths of a millisecond.
+/// The number of virtual machine steps between checks for cancellation, which is a few tenths of a
+/// millisecond.
 const STEPS_BETWEEN_LOOKS: i32 = 10_000;
-/// Pages of the log before a commit copies them into the file: fewer and larger copies than SQLite's 1,000.
+/// The number of WAL pages that triggers a checkpoint. This gives fewer and larger checkpoints than SQLite's
+/// default of 1,000.
 const CHECKPOINT_PAGES: &str = "10000";
-/// Cache of a connection, as SQLite writes kibibytes: 64 MiB.
+/// The page cache of a connection, 64 MiB. A negative value means kibibytes.
 const CACHE: &str = "-65536";
-/// Pause before another try while others open, recover or close the file; SQLite does not wait for all of that by itself.
+/// The delay before a retry while another connection opens, recovers or closes the file. SQLite's busy
+/// handler does not cover all of these cases.
 const MODE_PAUSE: Duration = Duration::from_millis(10);
 
-/// What of a session its driver's thread looks at.
+/// The flags by which SQLite's callbacks decide whether a session may commit and whether its statement may
+/// continue.
 #[derive(Debug, Default)]
 pub(super) struct Gate {
-    /// Whether COMMIT may pass. A connector's own, or a statement after SQLite rolled the transaction back, finds it closed.
+    /// Whether COMMIT is allowed. It is false for a connector's own COMMIT, and for an autocommit after
+    /// SQLite has rolled the transaction back.
     open: AtomicBool,
-    /// Whether its caller has gone.
+    /// Whether the session's owner is gone, so that a running statement must be interrupted.
     abandoned: AtomicBool,
 }
 
@@ -46,7 +53,7 @@ impl Gate {
     }
 }
 
-/// Closes behind a session however it ends.
+/// Interrupts a session's running statement when the session is dropped.
 struct Ending(Arc<Gate>);
 
 impl Drop for Ending {
@@ -55,7 +62,7 @@ impl Drop for Ending {
     }
 }
 
-/// A session of this process, by which a statement that goes on after its caller can be ended.
+/// Identifies a session of this process, so that a statement that outlives its caller can be interrupted.
 #[derive(Clone)]
 pub struct SessionId {
     number: u64,
@@ -63,7 +70,7 @@ pub struct SessionId {
 }
 
 impl SessionId {
-    /// Ends the statement under way; answers whether the session was there.
+    /// Interrupts the session's running statement. Returns whether the session still existed.
     pub(super) fn end(&self) -> bool {
         match self.gate.upgrade() {
             Some(gate) => {
@@ -89,7 +96,8 @@ impl fmt::Debug for SessionId {
     }
 }
 
-/// A file as the system knows it: what stays the same when it is moved, and changes when another takes its path.
+/// The device and inode of a file. They stay the same when it is renamed, and differ for a file that replaces
+/// it.
 #[derive(Debug, PartialEq, Eq)]
 struct FileId {
     device: u64,
@@ -97,14 +105,14 @@ struct FileId {
 }
 
 impl FileId {
-    /// Of the file at this path; none without one.
+    /// Returns the id of the file at this path, or `None` if there is none.
     fn at(path: &Path) -> Option<Self> {
         let found = std::fs::metadata(path).ok()?;
         Some(Self { device: found.dev(), inode: found.ino() })
     }
 }
 
-/// A connection between transactions.
+/// A SQLite connection that has no open transaction.
 pub struct Session {
     ending: Ending,
     number: u64,
@@ -114,7 +122,7 @@ pub struct Session {
 }
 
 impl Session {
-    /// The identity by which its statement can be ended.
+    /// Returns the id by which the session's running statement can be interrupted.
     pub fn id(&self) -> SessionId {
         SessionId { number: self.number, gate: Arc::downgrade(&self.ending.0) }
     }
@@ -123,8 +131,9 @@ impl Session {
         &self.ending.0
     }
 
-    /// Refuses a connection whose file is not the one at its path any more. SQLite itself does not look: into a file that was deleted, or replaced by a backup
-    /// or a compacted copy, it goes on to commit what nobody will ever read.
+    /// Fails if the open file is no longer the one at its path. SQLite does not check this. It would keep
+    /// committing to a file that was deleted, or replaced by a backup or a vacuumed copy, and nobody would
+    /// ever read those rows.
     pub(super) fn stays_in_place(&self) -> Result<(), Failure> {
         if FileId::at(&self.path) == self.file {
             return Ok(());
@@ -138,30 +147,32 @@ impl Session {
         Err(Failure::new(Class::Transient, message))
     }
 
-    /// Closes, and waits until the connection's thread has let go of the file.
+    /// Closes the connection, and waits until its thread has released the file.
     pub(super) async fn close(self) {
         let Self { ending: _ending, connection, .. } = self;
-        // The connection is gone either way.
+        // The error is ignored, because the connection is closed either way.
         let _ = connection.close().await;
     }
 }
 
-/// How a file is opened.
+/// The options for opening a session on a database file.
 pub(super) struct Opening<'a> {
     pub(super) path: &'a Path,
-    /// How long SQLite itself waits at each lock.
+    /// SQLite's own busy timeout for each lock.
     pub(super) lock: Duration,
-    /// How long opening may wait for others who open, recover or close the file.
+    /// How long to keep retrying while other connections open, recover or close the file.
     pub(super) patience: Duration,
-    /// Whether a file that is not there is made.
+    /// Whether to create the file if it is missing.
     pub(super) create: bool,
-    /// Whether the file is opened for reading only. Its journal mode then stays as it is.
+    /// Whether to open the file read-only. Its journal mode then stays unchanged.
     pub(super) read_only: bool,
-    /// What its commits wait for. One that waits for the disk writes out what others did not wait for, since the log is one file.
+    /// Whether commits wait for the disk. A commit that waits also syncs all earlier ones, because they share
+    /// one log.
     pub(super) durability: Durability,
 }
 
-/// Opens the file, pins the connection, and accepts it only in the mode that the protocol rests on.
+/// Opens a session and applies our settings. Unless it is read-only, the file must be in WAL mode, on which
+/// the protocol depends.
 pub(super) async fn open(opening: &Opening<'_>) -> Result<Session, Failure> {
     static NUMBER: AtomicU64 = AtomicU64::new(1);
     let path = opening.path;
@@ -188,7 +199,8 @@ pub(super) async fn open(opening: &Opening<'_>) -> Result<Session, Failure> {
         .pragma("wal_autocheckpoint", CHECKPOINT_PAGES)
         .disable_statement_logging();
     let began = Instant::now();
-    // Before the file is opened: one that is exchanged in between is found to be another, not taken for the one that was opened.
+    // Read the id before opening the file. If the file is replaced in between, the check then fails safely
+    // instead of accepting the wrong file.
     let found = FileId::at(path);
     let connection = loop {
         match options.connect().await.map_err(Failure::from) {
@@ -216,8 +228,8 @@ pub(super) async fn open(opening: &Opening<'_>) -> Result<Session, Failure> {
     Ok(session)
 }
 
-/// Write-ahead logging: readers never stand in the way of a COMMIT, so that it is not answered BUSY. The mode is the file's; it is set again in case
-/// that somebody changed it.
+/// Enables write-ahead logging, in which readers never make a COMMIT fail with SQLITE_BUSY. The mode is
+/// stored in the file, but is set each time in case somebody has changed it.
 async fn log_ahead(connection: &mut SqliteConnection, opening: &Opening<'_>) -> Result<(), Failure> {
     let path = opening.path;
     let began = Instant::now();
@@ -243,7 +255,8 @@ async fn log_ahead(connection: &mut SqliteConnection, opening: &Opening<'_>) -> 
     )))
 }
 
-/// What opening refused, with the remedy. The file is there, so that waiting mends nothing.
+/// Adds the path and the fix to an error from opening the file. The known causes are fatal, because retrying
+/// cannot fix them.
 fn refused(mut failure: Failure, path: &Path) -> Failure {
     let remedy = match failure.sql_state.as_deref() {
         Some(state) if state.starts_with("SQLITE_CANTOPEN") || state.starts_with("SQLITE_PERM") => {

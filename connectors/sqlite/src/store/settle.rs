@@ -1,9 +1,11 @@
-//! Settling a transaction in doubt, and looking whether the file is held.
+//! Settles a commit in doubt, and finds out whether the file is locked.
 //!
-//! Invariant: a settle judges only with the write lock in hand. The old connection, whatever its thread still does, has held that lock since its BEGIN, so it
-//! has ended; and its fence is no longer the row's. Called again with the same token, it gives the same verdict.
+//! Invariant: a settlement decides only while it holds the write lock. The old transaction held that lock
+//! from its BEGIN, so it has ended, whatever its thread is still doing. The row then no longer has its fence.
+//! Repeating the call with the same token gives the same result.
 //!
-//! Why a write, also after a COMMIT whose pages could not be synced: the frames that it may have left in the log are overwritten by this one's.
+//! A settlement always writes. That overwrites any frames that a COMMIT with a failed sync has left in the
+//! log.
 
 use oncesink_engine::store::{Fence, Settled, Step, claim_rules};
 use oncesink_engine::{Failure, TopicPartition};
@@ -14,7 +16,8 @@ use uuid::Uuid;
 use super::places::{PLACES, in_order, list, places, token as token_of};
 use super::{NOW, Sqlite, is_busy};
 
-/// See [`oncesink_engine::store::Store::settle`]. Waits for the old connection as long as a session waits for the lock; the framework calls again.
+/// See [`oncesink_engine::store::Store::settle`]. It waits for the old connection up to the lock timeout,
+/// after which the framework calls it again.
 pub(super) async fn settle(store: &Sqlite, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, Failure> {
     let mut control = store.control().await.map_err(|failure| failure.context("settle"))?;
     let names = control.names();
@@ -62,7 +65,8 @@ pub(super) async fn settle(store: &Sqlite, steps: &[Step], token: Uuid) -> Resul
     Ok(steps.iter().map(|step| claim_rules::settled(step, token, found.get(&step.place))).collect())
 }
 
-/// Which of these rows another transaction holds now: all or none, since there is one write lock.
+/// Returns the partitions that another transaction has locked. That is all or none, because SQLite has a
+/// single write lock.
 pub(super) async fn locked(store: &Sqlite, steps: &[Step]) -> Result<Vec<TopicPartition>, Failure> {
     match store.control().await {
         Ok(control) => {

@@ -1,14 +1,16 @@
-//! Whether a table keeps its rows through a crash, together with the offsets: only a real table of the file itself does.
+//! Checks that a table's rows survive a crash together with the offsets. That holds only for an ordinary
+//! table in the main file.
 
 use oncesink_engine::Failure;
 use sqlx::Row;
 
 use super::tx::Tx;
 
-/// What stands against a target, for people; none for a table of the file. Names are compared as SQLite does, without regard to case.
+/// Returns the reason why a table cannot be a target, or `None` for an ordinary table. Names are compared
+/// case-insensitively, as in SQLite.
 ///
 /// # Errors
-/// As the driver's, by class.
+/// Returns the classified database error.
 pub async fn unfit(tx: &mut Tx, table: &str) -> Result<Option<String>, Failure> {
     let temporary: bool = sqlx::query_scalar(
         "SELECT EXISTS (SELECT 1 FROM temp.sqlite_schema WHERE type IN ('table', 'view') AND name = ?1 COLLATE NOCASE)",

@@ -1,4 +1,5 @@
-//! Our tables as SQLite takes them, for all that is written once for every database, see [`oncesink_sql::offsets`]; and the checks before a start.
+//! The SQLite dialect and transactions for the shared statements in [`oncesink_sql::offsets`], and the
+//! startup checks.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,7 +25,7 @@ pub(super) const DIALECT: Dialect = Dialect {
     one_schema: true,
     form: "table",
     now: NOW,
-    // The transaction holds the lock of the file.
+    // No row locks are needed, because a write transaction locks the whole file.
     lock: "",
     or_keep: |_| "ON CONFLICT DO NOTHING".to_owned(),
     milliseconds: |column| format!("CAST(round(unixepoch({column}, 'subsec') * 1000) AS INTEGER)"),
@@ -45,7 +46,7 @@ const MIGRATIONS: &Migrations = &Migrations {
 oncesink_sql::operator_methods!(Sqlite, MIGRATIONS);
 
 impl Sqlite {
-    /// All statements, for a DBA who applies them by hand to a file. Nothing is opened.
+    /// Returns a script with which a DBA can create oncesink's tables. It does not open the file.
     pub fn print(&self) -> String {
         format!(
             "PRAGMA journal_mode = WAL;\n\nBEGIN IMMEDIATE;\n\n{}\nCOMMIT;\n",
@@ -53,10 +54,11 @@ impl Sqlite {
         )
     }
 
-    /// Looks at our tables, and changes nothing.
+    /// Checks oncesink's own tables without changing anything.
     ///
     /// # Errors
-    /// Those of opening and of the questions; what a person must mend is no error but a problem.
+    /// Fails if opening the file or a query fails. Problems that an operator must fix are listed in the
+    /// result instead.
     pub async fn preflight(&self) -> Result<Preflight, Failure> {
         let mut control = self.look().await?;
         let version: String = sqlx::query_scalar("SELECT sqlite_version()").fetch_one(control.sql()).await?;
@@ -122,7 +124,7 @@ impl SqlStore for Sqlite {
         Ok(())
     }
 
-    /// A partition that runs and cannot be written to has its reason beside the file.
+    /// Shows a running partition as blocked if the lock file says that the database is not writable.
     fn seen(&self, row: StatusRow) -> StatusRow {
         let runs = matches!(row.state.as_deref(), Some("running" | "blocked"));
         let why = if runs { lock::word(&self.path) } else { None };
@@ -160,7 +162,7 @@ impl SqlTransaction for OwnTransaction {
         Ok(columns.bind(table).fetch_all(self.sql()).await?)
     }
 
-    /// The transaction has the file for itself.
+    /// Does nothing, because a write transaction already has the whole file to itself.
     async fn lock_migrations(&mut self) -> Result<(), Failure> {
         Ok(())
     }

@@ -1,7 +1,9 @@
-//! The open transaction: begin, advance, guard, commit. A newtype over its connection, from which no commit can be reached.
+//! The transaction that a sink writes its rows in, with its steps begin, advance, guard and commit. It wraps
+//! the connection and offers a connector no way to commit.
 //!
-//! Invariant: the file's write lock is held from BEGIN on, so that a claim or a settle that gets the lock finds this transaction ended; and COMMIT passes once,
-//! only from [`commit`], only for a transaction that the guard has seen.
+//! Invariants: the transaction holds the file's write lock from its BEGIN, so a claim or settlement that gets
+//! the lock knows that it has ended. COMMIT is allowed once, only from [`commit`], and only after the guard
+//! has passed.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,43 +23,46 @@ use super::{NOW, is_busy};
 
 type Manager = <sqlx::Sqlite as Database>::TransactionManager;
 
-/// An open transaction. Owns its connection: dropping it closes the connection, which is a rollback.
+/// An open SQLite transaction that covers both rows and offsets. It owns its connection. Dropping it closes
+/// the connection, which rolls it back.
 pub struct Tx {
     session: Session,
     pub(crate) names: Arc<Names>,
     savepoint: String,
-    /// A snapshot does not take the write lock, so it has no turn.
+    /// The permit from the write queue. A snapshot has none, because it does not take the write lock.
     _turn: Option<Turn>,
 }
 
 impl Tx {
-    /// The connection, for statements. A COMMIT sent through it is refused by SQLite and rolls everything back, no other file can be attached, and the guard
-    /// finds a transaction that was ended.
+    /// Returns the connection for running statements. A COMMIT through it fails and rolls everything back,
+    /// and ATTACH is disabled. If you end the transaction, the framework detects that and stops the sink.
     pub fn sql(&mut self) -> &mut SqliteConnection {
         &mut self.session.connection
     }
 
-    /// The identity by which its statement can be ended.
+    /// Returns the id by which the session's running statement can be interrupted.
     pub fn session_id(&self) -> SessionId {
         self.session.id()
     }
 
-    /// How many variables one statement may bind: a matter of how SQLite was built.
+    /// Returns the maximum number of parameters in one statement, which depends on how SQLite was built.
     ///
     /// # Errors
-    /// When the connection is gone.
+    /// Fails if the connection is closed.
     pub async fn variable_limit(&mut self) -> Result<usize, Failure> {
         Ok(Quiet::of(self.sql()).await?.variable_limit())
     }
 
-    /// Whether no transaction of the connector's own is open inside this one. The driver rolls back a dropped one later, on its thread, which is waited for.
+    /// Returns whether the connector has no nested transaction open. It first waits for the driver's thread,
+    /// which rolls back a dropped transaction asynchronously.
     async fn is_outermost(&mut self) -> bool {
         let connection = &mut self.session.connection;
         connection.ping().await.is_ok() && Manager::get_transaction_depth(connection) == 1
     }
 }
 
-/// Begins with the write lock in hand, and a savepoint whose name nobody can guess, by which the guard knows this transaction again.
+/// Begins the transaction with the write lock. It sets a savepoint with a random name, by which the guard
+/// recognizes this transaction.
 pub(super) async fn begin(
     mut session: Session,
     names: Arc<Names>,
@@ -83,7 +88,8 @@ pub(super) async fn begin_snapshot(mut session: Session, names: Arc<Names>) -> R
     Ok(Tx { session, names, savepoint: String::new(), _turn: None })
 }
 
-/// Moves all offsets in one statement, each where the row is mine and stands at the offset expected.
+/// Advances all offsets in one statement. A row is updated only if it has our fence and the expected offset,
+/// and is not paused.
 pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<Vec<bool>, Failure> {
     let statement = format!(
         "UPDATE {} AS o
@@ -119,7 +125,7 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
     let moved =
         sqlx::query(&statement).bind(group).bind(wanted).fetch_all(tx.sql()).await.map_err(|error| {
             let mut failure = Failure::from(error).context("advance");
-            // The lock is ours since BEGIN; whatever still holds us up holds all of them.
+            // We have held the write lock since BEGIN, so whatever still blocks us affects all partitions.
             if is_busy(&failure) {
                 failure.class = Class::SickObject;
             }
@@ -129,7 +135,8 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
     Ok(steps.iter().map(|step| matched.remove(&step.place).is_some()).collect())
 }
 
-/// Proves that this is still the transaction that [`begin`] opened, in the file that is still there, and that no deferred foreign key is owed.
+/// Checks that this is still the transaction that [`begin`] opened, that the file was not replaced, and that
+/// no deferred foreign key is violated.
 pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
     tx.session.stays_in_place()?;
     if !tx.is_outermost().await {
@@ -154,7 +161,8 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Sends COMMIT, once. An error that leaves the transaction open is a verdict, once it is rolled back; everything else is in doubt.
+/// Sends COMMIT exactly once. A failure counts as a rollback only if the transaction was still open and we
+/// rolled it back. Any other failure is in doubt.
 pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
     if !tx.is_outermost().await {
         return Err(CommitFailure::InDoubt(left_open()));
@@ -175,7 +183,8 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
     }
 }
 
-/// Rolls back a transaction whose COMMIT failed. Whether it was still open, and so cannot have been committed.
+/// Rolls back after a failed COMMIT. Returns whether the transaction was still open, which proves that it did
+/// not commit.
 async fn undone(tx: &mut Tx) -> bool {
     let open = match Quiet::of(tx.sql()).await {
         Ok(mut quiet) => quiet.in_transaction(),
@@ -184,7 +193,7 @@ async fn undone(tx: &mut Tx) -> bool {
     open && Manager::rollback(tx.sql()).await.is_ok()
 }
 
-/// Rolls back. The session is given back only if the transaction was still the one that we opened.
+/// Rolls back. The session is returned only if the transaction was still the one that we opened.
 pub(super) async fn rollback(mut tx: Tx) -> Option<Session> {
     if !tx.is_outermost().await || !Quiet::of(tx.sql()).await.ok()?.in_transaction() {
         return None;
@@ -214,7 +223,7 @@ mod tests {
         let opening =
             Opening { path: &path, lock: patience, patience, create: false, read_only: false, durability };
         let mut session = open(&opening).await.unwrap();
-        // In the mode that every session sets, a reader is never in the way of a COMMIT; with a rollback journal it is.
+        // A reader never blocks a COMMIT in WAL mode, so switch to a rollback journal.
         session.gate().open();
         session.connection.execute("PRAGMA journal_mode = DELETE").await.unwrap();
         let names = Arc::new(crate::store::names::parse(None).unwrap());

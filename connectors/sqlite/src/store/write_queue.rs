@@ -1,7 +1,9 @@
-//! Turns at the file's write lock: within the process in the order of asking, at the lock itself by asking again soon.
+//! Shares the file's write lock fairly. Writers in this process queue in order, and the first in line polls
+//! the lock at short intervals.
 //!
-//! Why: SQLite has no queue. Who waits looks every tenth of a second whether the lock is free, and a writer that begins again right after its COMMIT leaves gaps
-//! of less than a millisecond: a claim, a note or a person's verb would starve beside it.
+//! SQLite has no queue. Its busy handler polls only every 0.1 s, but a writer that begins again right after
+//! its COMMIT leaves gaps of less than a millisecond. Claims, state updates and operator commands would
+//! starve.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -16,21 +18,21 @@ use super::is_busy;
 
 type Manager = <sqlx::Sqlite as Database>::TransactionManager;
 
-/// How long SQLite itself waits at one attempt, in which it looks after 1, 3 and 5 ms.
+/// SQLite's busy timeout for one attempt, during which it polls after 1, 3 and 5 ms.
 pub(super) const ATTEMPT: Duration = Duration::from_millis(5);
 
-/// The queue of a file in this process.
+/// The queue of this process's writers for one database file.
 pub(super) type Queue = Arc<Semaphore>;
 
-/// A turn; the next one's begins when it is dropped.
+/// The right to take the write lock next. Dropping it admits the next writer.
 pub(super) struct Turn {
     _permit: OwnedSemaphorePermit,
 }
 
-/// The queue of this file.
+/// Returns the queue for this file.
 pub(super) fn queue(database: &Path) -> Queue {
     static QUEUES: Mutex<BTreeMap<PathBuf, Weak<Semaphore>>> = Mutex::new(BTreeMap::new());
-    // Two names of one file are one queue as soon as it is there.
+    // Canonicalize the path, so that all names of an existing file share one queue.
     let path = std::fs::canonicalize(database).unwrap_or_else(|_| database.to_owned());
     let mut queues = QUEUES.lock().unwrap_or_else(PoisonError::into_inner);
     queues.retain(|_, queue| queue.strong_count() > 0);
@@ -42,25 +44,26 @@ pub(super) fn queue(database: &Path) -> Queue {
     queue
 }
 
-/// Waits for a turn, for `patience` at most if that is given; whoever has it is bounded by timers of the framework's.
+/// Waits for a permit, for at most `patience` if that is given. The framework's timeouts limit how long
+/// another writer can hold it.
 pub(super) async fn wait(queue: &Queue, patience: Option<Duration>) -> Result<Turn, Failure> {
     let permit = Arc::clone(queue).acquire_owned();
     let permit = match patience {
         None => permit.await,
         Some(patience) => tokio::time::timeout(patience, permit).await.map_err(|_| busy())?,
     };
-    // Never closed.
+    // The semaphore is never closed, so this cannot fail.
     permit.map(|permit| Turn { _permit: permit }).map_err(|_| busy())
 }
 
-/// What SQLite would have answered.
+/// Returns the failure that SQLite itself would report for a locked file.
 fn busy() -> Failure {
     let mut failure = Failure::new(Class::Transient, "begin: database is locked");
     failure.sql_state = Some("SQLITE_BUSY".to_owned());
     failure
 }
 
-/// Begins, asking again until the lock is free or `patience` is over. `begin` takes the write lock.
+/// Runs the BEGIN statement `begin`, and retries until the lock is free or `patience` has elapsed.
 pub(super) async fn begin(
     connection: &mut SqliteConnection,
     begin: &str,

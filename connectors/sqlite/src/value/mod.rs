@@ -1,7 +1,8 @@
-//! One value into one column: its storage class and its bytes, or the reason why not.
+//! Converts one value to the storage class and bytes for its SQLite column, or reports why it cannot.
 //!
-//! Invariant: what the column would give back means exactly what the record says, whatever its affinity; and two cells are the same bytes exactly when SQLite
-//! takes them for equal, since a whole number is never bound as a real where integers are allowed too. Must not: quote a value in a message.
+//! Invariants: the stored value means exactly what the record says, whatever the column's affinity is. Two
+//! encoded values have the same bytes exactly if SQLite considers them equal, because a whole number is never
+//! bound as a real where an integer is allowed. An error message never quotes a value.
 
 mod number;
 mod time;
@@ -19,13 +20,14 @@ use sqlx::{Encode, Sqlite, Type};
 
 use crate::catalog::Kind;
 
-/// First byte of a cell: its storage class. The rest is a number of eight bytes that sorts as it counts, the bits of a float, text or bytes.
+/// The first byte of an encoded value is its storage class. It is followed by a sortable 8-byte integer, the
+/// bits of a float, text or bytes.
 const INTEGER: u8 = b'i';
 const REAL: u8 = b'r';
 const TEXT: u8 = b't';
 const BLOB: u8 = b'b';
 
-/// Appends a cell. What was appended before a fault is the caller's to cut off.
+/// Appends an encoded value. After an error, the caller must remove any partial output.
 pub(crate) fn encode(kind: Kind, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
     let raw = match (kind, cell) {
         (_, Cell::Json(raw)) => raw,
@@ -52,11 +54,11 @@ pub(crate) fn encode(kind: Kind, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>)
 
 fn integer(value: i64, out: &mut Vec<u8>) {
     out.push(INTEGER);
-    // With the sign turned over, bytes sort as numbers do.
+    // Flip the sign bit, so that the bytes sort in numeric order.
     out.extend_from_slice(&(value ^ i64::MIN).to_be_bytes());
 }
 
-/// Zero has two signs, which SQLite does not keep apart.
+/// Appends a real. Negative zero becomes positive, because SQLite considers them equal.
 fn real(value: f64, out: &mut Vec<u8>) {
     out.push(REAL);
     out.extend_from_slice(&(value + 0.0).to_be_bytes());
@@ -82,7 +84,8 @@ fn uuid(bytes: [u8; 16], out: &mut Vec<u8>) {
     out.extend_from_slice(uuid::Uuid::from_bytes(bytes).hyphenated().encode_lower(&mut buffer).as_bytes());
 }
 
-/// A document as it was received. One that is a bare number would be taken for a number by the column's affinity: it is bound as one.
+/// Appends a JSON document unchanged. A bare number is bound as a number, because the column's affinity would
+/// convert it anyway.
 fn json(raw: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
     characters(raw)?;
     if matches!(raw.as_bytes().first(), Some(b'-' | b'0'..=b'9')) {
@@ -93,10 +96,11 @@ fn json(raw: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
     Ok(())
 }
 
-/// SQLite would keep half of a surrogate pair, and make bytes of it that are no text whenever somebody reads the field.
+/// Rejects unpaired surrogates. SQLite would store them, and produce invalid text whenever somebody extracts
+/// that field.
 fn characters(raw: &str) -> Result<(), Fault> {
     let mut bytes = raw.as_bytes();
-    // Outside of strings there is no backslash in JSON.
+    // JSON has no backslashes outside strings.
     while let Some(at) = bytes.iter().position(|byte| *byte == b'\\') {
         bytes = match bytes.get(at..).unwrap_or_default() {
             escape @ [_, b'u', ..] => value::unicode(escape)?.1,
@@ -119,7 +123,7 @@ fn any(raw: &str, reading: Option<Reading>, out: &mut Vec<u8>) -> Result<(), Fau
     }
 }
 
-/// A cell on its way into a statement; none is NULL.
+/// An encoded value that can be bound to a statement. `None` means NULL.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Bound<'c>(pub(crate) Option<&'c [u8]>);
 

@@ -1,25 +1,25 @@
-//! Numbers that come back as the same numbers: integers of 64 bits and reals of 15 digits.
+//! Encodes numbers that SQLite stores exactly: 64-bit integers, and reals with at most 15 digits.
 //!
-//! Invariant: an integer beyond 64 bits never becomes a real, and neither does a number with more digits than SQLite keeps in one (15: "Floating point
-//! numbers" in its documentation).
+//! Invariant: a larger integer or a number with more digits is rejected, and never rounded to a real. See
+//! "Floating point numbers" in the SQLite documentation.
 
 use oncesink_engine::Reason;
 use oncesink_sql::value::{self, Decimal, Fault};
 
 use crate::catalog::Bounds;
 
-/// Decimal digits that survive the way through a 64-bit float.
+/// The number of significant decimal digits that a 64-bit float always preserves.
 const REAL_DIGITS: i64 = 15;
 
-/// A whole number of so many bits.
+/// Parses a signed integer that must fit into `bits` bits.
 pub(super) fn within(raw: &str, bits: u8) -> Result<i64, Fault> {
     let number = value::integer::<i64>(&value::number(raw)?)?;
     let beyond = i64::BITS - u32::from(bits).min(i64::BITS);
-    // What stays the same when it is cut to these bits fits into them.
+    // A number fits if truncating and sign-extending it leaves it unchanged.
     if number << beyond >> beyond == number { Ok(number) } else { Err(out_of_range()) }
 }
 
-/// Appends a number as an integer or a real that comes back as the same number.
+/// Appends a number as an integer or a real, provided that it reads back as the same number.
 pub(super) fn exact(raw: &str, bounds: Option<Bounds>, out: &mut Vec<u8>) -> Result<(), Fault> {
     let text = value::number(raw)?;
     let decimal = value::decimal(&text)?;
@@ -41,7 +41,7 @@ pub(super) fn exact(raw: &str, bounds: Option<Bounds>, out: &mut Vec<u8>) -> Res
     Ok(())
 }
 
-/// Digits before and behind the point of a number that has some behind it.
+/// Returns the numbers of digits before and after the decimal point, or `None` for a whole number.
 fn fraction(decimal: &Decimal<'_>) -> Option<(i64, i64)> {
     let (high, low) = (decimal.integer_digits()?, decimal.fraction_digits()?);
     (low > 0).then_some((high, low))

@@ -1,9 +1,9 @@
-//! Values and what they are bound as.
+//! Tests how values are bound.
 
 use super::*;
 use crate::catalog::Bounds;
 
-/// A value as SQL would write what is bound, or the code of its fault.
+/// Returns the bound value as a SQL literal, or the reason code of its error.
 fn bound(kind: Kind, raw: &str, form: &Form) -> String {
     let mut out = Vec::new();
     match encode(kind, Cell::Json(raw), form, &mut out) {

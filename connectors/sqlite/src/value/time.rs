@@ -1,29 +1,30 @@
-//! Times as ISO 8601 text of one width for a column, so that texts sort as times do.
+//! Formats dates and times as ISO 8601 text. All values of a column have the same width, so they sort
+//! chronologically.
 
 use oncesink_engine::Reason;
 use oncesink_sql::value::{Fault, time_text};
 
 use super::TEXT;
 
-/// `2026-11-30`
+/// Appends a date in the form `2026-11-30`.
 pub(super) fn date(days: i64, out: &mut Vec<u8>) -> Result<(), Fault> {
     out.push(TEXT);
     time_text::date(days, out).ok_or_else(out_of_range)
 }
 
-/// `23:59:59.123456`
+/// Appends a time of day in the form `23:59:59.123456`.
 pub(super) fn time_of_day(micros: i64, digits: u8, out: &mut Vec<u8>) {
     out.push(TEXT);
     time_text::time_of_day(micros, digits, out);
 }
 
-/// `2026-11-30T23:59:59.123456`
+/// Appends a date and time in the form `2026-11-30T23:59:59.123456`.
 pub(super) fn wall(micros: i64, digits: u8, out: &mut Vec<u8>) -> Result<(), Fault> {
     out.push(TEXT);
     time_text::date_and_time(micros, b'T', digits, out).ok_or_else(out_of_range)
 }
 
-/// `2026-11-30T23:59:59.123456Z`
+/// Appends a point in time in the form `2026-11-30T23:59:59.123456Z`.
 pub(super) fn instant(micros: i64, digits: u8, out: &mut Vec<u8>) -> Result<(), Fault> {
     wall(micros, digits, out)?;
     out.push(b'Z');

@@ -1,4 +1,5 @@
-//! A typed value into a column of its own kind: the same bytes as for its JSON, which takes all other cases and tells the faults.
+//! Fast path that encodes a typed value for a column of the matching type. It produces the same bytes as the
+//! JSON path, which handles all other cases and reports errors.
 
 use oncesink_sql::plan::Typed;
 use oncesink_sql::value::{self, Scaled, TextRule};
@@ -6,7 +7,7 @@ use oncesink_sql::value::{self, Scaled, TextRule};
 use super::{TEXT, blob, integer, real, time, uuid};
 use crate::catalog::{Bounds, Kind};
 
-/// The first number with more digits than a real keeps.
+/// The smallest number with more digits than a real preserves.
 const REAL_BEYOND: u64 = 10_u64.pow(15);
 
 pub(crate) fn encode(kind: Kind, value: Typed<'_>, out: &mut Vec<u8>) -> Option<()> {
@@ -39,7 +40,8 @@ fn exact(number: Scaled, bounds: Option<Bounds>, out: &mut Vec<u8>) -> Option<()
             return None;
         }
         whole if number.scale() == 0 => integer(whole, out),
-        // Both are exact as floats, so their quotient is the nearest one, as from the digits.
+        // Both operands are exact as floats, so the quotient is the same nearest float that parsing the
+        // digits gives.
         digits if digits.unsigned_abs() < REAL_BEYOND => real(digits as f64 / number.divisor() as f64, out),
         _ => return None,
     }
