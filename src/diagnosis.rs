@@ -13,7 +13,7 @@ use oncesink::store::operator_rules::{Standing, StatusRow, waits_at_record};
 use oncesink::{TopicPartition, command_hints};
 use serde::{Deserialize, Serialize};
 
-use crate::verbs::cluster::TopicNow;
+use crate::commands::cluster::TopicNow;
 
 /// Everything that is known about a partition. `None` means that Kafka did not say.
 #[derive(Clone, Copy, Debug)]

@@ -5,17 +5,17 @@ mod reference;
 use clap::Parser;
 use oncesink_test_support::documents;
 
-use crate::arguments::Arguments;
+use crate::arguments::CliArguments;
 
 #[test]
 fn every_command_of_the_documents_is_one() {
-    let mut verbs = std::collections::BTreeSet::new();
+    let mut names = std::collections::BTreeSet::new();
     for page in documents::pages() {
         let commands = page.commands().into_iter().filter(|words| words[0] == "oncesink" && words.len() > 1);
         for words in commands {
-            let parsed = Arguments::try_parse_from(words.iter().take_while(|word| *word != ">"));
+            let parsed = CliArguments::try_parse_from(words.iter().take_while(|word| *word != ">"));
             assert!(parsed.is_ok(), "{}: {words:?}: {:?}", page.name, parsed.err());
-            verbs.extend(words.into_iter().nth(1));
+            names.extend(words.into_iter().nth(1));
         }
     }
     let shown = [
@@ -40,5 +40,5 @@ fn every_command_of_the_documents_is_one() {
         "test",
         "verify",
     ];
-    assert_eq!(verbs.into_iter().collect::<Vec<_>>(), shown);
+    assert_eq!(names.into_iter().collect::<Vec<_>>(), shown);
 }

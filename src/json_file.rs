@@ -10,8 +10,8 @@ use serde_json::value::RawValue;
 use crate::exit::Failed;
 
 /// A JSON value from a file, and the location at which it begins, as `file:line`.
-pub(crate) struct Entry {
-    pub(crate) place: String,
+pub(crate) struct JsonFileEntry {
+    pub(crate) location: String,
     pub(crate) json: Box<RawValue>,
 }
 
@@ -25,7 +25,7 @@ pub(crate) fn text(path: &Path, flag: &str) -> Result<String, Failed> {
 }
 
 /// Reads all JSON values of a file. Fails if there are none.
-pub(crate) fn read(path: &Path, flag: &str) -> Result<Vec<Entry>, Failed> {
+pub(crate) fn read(path: &Path, flag: &str) -> Result<Vec<JsonFileEntry>, Failed> {
     let (text, name) = (text(path, flag)?, path.display());
     let (mut entries, mut line, mut rest) = (Vec::new(), 1, text.as_str());
     loop {
@@ -44,7 +44,7 @@ pub(crate) fn read(path: &Path, flag: &str) -> Result<Vec<Entry>, Failed> {
                  comments, NaN, or commas between lines"
             ))
         })?;
-        entries.push(Entry { place: format!("{name}:{line}"), json: json.to_owned() });
+        entries.push(JsonFileEntry { location: format!("{name}:{line}"), json: json.to_owned() });
         line += json.get().matches('\n').count();
         rest = &start[json.get().len()..];
     }

@@ -18,14 +18,15 @@ mod demo;
 mod diagnosis;
 #[cfg(test)]
 mod documented;
-mod dry;
 mod json_file;
 mod logging;
+mod offline;
 mod operated;
 mod operated_kafka;
 mod options;
 mod output;
 pub use operated::Operated;
+mod commands;
 mod http;
 mod overview;
 mod place;
@@ -35,7 +36,6 @@ mod relays;
 mod signals;
 mod systemd;
 mod terminal;
-mod verbs;
 
 use std::process::ExitCode;
 
@@ -44,11 +44,11 @@ use oncesink::Sink;
 use oncesink::config::{Config, Environment, Known, Librdkafka, Resolved};
 use oncesink::plan::Keys;
 
-use crate::arguments::{Arguments, Verb};
+use crate::arguments::{CliArguments, CliCommand};
+use crate::commands::Context;
 use crate::exit::Failed;
 use crate::output::Output;
 use crate::registry::Registry;
-use crate::verbs::Context;
 
 /// The `oncesink` command-line program, together with the connectors that it supports.
 #[derive(Default)]
@@ -95,9 +95,9 @@ impl Command {
 
     /// Parses the command line, runs the subcommand, and returns one of the exit codes in [`Exit`].
     pub fn main(self) -> ExitCode {
-        let _last = logging::LastLines;
+        let _flush_guard = logging::LogFlushGuard;
         // clap exits here with code 2 for an invalid command line, and with code 0 for --help and --version.
-        let arguments = Arguments::parse();
+        let arguments = CliArguments::parse();
         let output = Output { json: arguments.json };
         match self.execute(arguments) {
             Ok(exit) => exit,
@@ -106,20 +106,20 @@ impl Command {
         .into()
     }
 
-    fn execute(self, arguments: Arguments) -> Result<Exit, Failed> {
-        let Arguments { config: path, json, verb } = arguments;
-        if let Verb::Completions { shell } = verb {
-            return verbs::completions::run(shell, Output { json });
+    fn execute(self, arguments: CliArguments) -> Result<Exit, Failed> {
+        let CliArguments { config: path, json, command } = arguments;
+        if let CliCommand::Completions { shell } = command {
+            return commands::completions::run(shell, Output { json });
         }
-        if let Verb::Config { schema: true, .. } = verb {
-            return verbs::config::schema(Output { json });
+        if let CliCommand::Config { schema: true, .. } = command {
+            return commands::config::schema(Output { json });
         }
-        if let Verb::Demo(demo) = &verb {
+        if let CliCommand::Demo(demo) = &command {
             return demo::run(demo, Output { json });
         }
         // `run` and `monitor` have no output but their log, so --json applies to the log. For the other
         // commands, it applies only to the result.
-        logging::start(json && matches!(verb, Verb::Run { .. } | Verb::Monitor(_)))?;
+        logging::start(json && matches!(command, CliCommand::Run { .. } | CliCommand::Monitor(_)))?;
         let kinds = self.registry.kinds();
         let known = Known { kafka: &Librdkafka, kinds: &kinds };
         if let Some(program) = std::env::args_os().next() {
@@ -127,16 +127,18 @@ impl Command {
         }
         oncesink::command_hints::name_config(&path);
         let environment = self.environment.unwrap_or_else(Environment::process);
-        match &verb {
-            Verb::Import(import) => {
-                return verbs::import::run(import, &path, &self.registry, Output { json });
+        match &command {
+            CliCommand::Import(import) => {
+                return commands::import::run(import, &path, &self.registry, Output { json });
             }
-            Verb::Monitor(monitor) => {
-                let configured = verbs::monitor::configure(monitor, &path, environment, &known)?;
-                return verbs::monitor::run(monitor, configured, self.registry, Output { json });
+            CliCommand::Monitor(monitor) => {
+                let configured = commands::monitor::configure(monitor, &path, environment, &known)?;
+                return commands::monitor::run(monitor, configured, self.registry, Output { json });
             }
-            Verb::Init(init) => return verbs::init::run(init, &path, &known, Output { json }),
-            Verb::Test(test) => return verbs::test::run(test, &path, &environment, &known, Output { json }),
+            CliCommand::Init(init) => return commands::init::run(init, &path, &known, Output { json }),
+            CliCommand::Test(test) => {
+                return commands::test::run(test, &path, &environment, &known, Output { json });
+            }
             _ => {}
         }
         // The configuration file is read only once, because it may be a pipe.
@@ -144,7 +146,7 @@ impl Command {
         let config = Config::parse(&text, &name, &environment, &known)?;
         self.registry.check(&config)?;
         oncesink::command_hints::name_implied_sinks(place::implied_sinks(&config));
-        if let Verb::Config { .. } = verb {
+        if let CliCommand::Config { .. } = command {
             let mut resolved = Resolved::parse(&text, &name, &environment, &known)?;
             for sink in &config.sinks {
                 if let Some(remark) = self.registry.of(sink)?.left_open(sink, &environment) {
@@ -152,41 +154,43 @@ impl Command {
                     resolved.remark(&[top, &sink.name, database, "url"], &remark);
                 }
             }
-            return verbs::config::run(&resolved, Output { json });
+            return commands::config::run(&resolved, Output { json });
         }
         // `run --until-end` may run next to a regular sink that already listens on the default port.
-        let any_port = matches!(verb, Verb::Run { until_end: true })
+        let any_port = matches!(command, CliCommand::Run { until_end: true })
             && Resolved::parse(&text, &name, &environment, &known)?.is_default(&["http", "listen"]);
         let context = Context { config, registry: self.registry, output: Output { json } };
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .enable_all()
             .build()
             .map_err(|error| Failed::preflight(format!("cannot start threads: {error}")))?;
-        runtime.block_on(verb_of(context, verb, any_port))
+        runtime.block_on(dispatch(context, command, any_port))
     }
 }
 
-async fn verb_of(context: Context, verb: Verb, any_port: bool) -> Result<Exit, Failed> {
-    match verb {
+async fn dispatch(context: Context, command: CliCommand, any_port: bool) -> Result<Exit, Failed> {
+    match command {
         // `execute` handles these two commands before it reads the configuration.
-        Verb::Completions { shell } => verbs::completions::run(shell, context.output),
-        Verb::Demo(demo) => demo::run(&demo, context.output),
-        Verb::Run { until_end } => verbs::run::run(context, until_end, any_port).await,
-        Verb::Check => verbs::check::run(&context).await,
+        CliCommand::Completions { shell } => commands::completions::run(shell, context.output),
+        CliCommand::Demo(demo) => demo::run(&demo, context.output),
+        CliCommand::Run { until_end } => commands::run::run(context, until_end, any_port).await,
+        CliCommand::Check => commands::check::run(&context).await,
         // `execute` prints the configuration before it creates any client.
-        Verb::Config { .. } => Ok(Exit::Done),
-        Verb::Migrate(migrate) => verbs::migrate::run(&context, &migrate).await,
-        Verb::Preview(preview) => verbs::preview::run(&context, &preview).await,
+        CliCommand::Config { .. } => Ok(Exit::Done),
+        CliCommand::Migrate(migrate) => commands::migrate::run(&context, &migrate).await,
+        CliCommand::Preview(preview) => commands::preview::run(&context, &preview).await,
         // `execute` handles these commands, because each reads the configuration in its own way.
-        Verb::Import(_) | Verb::Init(_) | Verb::Monitor(_) | Verb::Test(_) => Ok(Exit::Done),
-        Verb::Status(status) => verbs::status::run(&context, &status).await,
-        Verb::Events(events) => verbs::events::run(&context, &events).await,
-        Verb::Pause(pause) => verbs::pause::run(&context, &pause).await,
-        Verb::Verify(verify) => verbs::verify::run(&context, &verify).await,
-        Verb::DeadLetters(verb) => verbs::dead_letters::run(&context, &verb).await,
-        Verb::Dedupe(command) => verbs::dedupe::run(&context, &command).await,
-        Verb::Skip(skip) => verbs::skip::run(&context, &skip).await,
-        Verb::Resume(resume) => verbs::resume::run(&context, &resume).await,
-        Verb::Reset(reset) => verbs::reset::run(&context, &reset).await,
+        CliCommand::Import(_) | CliCommand::Init(_) | CliCommand::Monitor(_) | CliCommand::Test(_) => {
+            Ok(Exit::Done)
+        }
+        CliCommand::Status(status) => commands::status::run(&context, &status).await,
+        CliCommand::Events(events) => commands::events::run(&context, &events).await,
+        CliCommand::Pause(pause) => commands::pause::run(&context, &pause).await,
+        CliCommand::Verify(verify) => commands::verify::run(&context, &verify).await,
+        CliCommand::DeadLetters(command) => commands::dead_letters::run(&context, &command).await,
+        CliCommand::Dedupe(command) => commands::dedupe::run(&context, &command).await,
+        CliCommand::Skip(skip) => commands::skip::run(&context, &skip).await,
+        CliCommand::Resume(resume) => commands::resume::run(&context, &resume).await,
+        CliCommand::Reset(reset) => commands::reset::run(&context, &reset).await,
     }
 }

@@ -4,7 +4,7 @@
 //! Invariant: a log that cannot be written or is not being read never stops or blocks the process. The debug
 //! messages of other crates must stay out of the log, because they can contain statement parameters.
 
-mod outlet;
+mod queue;
 
 use std::fmt;
 use std::io::{self, IsTerminal, Write};
@@ -21,24 +21,24 @@ use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
 use tracing_subscriber::registry::LookupSpan;
 
-use self::outlet::Outlet;
+use self::queue::LogQueue;
 use crate::exit::Failed;
 use crate::output::timestamp;
 use crate::terminal::{Colour, Terminal, escaped};
 
 /// The environment variables that set the log filter, in order of precedence.
-const VARIABLES: [&str; 2] = ["ONCESINK_LOG", "RUST_LOG"];
+const FILTER_VARIABLES: [&str; 2] = ["ONCESINK_LOG", "RUST_LOG"];
 
 /// Filter directives that limit other crates to warnings. A later directive for the same target overrides
 /// them. Postgres notices are turned off, because a procedure or a trigger can quote a record in one. They
 /// remain available in the server's log.
-const OTHERS: &str = "librdkafka=warn,rdkafka=warn,sqlx=warn,sqlx::postgres::notice=off,hyper=warn,hyper_util=warn,axum=warn,ureq=warn,ureq_proto=warn";
+const DEPENDENCY_FILTER: &str = "librdkafka=warn,rdkafka=warn,sqlx=warn,sqlx::postgres::notice=off,hyper=warn,hyper_util=warn,axum=warn,ureq=warn,ureq_proto=warn";
 
 /// Fields that repeat a part of the message, so that programs need not parse it. The text log omits them.
 const JSON_ONLY_FIELDS: [&str; 3] = ["topic", "partition", "offset"];
 
 /// The queue for everything that this process writes to standard error.
-static OUTLET: Outlet = Outlet::new();
+static QUEUE: LogQueue = LogQueue::new();
 
 /// Whether the log is written as text rather than as JSON.
 static IS_TEXT: AtomicBool = AtomicBool::new(false);
@@ -47,28 +47,28 @@ static IS_TEXT: AtomicBool = AtomicBool::new(false);
 static BAR: Mutex<Option<WeakProgressBar>> = Mutex::new(None);
 
 /// How long the process waits at exit for its last log lines to be written.
-const LAST: Duration = Duration::from_secs(1);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Starts logging. If `json` is set, the log is JSON even on a terminal. A second call in the same process
 /// has no effect.
 pub(crate) fn start(json: bool) -> Result<(), Failed> {
-    let (name, directives) = VARIABLES
+    let (name, directives) = FILTER_VARIABLES
         .into_iter()
         .find_map(|name| Some((name, std::env::var(name).ok().filter(|text| !text.is_empty())?)))
-        .unwrap_or((VARIABLES[0], "info".to_owned()));
+        .unwrap_or((FILTER_VARIABLES[0], "info".to_owned()));
     let filter = filter(&directives).map_err(|error| Failed::configuration(format!("{name}: {error}")))?;
-    let for_people = io::stderr().is_terminal() && !json;
-    IS_TEXT.store(for_people, Ordering::Relaxed);
-    OUTLET
-        .open(if for_people { missing_for_people } else { missing })
+    let as_text = io::stderr().is_terminal() && !json;
+    IS_TEXT.store(as_text, Ordering::Relaxed);
+    QUEUE
+        .open(if as_text { text_gap_warning } else { json_gap_warning })
         .map_err(|error| Failed::preflight(format!("cannot start logging: {error}")))?;
     let builder = tracing_subscriber::fmt()
         .with_env_filter(filter)
-        .with_writer(|| Pen)
+        .with_writer(|| LogWriter)
         // tracing-subscriber would report its own errors with `eprintln!`, which panics if the write fails.
         .log_internal_errors(false);
-    let started = if for_people {
-        builder.event_format(TextFormat(Terminal::stderr())).try_init()
+    let started = if as_text {
+        builder.event_format(TextLogFormat(Terminal::stderr())).try_init()
     } else {
         builder.json().flatten_event(true).with_current_span(false).with_span_list(false).try_init()
     };
@@ -78,7 +78,7 @@ pub(crate) fn start(json: bool) -> Result<(), Failed> {
 }
 
 /// Writes a plain line to standard error, in order with the log. This works even if logging was not started.
-pub(crate) fn say(line: &str) {
+pub(crate) fn print_line(line: &str) {
     push_line(format!("{line}\n").as_bytes());
 }
 
@@ -94,21 +94,21 @@ pub(crate) fn keep_below_the_log(bar: Option<WeakProgressBar>) {
 
 /// Writes a frame of the progress bar, in order with the lines of the log.
 pub(crate) fn draw(frame: &str) {
-    OUTLET.push(frame.as_bytes());
+    QUEUE.push(frame.as_bytes());
 }
 
 fn push_line(line: &[u8]) {
     let bar = BAR.lock().unwrap_or_else(PoisonError::into_inner).as_ref().and_then(WeakProgressBar::upgrade);
     match bar {
-        Some(bar) => bar.suspend(|| OUTLET.push(line)),
-        None => OUTLET.push(line),
+        Some(bar) => bar.suspend(|| QUEUE.push(line)),
+        None => QUEUE.push(line),
     }
 }
 
 /// A guard that flushes the log when it is dropped.
-pub(crate) struct LastLines;
+pub(crate) struct LogFlushGuard;
 
-impl Drop for LastLines {
+impl Drop for LogFlushGuard {
     fn drop(&mut self) {
         finish();
     }
@@ -116,13 +116,13 @@ impl Drop for LastLines {
 
 /// Waits up to one second for the queued lines to be written.
 pub(crate) fn finish() {
-    OUTLET.finish(LAST);
+    QUEUE.finish(FLUSH_TIMEOUT);
 }
 
 /// The writer for tracing-subscriber. It puts each log line into the queue.
-struct Pen;
+struct LogWriter;
 
-impl Write for Pen {
+impl Write for LogWriter {
     fn write(&mut self, text: &[u8]) -> io::Result<usize> {
         push_line(text);
         Ok(text.len())
@@ -133,25 +133,25 @@ impl Write for Pen {
     }
 }
 
-fn missing_for_people(lines: u64) -> Vec<u8> {
-    format!("{} WARN {}\n", now(), missing_words(lines)).into_bytes()
+fn text_gap_warning(lines: u64) -> Vec<u8> {
+    format!("{} WARN {}\n", now(), gap_message(lines)).into_bytes()
 }
 
 /// Formats the warning about missing log lines as a line of the JSON log.
-fn missing(lines: u64) -> Vec<u8> {
+fn json_gap_warning(lines: u64) -> Vec<u8> {
     let mut timestamp = String::new();
     // Writing to a string cannot fail.
     let _ = SystemTime.format_time(&mut Writer::new(&mut timestamp));
     let line = serde_json::json!({
         "timestamp": timestamp,
         "level": "WARN",
-        "message": missing_words(lines),
+        "message": gap_message(lines),
         "target": module_path!(),
     });
     format!("{line}\n").into_bytes()
 }
 
-fn missing_words(lines: u64) -> String {
+fn gap_message(lines: u64) -> String {
     format!(
         "{lines} lines of this log are missing here: standard error could not be written or was not \
          being read"
@@ -159,13 +159,13 @@ fn missing_words(lines: u64) -> String {
 }
 
 fn filter(directives: &str) -> Result<EnvFilter, String> {
-    EnvFilter::builder().parse(format!("{OTHERS},{directives}")).map_err(|error| error.to_string())
+    EnvFilter::builder().parse(format!("{DEPENDENCY_FILTER},{directives}")).map_err(|error| error.to_string())
 }
 
 /// The text log: the time in UTC, the level unless it is INFO, and the message.
-struct TextFormat(Terminal);
+struct TextLogFormat(Terminal);
 
-impl<S, N> FormatEvent<S, N> for TextFormat
+impl<S, N> FormatEvent<S, N> for TextLogFormat
 where
     S: Subscriber + for<'a> LookupSpan<'a>,
     N: for<'a> FormatFields<'a> + 'static,
@@ -204,10 +204,10 @@ mod tests {
 
     #[test]
     fn a_gap_is_told_in_the_form_of_the_log() {
-        let line: serde_json::Value = serde_json::from_slice(&missing(7)).unwrap();
+        let line: serde_json::Value = serde_json::from_slice(&json_gap_warning(7)).unwrap();
         assert!(line["message"].as_str().unwrap().starts_with("7 lines of this log are missing"), "{line}");
         assert!(line["timestamp"].as_str().unwrap().ends_with('Z'), "{line}");
-        assert!(String::from_utf8(missing_for_people(7)).unwrap().contains("Z WARN 7 lines"));
+        assert!(String::from_utf8(text_gap_warning(7)).unwrap().contains("Z WARN 7 lines"));
     }
 
     #[test]

@@ -1,12 +1,12 @@
 //! The `oncesink` binary, which runs the command with the bundled connectors.
 
-mod authorities;
+mod ca_bundle;
 
 use oncesink::config::Environment;
 
 fn main() -> std::process::ExitCode {
     let command = oncesink_cli::Command::bundled().with_environment(Environment::process());
-    if authorities::list_is_needless() {
+    if ca_bundle::is_redundant() {
         // SAFETY: there is no other thread yet.
         #[allow(unsafe_code)]
         unsafe {

@@ -179,10 +179,10 @@ pub trait Operated: Store + Sized {
 }
 
 /// Gives a running sink the dead letter ranges of its store.
-pub(crate) struct RangesOf<S>(pub(crate) Arc<S>);
+pub(crate) struct StoreDeadLetterRanges<S>(pub(crate) Arc<S>);
 
 #[async_trait]
-impl<S: Operated> DeadLetterRanges for RangesOf<S> {
+impl<S: Operated> DeadLetterRanges for StoreDeadLetterRanges<S> {
     async fn dead_letter_ranges(&self) -> Result<HashMap<TopicPartition, i64>, Failure> {
         match self.0.controls() {
             Some(controls) => controls.dead_letter_ranges().await,
@@ -196,9 +196,9 @@ fn scheme<S: Operated>() -> &'static str {
     S::SCHEMES.first().copied().unwrap_or("unknown")
 }
 
-fn unsupported<S: Operated>(verb: &str) -> VerbError {
+fn unsupported<S: Operated>(command: &str) -> VerbError {
     VerbError::Unsupported(format!(
-        "the store for {} URLs does not support {verb}; nothing was done",
+        "the store for {} URLs does not support {command}; nothing was done",
         scheme::<S>()
     ))
 }
@@ -207,8 +207,8 @@ fn unsupported<S: Operated>(verb: &str) -> VerbError {
 /// stores that keep their offsets in SQL tables.
 #[doc(hidden)]
 #[async_trait]
-pub trait Bundled: BesideRows + Sized {
-    const URLS: Urls;
+pub trait BundledStore: BesideRows + Sized {
+    const URLS: StoreUrlRules;
 
     /// The database's column in the table of capabilities.
     const TARGET: Target;
@@ -232,14 +232,14 @@ pub trait Bundled: BesideRows + Sized {
 /// The URL schemes, example URL and URL validator of a bundled store. See [`Operated`] for their meanings.
 #[doc(hidden)]
 #[derive(Debug)]
-pub struct Urls {
+pub struct StoreUrlRules {
     pub schemes: &'static [&'static str],
     pub example: &'static str,
     pub check: fn(&str) -> Result<(), String>,
 }
 
 #[async_trait]
-impl<S: Bundled> Operated for S {
+impl<S: BundledStore> Operated for S {
     const SCHEMES: &'static [&'static str] = S::URLS.schemes;
     const EXAMPLE: &'static str = S::URLS.example;
     const ONE_WRITER: bool = !capability::option(Choice::Writers).on(S::TARGET).holds();
@@ -250,7 +250,7 @@ impl<S: Bundled> Operated for S {
     }
 
     fn left_open(url: &str, environment: &Environment) -> Option<String> {
-        <S as Bundled>::left_open(url, environment)
+        <S as BundledStore>::left_open(url, environment)
     }
 
     fn refuses(choice: Choice) -> Option<&'static str> {
@@ -258,11 +258,11 @@ impl<S: Bundled> Operated for S {
     }
 
     fn of(sink: &SinkSection, group: &str, who: &str) -> Result<Self, Failure> {
-        <S as Bundled>::of(sink, group, who)
+        <S as BundledStore>::of(sink, group, who)
     }
 
     async fn preflight(&self) -> Result<Preflight, Failure> {
-        Bundled::preflight(self).await
+        BundledStore::preflight(self).await
     }
 
     async fn migrate(&self, adopt: Option<Meaning>) -> Result<Vec<String>, VerbError> {
@@ -309,8 +309,8 @@ impl<S: Bundled> Operated for S {
 }
 
 #[async_trait]
-impl Bundled for Postgres {
-    const URLS: Urls = Urls {
+impl BundledStore for Postgres {
+    const URLS: StoreUrlRules = StoreUrlRules {
         schemes: &["postgres", "postgresql"],
         example: "postgres://app@localhost/shop",
         check: oncesink::postgres::check_url,
@@ -348,8 +348,8 @@ impl Bundled for Postgres {
 }
 
 #[async_trait]
-impl Bundled for Mysql {
-    const URLS: Urls = Urls {
+impl BundledStore for Mysql {
+    const URLS: StoreUrlRules = StoreUrlRules {
         schemes: &["mysql", "mariadb"],
         example: "mysql://app@localhost/shop",
         check: oncesink::mysql::check_url,
@@ -381,9 +381,9 @@ impl Bundled for Mysql {
 }
 
 #[async_trait]
-impl Bundled for Sqlite {
-    const URLS: Urls =
-        Urls { schemes: &["sqlite"], example: "sqlite:shop.db", check: oncesink::sqlite::check_url };
+impl BundledStore for Sqlite {
+    const URLS: StoreUrlRules =
+        StoreUrlRules { schemes: &["sqlite"], example: "sqlite:shop.db", check: oncesink::sqlite::check_url };
     const TARGET: Target = Target::Sqlite;
 
     fn of(sink: &SinkSection, group: &str, who: &str) -> Result<Self, Failure> {

@@ -39,7 +39,9 @@ impl Output {
         let object = failed.to_json();
         if !self.json || write(&mut std::io::stdout().lock(), &object.to_string()).is_err() {
             let terminal = Terminal::stderr();
-            logging::say(&terminal.wrap(&format!("{}: {failed}", terminal.paint(Colour::Red, "error"))));
+            logging::print_line(
+                &terminal.wrap(&format!("{}: {failed}", terminal.paint(Colour::Red, "error"))),
+            );
         }
         failed.exit
     }

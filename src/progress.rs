@@ -18,13 +18,13 @@ const DRAW_INTERVAL: Duration = Duration::from_millis(200);
 /// The progress of one activity. Clones share their counts, and only one activity is shown at a time.
 #[derive(Clone)]
 pub(crate) struct Progress {
-    counter: Counter,
+    counter: ProgressCounter,
     /// The reporting thread ends when it receives a message, or when the last clone is dropped.
     stop: Arc<mpsc::Sender<()>>,
 }
 
 #[derive(Clone)]
-struct Counter {
+struct ProgressCounter {
     activity: &'static str,
     /// A plural noun that ends in `s`.
     unit: &'static str,
@@ -41,7 +41,7 @@ impl Progress {
             false => ProgressDrawTarget::hidden(),
         };
         let bar = ProgressBar::with_draw_target(total, target).with_style(style(activity, unit));
-        let counter = Counter { activity, unit, bar };
+        let counter = ProgressCounter { activity, unit, bar };
         let (stop, stopped) = mpsc::channel();
         if has_bar {
             logging::keep_below_the_log(Some(counter.bar.downgrade()));
@@ -105,7 +105,7 @@ impl Progress {
 
     /// Removes the bar and logs the total.
     pub(crate) fn finish(&self) {
-        let Counter { activity, unit, bar } = &self.counter;
+        let ProgressCounter { activity, unit, bar } = &self.counter;
         let (count, elapsed) = (bar.position(), bar.elapsed());
         let _ = self.stop.send(());
         bar.finish_and_clear();
@@ -116,7 +116,7 @@ impl Progress {
     }
 }
 
-impl Counter {
+impl ProgressCounter {
     fn line(&self) -> String {
         let Self { activity, unit, bar } = self;
         format!("{activity}: {}", status_text(bar.position(), bar.length(), unit, bar.per_sec()))

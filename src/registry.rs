@@ -24,27 +24,27 @@ use oncesink::{
     TopicPartition,
 };
 
+use crate::commands::reset_rows::{RowDeleter, TableRowDeleter};
 use crate::exit::Failed;
-use crate::operated::{Operated, RangesOf};
+use crate::operated::{Operated, StoreDeadLetterRanges};
 use crate::overview::observer::{Observer, OwnGroup};
-use crate::relays::{self, MakeRelay};
-use crate::verbs::reset_rows::{DeletesRows, TableRows};
+use crate::relays::{self, RelayFactory};
 
 /// The available connectors, in the order in which they were added.
 #[derive(Default)]
 pub(crate) struct Registry {
-    sinks: Vec<Box<dyn AnyKind>>,
+    sinks: Vec<Box<dyn AnyConnector>>,
     /// The databases that a relay can read. Each has the connector of the sink that consumes the relay's
     /// ledger topic, and the function that creates the relay.
-    relays: Vec<(Box<dyn AnyKind>, MakeRelay)>,
+    relays: Vec<(Box<dyn AnyConnector>, RelayFactory)>,
     /// The connectors that support `reset --delete-rows`, by name.
-    row_deleters: Vec<(&'static str, Box<dyn DeletesRows>)>,
+    row_deleters: Vec<(&'static str, Box<dyn RowDeleter>)>,
 }
 
 impl Registry {
     pub(crate) fn add<S: Operated, K: Sink<S>>(&mut self) {
         self.sinks.retain(|kind| kind.kind().name != K::KIND);
-        self.sinks.push(Box::new(Typed::<S, K>(PhantomData)));
+        self.sinks.push(Box::new(TypedConnector::<S, K>(PhantomData)));
         self.row_deleters.retain(|(kind, _)| *kind != K::KIND);
     }
 
@@ -54,20 +54,23 @@ impl Registry {
         S: Operated + SqlStore<Transaction: Alters>,
         K: Sink<S> + TracesRows,
     {
-        self.row_deleters.push((K::KIND, Box::new(TableRows::<S, K>(PhantomData))));
+        self.row_deleters.push((K::KIND, Box::new(TableRowDeleter::<S, K>(PhantomData))));
     }
 
-    pub(crate) fn row_deleter(&self, sink: &SinkSection) -> Option<&dyn DeletesRows> {
+    pub(crate) fn row_deleter(&self, sink: &SinkSection) -> Option<&dyn RowDeleter> {
         let found = self.row_deleters.iter().find(|(kind, _)| *kind == sink.target.kind);
         found.filter(|_| sink.relay().is_none()).map(|(_, deleter)| &**deleter)
     }
 
     pub(crate) fn add_relay<S: Operated + OutboxStore>(&mut self) {
-        self.relays.push((Box::new(Typed::<S, Published<S>>(PhantomData)), relays::make::<S>));
+        self.relays.push((Box::new(TypedConnector::<S, Published<S>>(PhantomData)), relays::make::<S>));
     }
 
     /// Returns the connector and the factory for a relay's `source.kind`.
-    pub(crate) fn relay(&self, relay: &SinkSection) -> Result<&(Box<dyn AnyKind>, MakeRelay), Failed> {
+    pub(crate) fn relay(
+        &self,
+        relay: &SinkSection,
+    ) -> Result<&(Box<dyn AnyConnector>, RelayFactory), Failed> {
         self.relays.iter().find(|(kind, _)| kind.kind().name == relay.target.kind).ok_or_else(|| {
             let known: Vec<&str> = self.relays.iter().map(|(kind, _)| kind.kind().name).collect();
             let (name, kind, known) = (&relay.name, &relay.target.kind, known.join(", "));
@@ -96,7 +99,7 @@ impl Registry {
     }
 
     /// Returns the connector that a sink or a relay uses.
-    pub(crate) fn of(&self, sink: &SinkSection) -> Result<&dyn AnyKind, Failed> {
+    pub(crate) fn of(&self, sink: &SinkSection) -> Result<&dyn AnyConnector, Failed> {
         if sink.relay().is_some() {
             return Ok(&*self.relay(sink)?.0);
         }
@@ -116,7 +119,7 @@ impl Registry {
 
 /// A connector, which is a sink type together with its store type, as a trait object.
 #[async_trait]
-pub(crate) trait AnyKind: Send + Sync {
+pub(crate) trait AnyConnector: Send + Sync {
     fn kind(&self) -> Kind;
 
     /// Returns the type that implements [`Sink`].
@@ -158,8 +161,12 @@ pub(crate) trait AnyKind: Send + Sync {
     ) -> Result<Report, VerbError>;
 
     /// Performs the startup checks of `run` once, without waiting for a server that is unavailable.
-    async fn rehearse(&self, kafka: &KafkaSection, sink: &SinkSection, who: &str)
-    -> Result<Checked, Failure>;
+    async fn check_startup(
+        &self,
+        kafka: &KafkaSection,
+        sink: &SinkSection,
+        who: &str,
+    ) -> Result<Checked, Failure>;
 
     /// Opens the sink in a transaction that is rolled back, and returns the target of each topic.
     async fn targets(
@@ -179,18 +186,18 @@ pub(crate) trait AnyKind: Send + Sync {
         sink: &SinkSection,
         who: &str,
         topic: &str,
-        sampled: &Sampled<'_>,
-    ) -> Result<Previewed, SinkError>;
+        sampled: &SampledRecords<'_>,
+    ) -> Result<TopicPreview, SinkError>;
 }
 
 /// Sample records of a topic, and the names of the top-level fields in their values.
-pub(crate) struct Sampled<'r> {
+pub(crate) struct SampledRecords<'r> {
     pub(crate) records: Vec<Record<'r>>,
     pub(crate) fields: Vec<String>,
 }
 
 /// What a sink would do with the sample records of one topic.
-pub(crate) struct Previewed {
+pub(crate) struct TopicPreview {
     pub(crate) target: String,
     /// A summary of how the fields map to columns, or `None` if the connector cannot provide one.
     pub(crate) outlook: Option<Outlook>,
@@ -207,11 +214,11 @@ pub(crate) struct Previewed {
     pub(crate) alterations: Vec<Alteration>,
 }
 
-/// Implements [`AnyKind`] for the sink type `K` and the store type `S`.
-struct Typed<S, K>(PhantomData<fn() -> (S, K)>);
+/// Implements [`AnyConnector`] for the sink type `K` and the store type `S`.
+struct TypedConnector<S, K>(PhantomData<fn() -> (S, K)>);
 
 #[async_trait]
-impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
+impl<S: Operated, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
     fn kind(&self) -> Kind {
         Kind {
             name: K::KIND,
@@ -236,7 +243,7 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
     }
 
     fn store(&self, sink: &SinkSection, group: &str, who: &str) -> Result<Box<dyn AnyStore>, Failure> {
-        Ok(Box::new(Erased(S::of(sink, group, who)?, sink.dedupe.is_some())))
+        Ok(Box::new(StoreAdapter(S::of(sink, group, who)?, sink.dedupe.is_some())))
     }
 
     fn has_offsets_table(&self) -> bool {
@@ -261,8 +268,8 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
     ) -> Result<SinkTask, Failure> {
         let store = Arc::new(S::of(sink, &sink.group, who)?);
         let has_controls = store.controls().is_some();
-        let ranges =
-            has_controls.then(|| Arc::new(RangesOf(Arc::clone(&store))) as Arc<dyn DeadLetterRanges>);
+        let ranges = has_controls
+            .then(|| Arc::new(StoreDeadLetterRanges(Arc::clone(&store))) as Arc<dyn DeadLetterRanges>);
         Ok(SinkTask::from_section::<S, K>(kafka, sink, store).until_end(until_end).dead_letter_ranges(ranges))
     }
 
@@ -276,7 +283,7 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
         handled: Arc<AtomicU64>,
     ) -> Result<Report, VerbError> {
         let store = Arc::new(S::of(sink, &sink.group, who)?);
-        let (settings, config) = (SinkSettings::for_store(kafka, sink), config_of::<S, K>(sink));
+        let (settings, config) = (SinkSettings::for_store(kafka, sink), config_source::<S, K>(sink));
         let (kept, mut reading) = (store.letters()?, Reading::default());
         (reading.dedupe, reading.schemas) = (sink.dedupe.clone(), sink.schemas.clone());
         reading.handled = handled;
@@ -284,14 +291,14 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
             .await)
     }
 
-    async fn rehearse(
+    async fn check_startup(
         &self,
         kafka: &KafkaSection,
         sink: &SinkSection,
         who: &str,
     ) -> Result<Checked, Failure> {
         let store = Arc::new(S::of(sink, &sink.group, who)?);
-        oncesink::rehearse::<S, K>(kafka, sink, &store, &config_of::<S, K>(sink)).await
+        oncesink::rehearse::<S, K>(kafka, sink, &store, &config_source::<S, K>(sink)).await
     }
 
     async fn targets(
@@ -334,8 +341,8 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
         sink: &SinkSection,
         who: &str,
         topic: &str,
-        sampled: &Sampled<'_>,
-    ) -> Result<Previewed, SinkError> {
+        sampled: &SampledRecords<'_>,
+    ) -> Result<TopicPreview, SinkError> {
         let config = sink.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string()))?;
         let store = S::of(sink, &sink.group, who)?;
         let session = store.connect().await?;
@@ -347,13 +354,13 @@ impl<S: Operated, K: Sink<S>> AnyKind for Typed<S, K> {
     }
 }
 
-impl<S: Operated, K: Sink<S>> Typed<S, K> {
+impl<S: Operated, K: Sink<S>> TypedConnector<S, K> {
     fn previewed(
         opened: &K,
         sink: &SinkSection,
         topic: &str,
-        sampled: &Sampled<'_>,
-    ) -> Result<Previewed, SinkError> {
+        sampled: &SampledRecords<'_>,
+    ) -> Result<TopicPreview, SinkError> {
         let (managed, foreseen) = (opened.managed(topic), opened.foresee(&sampled.records)?);
         let (opened, alterations) = foreseen
             .as_ref()
@@ -371,7 +378,7 @@ impl<S: Operated, K: Sink<S>> Typed<S, K> {
             },
             Err(failed) => Err(failed),
         });
-        Ok(Previewed {
+        Ok(TopicPreview {
             managed,
             alterations,
             target: opened.target(topic),
@@ -385,7 +392,7 @@ impl<S: Operated, K: Sink<S>> Typed<S, K> {
 
 /// Returns a function that parses the connector-specific options of a sink. It is called for each new
 /// connection.
-fn config_of<S: Operated, K: Sink<S>>(sink: &SinkSection) -> ConfigSource<K::Config> {
+fn config_source<S: Operated, K: Sink<S>>(sink: &SinkSection) -> ConfigSource<K::Config> {
     let section = sink.clone();
     Arc::new(move || section.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string())))
 }
@@ -422,16 +429,16 @@ pub(crate) trait AnyStore: Send + Sync {
 }
 
 /// Implements [`AnyStore`] for a store. The flag says whether the store's sink has the `dedupe` option.
-struct Erased<S>(S, bool);
+struct StoreAdapter<S>(S, bool);
 
-impl<S: Operated> Erased<S> {
+impl<S: Operated> StoreAdapter<S> {
     fn seen_ids(&self) -> Result<Option<Box<dyn SeenIds<S::Tx> + '_>>, Failure> {
         self.1.then(|| inbox::of(&self.0)).transpose()
     }
 }
 
 #[async_trait]
-impl<S: Operated> AnyStore for Erased<S> {
+impl<S: Operated> AnyStore for StoreAdapter<S> {
     async fn preflight(&self) -> Result<Preflight, Failure> {
         let (ids, mut found) = (self.seen_ids()?, self.0.preflight().await?);
         if let Some(ids) = ids.filter(|_| found.problems.is_empty()) {

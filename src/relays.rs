@@ -10,7 +10,7 @@ use oncesink::{Failure, Part, SinkTask};
 use crate::operated::Operated;
 
 /// A function that creates the relay for a configuration section. The last argument names the operator.
-pub(crate) type MakeRelay = fn(&KafkaSection, &SinkSection, &str) -> Result<Box<dyn AnyRelay>, Failure>;
+pub(crate) type RelayFactory = fn(&KafkaSection, &SinkSection, &str) -> Result<Box<dyn AnyRelay>, Failure>;
 
 pub(crate) fn make<S: Operated + OutboxStore>(
     kafka: &KafkaSection,

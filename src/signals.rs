@@ -16,8 +16,10 @@ pub(crate) fn listen() -> Result<watch::Receiver<bool>, Failed> {
         signal(kind)
             .map_err(|error| Failed::new(Exit::Preflight, format!("cannot listen for signals: {error}")))
     };
-    let mut signals =
-        Signals { terminate: open(SignalKind::terminate())?, interrupt: open(SignalKind::interrupt())? };
+    let mut signals = ShutdownSignals {
+        terminate: open(SignalKind::terminate())?,
+        interrupt: open(SignalKind::interrupt())?,
+    };
     tokio::spawn(reload(open(SignalKind::hangup())?));
     let (stop, stopped) = watch::channel(false);
     tokio::spawn(async move {
@@ -34,12 +36,12 @@ pub(crate) fn listen() -> Result<watch::Receiver<bool>, Failed> {
     Ok(stopped)
 }
 
-struct Signals {
+struct ShutdownSignals {
     terminate: Signal,
     interrupt: Signal,
 }
 
-impl Signals {
+impl ShutdownSignals {
     async fn next(&mut self) -> &'static str {
         tokio::select! {
             _ = self.terminate.recv() => "SIGTERM",

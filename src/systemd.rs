@@ -13,7 +13,7 @@ use std::time::Duration;
 use oncesink::metrics::Live;
 use tokio::sync::watch;
 
-const EVERY: Duration = Duration::from_millis(500);
+const NOTIFY_INTERVAL: Duration = Duration::from_millis(500);
 /// The maximum length of the status text in characters. systemd drops a message of more than 4096 bytes,
 /// including the watchdog notification in it.
 const STATUS_MAX: usize = 500;
@@ -31,7 +31,7 @@ pub(crate) async fn notify(live: Arc<dyn Live>, mut stopped: watch::Receiver<boo
             tracing::warn!("NOTIFY_SOCKET = {socket}: cannot notify systemd: {error}; trying again");
         }
         tokio::select! {
-            () = tokio::time::sleep(EVERY) => {}
+            () = tokio::time::sleep(NOTIFY_INTERVAL) => {}
             Ok(()) = stopped.changed() => {}
         }
     }
@@ -62,11 +62,11 @@ fn send(name: &str, message: &str) -> io::Result<usize> {
 mod tests {
     use super::*;
 
-    struct Waiting {
+    struct UnreadySink {
         hangs: bool,
     }
 
-    impl Live for Waiting {
+    impl Live for UnreadySink {
         fn partition_series(&self) -> Vec<oncesink::metrics::PartitionSeries> {
             Vec::new()
         }
@@ -83,9 +83,9 @@ mod tests {
     #[test]
     fn the_watchdog_is_fed_by_who_waits_and_not_by_who_hangs() {
         assert_eq!(
-            message(&Waiting { hangs: false }, false),
+            message(&UnreadySink { hangs: false }, false),
             "READY=1\nWATCHDOG=1\nSTATUS=no table; no topic\n"
         );
-        assert!(!message(&Waiting { hangs: true }, false).contains("WATCHDOG"));
+        assert!(!message(&UnreadySink { hangs: true }, false).contains("WATCHDOG"));
     }
 }

@@ -15,13 +15,13 @@ use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
 
-use crate::arguments::Bound;
+use crate::arguments::ChildProcessArgs;
 use crate::exit::{Exit, Failed};
 
 /// Returns a command that starts this program without the variables that override configuration options.
 /// Those describe the user's own cluster and database, which the demo must not contact.
 pub(super) fn command() -> Result<Command, Failed> {
-    let mut command = Command::new(myself()?);
+    let mut command = Command::new(executable()?);
     for (name, _) in std::env::vars_os() {
         if name.to_str().is_some_and(|name| name.starts_with("ONCESINK_") && name.contains("__")) {
             command.env_remove(name);
@@ -31,16 +31,16 @@ pub(super) fn command() -> Result<Command, Failed> {
 }
 
 /// Returns the path of the running executable.
-fn myself() -> Result<PathBuf, Failed> {
+fn executable() -> Result<PathBuf, Failed> {
     std::env::current_exe()
         .map_err(|error| Failed::preflight(format!("cannot find the oncesink executable: {error}")))
 }
 
 /// Arranges for this process to be killed when its parent dies, and then executes `oncesink` with the given
 /// arguments.
-pub(super) fn become_command(bound: &Bound) -> Result<Exit, Failed> {
-    bind(bound.parent)?;
-    let error: Result<Infallible, _> = Err(Command::new(myself()?).args(&bound.command).exec());
+pub(super) fn exec_as_child(arguments: &ChildProcessArgs) -> Result<Exit, Failed> {
+    die_with_parent(arguments.parent)?;
+    let error: Result<Infallible, _> = Err(Command::new(executable()?).args(&arguments.command).exec());
     error.map_or_else(
         |error| Err(Failed::preflight(format!("starting oncesink: {error}"))),
         |never| match never {},
@@ -48,7 +48,7 @@ pub(super) fn become_command(bound: &Bound) -> Result<Exit, Failed> {
 }
 
 #[cfg(target_os = "linux")]
-fn bind(parent: i32) -> Result<(), Failed> {
+fn die_with_parent(parent: i32) -> Result<(), Failed> {
     nix::sys::prctl::set_pdeathsig(Signal::SIGKILL)
         .map_err(|error| Failed::preflight(format!("cannot set the parent-death signal: {error}")))?;
     // The parent may have died before the parent-death signal was set.
@@ -59,13 +59,13 @@ fn bind(parent: i32) -> Result<(), Failed> {
 }
 
 #[cfg(not(target_os = "linux"))]
-fn bind(_parent: i32) -> Result<(), Failed> {
+fn die_with_parent(_parent: i32) -> Result<(), Failed> {
     Ok(())
 }
 
 /// The way in which a child process ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Ended {
+pub(super) enum ChildExit {
     /// The process exited with this code.
     Code(i32),
     /// The process was terminated by this signal.
@@ -73,12 +73,12 @@ pub(super) enum Ended {
 }
 
 /// A child process of the current thread. Dropping this value kills the process.
-pub(super) struct Child {
+pub(super) struct ChildProcess {
     pid: Pid,
-    ended: Option<Ended>,
+    ended: Option<ChildExit>,
 }
 
-impl Child {
+impl ChildProcess {
     /// Starts `oncesink` with these arguments. Its standard output and standard error go to the two log
     /// files.
     pub(super) fn start(arguments: &[String], log: (File, File)) -> Result<Self, Failed> {
@@ -94,20 +94,20 @@ impl Child {
     }
 
     /// Returns how the process ended, or `None` if it is still running.
-    pub(super) fn ended(&mut self) -> Option<Ended> {
+    pub(super) fn ended(&mut self) -> Option<ChildExit> {
         self.wait(WaitPidFlag::WNOHANG);
         self.ended
     }
 
     /// Suspends the process with SIGSTOP. Returns false if it has ended instead.
-    pub(super) fn freeze(&mut self) -> bool {
+    pub(super) fn suspend(&mut self) -> bool {
         self.signal(Signal::SIGSTOP);
         // Wait until the process has really stopped or exited.
         self.wait(WaitPidFlag::WUNTRACED);
         self.ended.is_none()
     }
 
-    pub(super) fn thaw(&mut self) {
+    pub(super) fn resume(&mut self) {
         self.signal(Signal::SIGCONT);
     }
 
@@ -117,7 +117,7 @@ impl Child {
         while self.ended.is_none() {
             self.wait(WaitPidFlag::empty());
         }
-        self.ended == Some(Ended::Signal(Signal::SIGKILL))
+        self.ended == Some(ChildExit::Signal(Signal::SIGKILL))
     }
 
     /// Sends a signal unless the child has been reaped, because its process id could then belong to another
@@ -133,16 +133,16 @@ impl Child {
             return;
         }
         self.ended = match waitpid(self.pid, Some(how)) {
-            Ok(WaitStatus::Exited(_, code)) => Some(Ended::Code(code)),
-            Ok(WaitStatus::Signaled(_, signal, _)) => Some(Ended::Signal(signal)),
+            Ok(WaitStatus::Exited(_, code)) => Some(ChildExit::Code(code)),
+            Ok(WaitStatus::Signaled(_, signal, _)) => Some(ChildExit::Signal(signal)),
             Ok(_) | Err(Errno::EINTR) => None,
             // The child has been reaped elsewhere. It has ended, but its exit status is unknown.
-            Err(_) => Some(Ended::Code(-1)),
+            Err(_) => Some(ChildExit::Code(-1)),
         };
     }
 }
 
-impl Drop for Child {
+impl Drop for ChildProcess {
     fn drop(&mut self) {
         self.kill();
     }

@@ -3,12 +3,12 @@
 use serde::Serialize;
 
 use super::orders;
-use super::plan::{INSIDE_MIN, KILLS_MIN, Killed, Plan};
 use super::progress::grouped;
+use super::schedule::{INSIDE_MIN, KILLS_MIN, KillCounts, KillSchedule};
 
 /// The rows of one database, compared with the orders in the topic.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-pub(super) struct Count {
+pub(super) struct RowTally {
     pub(super) rows: i64,
     /// The number of orders that have no row.
     pub(super) missing: i64,
@@ -16,9 +16,9 @@ pub(super) struct Count {
     pub(super) duplicates: i64,
 }
 
-impl Count {
+impl RowTally {
     /// Counts the ids in the rows themselves, so that the result does not depend on what a consumer reports.
-    pub(super) fn of(ids: &[String], orders: i64) -> Self {
+    pub(super) fn from_ids(ids: &[String], orders: i64) -> Self {
         let mut seen = vec![false; usize::try_from(orders).unwrap_or(0)];
         let mut first = 0;
         for id in ids {
@@ -36,22 +36,22 @@ impl Count {
 
 /// The row counts and kill counts of both consumers at the end of the demo.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
-pub(super) struct Outcome {
+pub(super) struct DemoResult {
     pub(super) orders: i64,
     #[serde(rename = "oncesink")]
-    pub(super) once_rows: Count,
+    pub(super) once_rows: RowTally,
     #[serde(rename = "naive")]
-    pub(super) naive_rows: Count,
+    pub(super) naive_rows: RowTally,
     #[serde(rename = "oncesink_kills")]
-    pub(super) once: Killed,
+    pub(super) once: KillCounts,
     #[serde(rename = "naive_kills")]
-    pub(super) naive: Killed,
+    pub(super) naive: KillCounts,
 }
 
-impl Outcome {
+impl DemoResult {
     /// Formats the row counts as a text table.
     pub(super) fn table(&self) -> String {
-        let line = |name: &str, count: &Count| {
+        let line = |name: &str, count: &RowTally| {
             let [rows, missing, duplicates] = [count.rows, count.missing, count.duplicates].map(grouped);
             format!("{name:<8}{rows:>10}{missing:>10}{duplicates:>12}")
         };
@@ -75,8 +75,8 @@ impl Outcome {
     /// # Errors
     /// Returns a message if oncesink lost or duplicated a row, or if the run was too gentle to prove
     /// anything.
-    pub(super) fn verdict(&self, plan: &Plan) -> Result<(), String> {
-        let Count { missing, duplicates, .. } = self.once_rows;
+    pub(super) fn validate(&self, schedule: &KillSchedule) -> Result<(), String> {
+        let RowTally { missing, duplicates, .. } = self.once_rows;
         if missing != 0 || duplicates != 0 {
             return Err(format!(
                 "oncesink lost {missing} rows and duplicated {duplicates}. Please report this bug and \
@@ -89,8 +89,8 @@ impl Outcome {
                     .into(),
             );
         }
-        let Killed { kills, inside } = self.once;
-        let planned = plan.kills.max(KILLS_MIN);
+        let KillCounts { kills, inside } = self.once;
+        let planned = schedule.kills.max(KILLS_MIN);
         if kills < planned || inside < INSIDE_MIN {
             return Err(format!(
                 "only {kills} kills, {inside} of them inside a transaction, so this run proves little. \
@@ -109,24 +109,31 @@ mod tests {
         numbers.into_iter().map(orders::id).collect()
     }
 
-    fn outcome() -> Outcome {
-        let count = |rows, missing, duplicates| Count { rows, missing, duplicates };
-        Outcome {
+    fn outcome() -> DemoResult {
+        let count = |rows, missing, duplicates| RowTally { rows, missing, duplicates };
+        DemoResult {
             orders: 60_000,
             once_rows: count(60_000, 0, 0),
             naive_rows: count(63_118, 0, 3_118),
-            once: Killed { kills: 9, inside: 7 },
-            naive: Killed { kills: 9, inside: 3 },
+            once: KillCounts { kills: 9, inside: 7 },
+            naive: KillCounts { kills: 9, inside: 3 },
         }
     }
 
     #[test]
     fn what_is_lost_and_what_is_doubled_do_not_make_up_for_each_other() {
-        assert_eq!(Count::of(&ids(0..10), 10), Count { rows: 10, missing: 0, duplicates: 0 });
-        assert_eq!(Count::of(&ids((0..9).chain([4])), 10), Count { rows: 10, missing: 1, duplicates: 1 });
-        assert_eq!(Count::of(&ids([3, 3, 3]), 10), Count { rows: 3, missing: 9, duplicates: 2 });
-        assert_eq!(Count::of(&ids(0..11), 10), Count { rows: 11, missing: 0, duplicates: 1 }, "of no order");
-        assert_eq!(Count::of(&["x".into()], 1), Count { rows: 1, missing: 1, duplicates: 1 });
+        assert_eq!(RowTally::from_ids(&ids(0..10), 10), RowTally { rows: 10, missing: 0, duplicates: 0 });
+        assert_eq!(
+            RowTally::from_ids(&ids((0..9).chain([4])), 10),
+            RowTally { rows: 10, missing: 1, duplicates: 1 }
+        );
+        assert_eq!(RowTally::from_ids(&ids([3, 3, 3]), 10), RowTally { rows: 3, missing: 9, duplicates: 2 });
+        assert_eq!(
+            RowTally::from_ids(&ids(0..11), 10),
+            RowTally { rows: 11, missing: 0, duplicates: 1 },
+            "of no order"
+        );
+        assert_eq!(RowTally::from_ids(&["x".into()], 1), RowTally { rows: 1, missing: 1, duplicates: 1 });
     }
 
     #[test]
@@ -141,15 +148,15 @@ mod tests {
 
     #[test]
     fn a_row_lost_or_doubled_is_a_failure_and_so_is_a_run_that_shows_nothing() {
-        let plan = Plan::new(60_000, 9);
-        let verdict = |change: fn(&mut Outcome)| {
+        let schedule = KillSchedule::new(60_000, 9);
+        let verdict = |change: fn(&mut DemoResult)| {
             let mut outcome = outcome();
             change(&mut outcome);
-            outcome.verdict(&plan)
+            outcome.validate(&schedule)
         };
         assert_eq!(verdict(|_| ()), Ok(()));
         for (change, says) in [
-            ((|o| o.once_rows.missing = 1) as fn(&mut Outcome), "lost 1"),
+            ((|o| o.once_rows.missing = 1) as fn(&mut DemoResult), "lost 1"),
             (|o| o.once_rows.duplicates = 1, "duplicated 1"),
             (|o| o.naive_rows.duplicates = 0, "no duplicate"),
             (|o| o.once.kills = 8, "only 8 kills"),

@@ -8,8 +8,8 @@ use std::fs::{File, OpenOptions};
 use std::io::Write;
 use std::path::Path;
 
-use super::load::{Ledger, Load};
 use super::tables;
+use super::workload::{DemoTable, DemoWorkload};
 use crate::exit::Failed;
 
 /// The database that oncesink writes.
@@ -25,11 +25,11 @@ pub(super) const LOG: &str = "demo.log";
 pub(super) const SESSION_MS: u32 = 500;
 
 /// The suffixes of a database file and of the files that SQLite and the sink create next to it.
-const BESIDE: [&str; 4] = ["", "-wal", "-shm", "-oncesink"];
-const HEAD: &str = "# Written by `oncesink demo`, and by the next one again.";
+const FILE_SUFFIXES: [&str; 4] = ["", "-wal", "-shm", "-oncesink"];
+const HEADER_COMMENT: &str = "# Written by `oncesink demo`, and by the next one again.";
 
 /// The files of one demo run. A lock keeps other demos from using them until this value is dropped.
-pub(super) struct Files {
+pub(super) struct DemoFiles {
     _lock: File,
 }
 
@@ -37,34 +37,34 @@ fn failed(name: &str, error: &std::io::Error) -> Failed {
     Failed::preflight(format!("{name}: {error}"))
 }
 
-fn foreign(name: &str) -> Failed {
+fn foreign_file_error(name: &str) -> Failed {
     Failed::preflight(format!(
         "{name} already exists and was not created by the demo. Run the demo in another directory"
     ))
 }
 
-impl Files {
+impl DemoFiles {
     /// Creates the files, and replaces those of an earlier demo.
-    pub(super) fn prepare(load: &Load) -> Result<Self, Failed> {
+    pub(super) fn prepare(load: &DemoWorkload) -> Result<Self, Failed> {
         let text = match std::fs::read_to_string(CONFIGURATION) {
             Ok(text) => text,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
             Err(error) => return Err(failed(CONFIGURATION, &error)),
         };
-        if !text.is_empty() && !text.starts_with(HEAD) {
-            return Err(foreign(CONFIGURATION));
+        if !text.is_empty() && !text.starts_with(HEADER_COMMENT) {
+            return Err(foreign_file_error(CONFIGURATION));
         }
         for name in [DATABASE, NAIVE_DATABASE] {
             if Path::new(name).exists() && !tables::is_marked(Path::new(name))? {
-                return Err(foreign(name));
+                return Err(foreign_file_error(name));
             }
         }
         let lock = OpenOptions::new().create(true).append(true).open(CONFIGURATION);
         let lock = lock.map_err(|error| failed(CONFIGURATION, &error))?;
         lock.try_lock().map_err(|_| Failed::preflight("another demo is running in this directory"))?;
         for (name, table) in [DATABASE, NAIVE_DATABASE].into_iter().zip(&load.tables) {
-            for beside in BESIDE {
-                remove(&format!("{name}{beside}"))?;
+            for suffix in FILE_SUFFIXES {
+                remove(&format!("{name}{suffix}"))?;
             }
             tables::create(Path::new(name), table)?;
         }
@@ -88,9 +88,14 @@ impl Files {
 }
 
 /// Returns the text of the sink's configuration file.
-pub(super) fn configuration(brokers: &str, batch: i64, Ledger { name, .. }: Ledger, section: &str) -> String {
+pub(super) fn configuration(
+    brokers: &str,
+    batch: i64,
+    DemoTable { name, .. }: DemoTable,
+    section: &str,
+) -> String {
     format!(
-        "{HEAD}
+        "{HEADER_COMMENT}
 [kafka]
 brokers = \"{brokers}\"
 # The demo kills the sink every second or two. By default, a group waits 10 s for a dead member.

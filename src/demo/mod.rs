@@ -9,29 +9,29 @@
 //! configuration file that a user could have written.
 
 mod child;
+mod consumer;
 mod count;
 mod file;
-mod load;
 mod naive;
 mod orders;
-mod plan;
 mod progress;
 mod query;
-mod side;
+mod schedule;
 mod tables;
+mod workload;
 
 use std::path::Path;
 
 use serde_json::json;
 
-use self::count::{Count, Outcome};
-use self::file::{DATABASE, Files, NAIVE_DATABASE};
-use self::load::{Ledger, Load};
+use self::consumer::DemoConsumer;
+use self::count::{DemoResult, RowTally};
+use self::file::{DATABASE, DemoFiles, NAIVE_DATABASE};
 use self::orders::PARTITIONS;
-use self::plan::Plan;
-use self::progress::Board;
-use self::side::Side;
-use crate::arguments::{Demo, DemoVerb};
+use self::progress::ProgressDisplay;
+use self::schedule::KillSchedule;
+use self::workload::{DemoTable, DemoWorkload};
+use crate::arguments::{DemoArgs, DemoCommand};
 use crate::exit::{Exit, Failed};
 use crate::output::Output;
 
@@ -41,52 +41,57 @@ const BATCH_MAX: i64 = 500;
 const BATCHES_MIN: i64 = 100;
 
 /// Runs the demo or one of its subcommands.
-pub(crate) fn run(demo: &Demo, output: Output) -> Result<Exit, Failed> {
-    match &demo.verb {
-        None => show(demo, output),
-        Some(DemoVerb::Query { sql }) => query::run(Path::new(DATABASE), sql, output),
-        Some(DemoVerb::Naive(naive)) => naive::run(naive),
-        Some(DemoVerb::Child(bound)) => child::become_command(bound),
+pub(crate) fn run(demo: &DemoArgs, output: Output) -> Result<Exit, Failed> {
+    match &demo.command {
+        None => run_comparison(demo, output),
+        Some(DemoCommand::Query { sql }) => query::run(Path::new(DATABASE), sql, output),
+        Some(DemoCommand::Naive(naive)) => naive::run(naive),
+        Some(DemoCommand::Child(bound)) => child::exec_as_child(bound),
     }
 }
 
-fn show(demo: &Demo, output: Output) -> Result<Exit, Failed> {
+fn run_comparison(demo: &DemoArgs, output: Output) -> Result<Exit, Failed> {
     let load = match &demo.records {
-        Some(path) => Load::of_file(path, demo.orders)?,
-        None => Load::orders(demo.orders),
+        Some(path) => DemoWorkload::from_file(path, demo.orders)?,
+        None => DemoWorkload::orders(demo.orders),
     };
-    let (ledger, name) = (load.ledger, load.ledger.name);
-    let plan = Plan::new(load.values.len() as i64, demo.kills);
-    let batch = (plan.orders / BATCHES_MIN).clamp(1, BATCH_MAX);
-    let files = Files::prepare(&load)?;
+    let (demo_table, name) = (load.demo_table, load.demo_table.name);
+    let schedule = KillSchedule::new(load.values.len() as i64, demo.kills);
+    let batch = (schedule.orders / BATCHES_MIN).clamp(1, BATCH_MAX);
+    let files = DemoFiles::prepare(&load)?;
     let cluster = orders::produce(&load)?;
-    files.configure(&file::configuration(cluster.brokers(), batch, ledger, &load.section))?;
+    files.configure(&file::configuration(cluster.brokers(), batch, demo_table, &load.section))?;
     if !output.json {
         let words = format!(
             "Source: embedded Kafka broker, topic {name}, {PARTITIONS} partitions, {} {name}\n\
              Target: SQLite file {DATABASE}, with no unique key that could hide a duplicate",
-            progress::grouped(plan.orders)
+            progress::grouped(schedule.orders)
         );
         output.print(&(), &[&load.notes[..], &[words]].concat().join("\n"))?;
     }
     migrate(&files)?;
-    let once = Side::once(&files, ledger);
-    let naive = Side::naive(&files, ledger, cluster.brokers(), batch);
-    let board = Board::default();
+    let once = DemoConsumer::once(&files, demo_table);
+    let naive = DemoConsumer::naive(&files, demo_table, cluster.brokers(), batch);
+    let board = ProgressDisplay::default();
     let (once, naive) = std::thread::scope(|scope| {
-        let first = scope.spawn(|| once.run(&plan, &board.once));
-        let second = scope.spawn(|| naive.run(&plan, &board.naive));
-        board.draw(&plan, !output.json, || first.is_finished() && second.is_finished());
+        let first = scope.spawn(|| once.run(&schedule, &board.once));
+        let second = scope.spawn(|| naive.run(&schedule, &board.naive));
+        board.draw(&schedule, !output.json, || first.is_finished() && second.is_finished());
         (joined(first.join()), joined(second.join()))
     });
-    let outcome = Outcome { orders: plan.orders, once: once?, naive: naive?, ..counted(&plan, ledger)? };
+    let outcome = DemoResult {
+        orders: schedule.orders,
+        once: once?,
+        naive: naive?,
+        ..count_rows(&schedule, demo_table)?
+    };
     // scripts/demo builds an executable that is not on the PATH, and sets DEMO_COMMAND to the command to
     // suggest.
     let command = std::env::var("DEMO_COMMAND").unwrap_or_else(|_| "oncesink demo".to_owned());
     let look = if demo.records.is_some() { "records LIMIT 5" } else { "kafka_offsets" };
     let lines = outcome.table() + &format!("Inspect the result: {command} query \"SELECT * FROM {look}\"\n");
     output.print(&json!(outcome), &lines)?;
-    outcome.verdict(&plan).map_err(Failed::refused)?;
+    outcome.validate(&schedule).map_err(Failed::refused)?;
     Ok(Exit::Done)
 }
 
@@ -95,7 +100,7 @@ fn joined<T>(side: std::thread::Result<Result<T, Failed>>) -> Result<T, Failed> 
 }
 
 /// Creates the offsets table by running `oncesink migrate`, as a user would.
-fn migrate(files: &Files) -> Result<(), Failed> {
+fn migrate(files: &DemoFiles) -> Result<(), Failed> {
     let mut command = child::command()?;
     command.args(["--config", file::CONFIGURATION, "migrate"]).stdout(files.log()?).stderr(files.log()?);
     let status = command.status().map_err(|error| Failed::preflight(format!("oncesink migrate: {error}")))?;
@@ -105,9 +110,13 @@ fn migrate(files: &Files) -> Result<(), Failed> {
     Err(Failed::preflight(format!("oncesink migrate failed with {status}; see {} for details", file::LOG)))
 }
 
-fn counted(plan: &Plan, ledger: Ledger) -> Result<Outcome, Failed> {
-    let count = |name: &str| -> Result<Count, Failed> {
-        Ok(Count::of(&tables::ids(Path::new(name), ledger)?, plan.orders))
+fn count_rows(schedule: &KillSchedule, demo_table: DemoTable) -> Result<DemoResult, Failed> {
+    let count = |name: &str| -> Result<RowTally, Failed> {
+        Ok(RowTally::from_ids(&tables::ids(Path::new(name), demo_table)?, schedule.orders))
     };
-    Ok(Outcome { once_rows: count(DATABASE)?, naive_rows: count(NAIVE_DATABASE)?, ..Outcome::default() })
+    Ok(DemoResult {
+        once_rows: count(DATABASE)?,
+        naive_rows: count(NAIVE_DATABASE)?,
+        ..DemoResult::default()
+    })
 }

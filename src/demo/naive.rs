@@ -19,44 +19,44 @@ use serde::Deserialize;
 use tokio::runtime::Runtime;
 
 use super::file::{NAIVE_DATABASE, SESSION_MS};
-use super::load::{ORDERS, RECORDS};
 use super::orders::PARTITIONS;
 use super::tables;
-use crate::arguments::Naive;
+use super::workload::{ORDERS, RECORDS};
+use crate::arguments::NaiveConsumerArgs;
 use crate::exit::{Exit, Failed};
 
 /// The number of transactions that one fetch fills.
-const FETCHED: usize = 4;
+const BATCHES_PER_FETCH: usize = 4;
 /// The longest time for which records are collected before they are written.
-const GATHER: Duration = Duration::from_millis(200);
+const FETCH_TIMEOUT: Duration = Duration::from_millis(200);
 /// The timeout for a request to the mock cluster in the parent process.
-const ANSWER: Duration = Duration::from_secs(10);
-const POLL: Duration = Duration::from_millis(20);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+const POLL_TIMEOUT: Duration = Duration::from_millis(20);
 
 #[derive(Deserialize)]
-struct Order {
+struct DemoOrder {
     order_id: String,
     customer: String,
     amount: f64,
     placed_at: String,
 }
 
-enum Row {
-    Order(Order),
+enum NaiveConsumerRow {
+    Order(DemoOrder),
     /// The key and the value of a record that is not an order.
     Whole([String; 2]),
 }
 
 /// The records that were fetched since the last offset commit.
 #[derive(Default)]
-struct Fetched {
-    rows: Vec<Row>,
+struct FetchedRecords {
+    rows: Vec<NaiveConsumerRow>,
     /// The next offset to read in each partition.
     next: BTreeMap<i32, i64>,
 }
 
 /// Copies all records of the topic into the database, and then exits.
-pub(super) fn run(naive: &Naive) -> Result<Exit, Failed> {
+pub(super) fn run(naive: &NaiveConsumerArgs) -> Result<Exit, Failed> {
     let path = Path::new(NAIVE_DATABASE);
     let runtime = tables::runtime()?;
     // Flush each commit to disk, as the sink does.
@@ -65,9 +65,9 @@ pub(super) fn run(naive: &Naive) -> Result<Exit, Failed> {
     let kafka = |error: KafkaError| Failed::preflight(format!("embedded Kafka broker: {error}"));
     let topic = if naive.whole { RECORDS.name } else { ORDERS.name };
     let consumer = consumer(&naive.brokers, topic).map_err(kafka)?;
-    let mut left = left(&consumer, topic).map_err(kafka)?;
+    let mut left = unfinished_partitions(&consumer, topic).map_err(kafka)?;
     while !left.is_empty() {
-        let fetched = fetch(&consumer, naive.batch * FETCHED, naive.whole).map_err(kafka)?;
+        let fetched = fetch(&consumer, naive.batch * BATCHES_PER_FETCH, naive.whole).map_err(kafka)?;
         for rows in fetched.rows.chunks(naive.batch) {
             write(&runtime, &mut connection, rows).map_err(|error| tables::failed(path, &error))?;
         }
@@ -96,13 +96,13 @@ fn consumer(brokers: &str, topic: &str) -> Result<BaseConsumer, KafkaError> {
 
 /// Returns the end offset of each partition whose committed offset has not reached it. The end offsets do not
 /// change, because all records have already been produced.
-fn left(consumer: &BaseConsumer, topic: &str) -> Result<BTreeMap<i32, i64>, KafkaError> {
+fn unfinished_partitions(consumer: &BaseConsumer, topic: &str) -> Result<BTreeMap<i32, i64>, KafkaError> {
     let mut all = TopicPartitionList::new();
     all.add_partition_range(topic, 0, PARTITIONS - 1);
-    let committed = consumer.committed_offsets(all, ANSWER)?;
+    let committed = consumer.committed_offsets(all, REQUEST_TIMEOUT)?;
     let mut left = BTreeMap::new();
     for place in committed.elements() {
-        let (_, end) = consumer.fetch_watermarks(topic, place.partition(), ANSWER)?;
+        let (_, end) = consumer.fetch_watermarks(topic, place.partition(), REQUEST_TIMEOUT)?;
         if place.offset() != Offset::Offset(end) {
             left.insert(place.partition(), end);
         }
@@ -110,33 +110,39 @@ fn left(consumer: &BaseConsumer, topic: &str) -> Result<BTreeMap<i32, i64>, Kafk
     Ok(left)
 }
 
-fn fetch(consumer: &BaseConsumer, most: usize, whole: bool) -> Result<Fetched, KafkaError> {
-    let mut fetched = Fetched::default();
-    let until = Instant::now() + GATHER;
+fn fetch(consumer: &BaseConsumer, most: usize, whole: bool) -> Result<FetchedRecords, KafkaError> {
+    let mut fetched = FetchedRecords::default();
+    let until = Instant::now() + FETCH_TIMEOUT;
     while fetched.rows.len() < most && Instant::now() < until {
         // Ignore errors such as a lost connection, because librdkafka retries.
-        let Some(Ok(message)) = consumer.poll(POLL) else { continue };
+        let Some(Ok(message)) = consumer.poll(POLL_TIMEOUT) else { continue };
         let [key, value] = [message.key(), message.payload()].map(Option::unwrap_or_default);
         fetched.rows.push(if whole {
-            Row::Whole([key, value].map(|bytes| String::from_utf8_lossy(bytes).into_owned()))
+            NaiveConsumerRow::Whole([key, value].map(|bytes| String::from_utf8_lossy(bytes).into_owned()))
         } else {
             let order = serde_json::from_slice(value);
-            Row::Order(order.map_err(|error| KafkaError::ClientCreation(format!("invalid order: {error}")))?)
+            NaiveConsumerRow::Order(
+                order.map_err(|error| KafkaError::ClientCreation(format!("invalid order: {error}")))?,
+            )
         });
         fetched.next.insert(message.partition(), message.offset() + 1);
     }
     Ok(fetched)
 }
 
-fn write(runtime: &Runtime, connection: &mut SqliteConnection, rows: &[Row]) -> sqlx::Result<()> {
+fn write(
+    runtime: &Runtime,
+    connection: &mut SqliteConnection,
+    rows: &[NaiveConsumerRow],
+) -> sqlx::Result<()> {
     runtime.block_on(async {
         let mut tx = connection.begin_with("BEGIN IMMEDIATE").await?;
         for row in rows {
             let insert = match row {
-                Row::Whole([key, value]) => {
+                NaiveConsumerRow::Whole([key, value]) => {
                     sqlx::query("INSERT INTO records VALUES (?1, ?2)").bind(key).bind(value)
                 }
-                Row::Order(order) => sqlx::query(
+                NaiveConsumerRow::Order(order) => sqlx::query(
                     "INSERT INTO orders (order_id, customer, amount, placed_at) VALUES (?1, ?2, ?3, ?4)",
                 )
                 .bind(&order.order_id)
@@ -150,7 +156,7 @@ fn write(runtime: &Runtime, connection: &mut SqliteConnection, rows: &[Row]) -> 
     })
 }
 
-fn commit(consumer: &BaseConsumer, topic: &str, fetched: &Fetched) -> Result<(), KafkaError> {
+fn commit(consumer: &BaseConsumer, topic: &str, fetched: &FetchedRecords) -> Result<(), KafkaError> {
     if fetched.next.is_empty() {
         return Ok(());
     }

@@ -3,7 +3,7 @@
 
 use oncesink::kafka::MockCluster;
 
-use super::load::{Load, ORDERS};
+use super::workload::{DemoWorkload, ORDERS};
 use crate::exit::Failed;
 
 pub(super) const PARTITIONS: i32 = 6;
@@ -40,14 +40,14 @@ pub(super) fn order(number: i64) -> String {
 }
 
 /// Starts a mock cluster in this process, and produces all records to its partitions round-robin.
-pub(super) fn produce(load: &Load) -> Result<MockCluster, Failed> {
+pub(super) fn produce(load: &DemoWorkload) -> Result<MockCluster, Failed> {
     let failed = |error| Failed::preflight(format!("embedded Kafka broker: {error}"));
     let cluster = MockCluster::start().map_err(failed)?;
-    cluster.create_topic(load.ledger.name, PARTITIONS).map_err(failed)?;
+    cluster.create_topic(load.demo_table.name, PARTITIONS).map_err(failed)?;
     for ((number, value), partition) in (0..).zip(&load.values).zip((0..PARTITIONS).cycle()) {
-        let key = if load.ledger == ORDERS { id(number) } else { number.to_string() };
+        let key = if load.demo_table == ORDERS { id(number) } else { number.to_string() };
         cluster
-            .produce(load.ledger.name, partition, Some(key.as_bytes()), Some(value.as_bytes()))
+            .produce(load.demo_table.name, partition, Some(key.as_bytes()), Some(value.as_bytes()))
             .map_err(failed)?;
     }
     cluster.flush().map_err(failed)?;

@@ -4,25 +4,25 @@ use std::io::{IsTerminal, Write};
 use std::sync::atomic::{AtomicI64, AtomicU32, Ordering};
 use std::time::Duration;
 
-use super::plan::{Killed, Plan};
+use super::schedule::{KillCounts, KillSchedule};
 
-const EVERY: Duration = Duration::from_millis(100);
+const DRAW_INTERVAL: Duration = Duration::from_millis(100);
 const CELLS: i64 = 20;
 
 /// The progress of one consumer. The thread that controls the consumer updates it.
 #[derive(Debug, Default)]
-pub(super) struct Bar {
+pub(super) struct ConsumerProgress {
     rows: AtomicI64,
     kills: AtomicU32,
     inside: AtomicU32,
 }
 
-impl Bar {
+impl ConsumerProgress {
     pub(super) fn rows(&self, rows: i64) {
         self.rows.store(rows, Ordering::Relaxed);
     }
 
-    pub(super) fn killed(&self, killed: Killed) {
+    pub(super) fn killed(&self, killed: KillCounts) {
         self.kills.store(killed.kills, Ordering::Relaxed);
         self.inside.store(killed.inside, Ordering::Relaxed);
     }
@@ -37,14 +37,14 @@ impl Bar {
 
 /// The progress bars of both consumers.
 #[derive(Debug, Default)]
-pub(super) struct Board {
-    pub(super) once: Bar,
-    pub(super) naive: Bar,
+pub(super) struct ProgressDisplay {
+    pub(super) once: ConsumerProgress,
+    pub(super) naive: ConsumerProgress,
 }
 
-impl Board {
+impl ProgressDisplay {
     /// Redraws the bars until `over` returns true. The last frame stays on the screen.
-    pub(super) fn draw(&self, plan: &Plan, wanted: bool, over: impl Fn() -> bool) {
+    pub(super) fn draw(&self, schedule: &KillSchedule, wanted: bool, over: impl Fn() -> bool) {
         let mut out = std::io::stdout();
         let terminal = wanted && out.is_terminal();
         let mut drawn = false;
@@ -58,7 +58,7 @@ impl Board {
                     (true, false) => ("\x1b[?7l", "\x1b[K"),
                     (false, _) => ("", ""),
                 };
-                let [once, naive] = self.lines(plan);
+                let [once, naive] = self.lines(schedule);
                 let wrap = if terminal { "\x1b[?7h" } else { "" };
                 let _ = writeln!(out, "{back}{once}{clear}\n{naive}{clear}{wrap}").and_then(|()| out.flush());
                 drawn = true;
@@ -66,11 +66,11 @@ impl Board {
             if last {
                 return;
             }
-            std::thread::sleep(EVERY);
+            std::thread::sleep(DRAW_INTERVAL);
         }
     }
 
-    fn lines(&self, plan: &Plan) -> [String; 2] {
+    fn lines(&self, schedule: &KillSchedule) -> [String; 2] {
         let (kills, inside) =
             (self.once.kills.load(Ordering::Relaxed), self.once.inside.load(Ordering::Relaxed));
         let naive = match self.naive.kills.load(Ordering::Relaxed) {
@@ -78,8 +78,12 @@ impl Board {
             other => format!("{other} kills"),
         };
         [
-            self.once.text("oncesink", plan.orders, &format!("{kills} kills, {inside} inside a transaction")),
-            self.naive.text("naive", plan.orders, &format!("{naive}; offsets in Kafka")),
+            self.once.text(
+                "oncesink",
+                schedule.orders,
+                &format!("{kills} kills, {inside} inside a transaction"),
+            ),
+            self.naive.text("naive", schedule.orders, &format!("{naive}; offsets in Kafka")),
         ]
     }
 }
@@ -112,14 +116,14 @@ mod tests {
 
     #[test]
     fn the_bars_have_their_shape() {
-        let board = Board::default();
-        let plan = Plan::new(60_000, 9);
+        let board = ProgressDisplay::default();
+        let schedule = KillSchedule::new(60_000, 9);
         board.once.rows(60_000);
-        board.once.killed(Killed { kills: 9, inside: 7 });
+        board.once.killed(KillCounts { kills: 9, inside: 7 });
         board.naive.rows(30_000);
-        board.naive.killed(Killed { kills: 9, inside: 3 });
+        board.naive.killed(KillCounts { kills: 9, inside: 3 });
         assert_eq!(
-            board.lines(&plan),
+            board.lines(&schedule),
             [
                 "oncesink  ████████████████████  60,000/60,000   9 kills, 7 inside a transaction",
                 "naive     ██████████░░░░░░░░░░  30,000/60,000   the same kills; offsets in Kafka",

@@ -30,7 +30,7 @@ pub(super) fn run(path: &Path, sql: &str, output: Output) -> Result<Exit, Failed
         connection.close().await?;
         Ok::<_, sqlx::Error>(rows)
     });
-    let rows = rows.map_err(|error| Failed::refused(said(&error)))?;
+    let rows = rows.map_err(|error| Failed::refused(error_message(&error)))?;
     let names: Vec<String> = rows
         .first()
         .map(|row| row.columns().iter().map(|column| column.name().to_owned()).collect())
@@ -38,14 +38,14 @@ pub(super) fn run(path: &Path, sql: &str, output: Output) -> Result<Exit, Failed
     let values: Vec<Vec<Value>> =
         rows.iter().map(|row| (0..names.len()).map(|index| value(row, index)).collect()).collect();
     let mut lines = vec![names.clone()];
-    lines.extend(values.iter().map(|row| row.iter().map(shown).collect()));
+    lines.extend(values.iter().map(|row| row.iter().map(format_value).collect()));
     let text = if rows.is_empty() { "no rows".to_owned() } else { Terminal::default().table(&lines) };
     output.print(&json!({ "columns": names, "rows": values }), &text)?;
     Ok(Exit::Done)
 }
 
 /// Returns SQLite's error message without the prefix that sqlx adds.
-fn said(error: &sqlx::Error) -> String {
+fn error_message(error: &sqlx::Error) -> String {
     error.as_database_error().map_or_else(|| error.to_string(), |error| error.message().to_owned())
 }
 
@@ -86,7 +86,7 @@ fn blob(raw: SqliteValueRef<'_>) -> Value {
     format!("x'{digits}'").into()
 }
 
-fn shown(value: &Value) -> String {
+fn format_value(value: &Value) -> String {
     match value {
         Value::Null => "NULL".to_owned(),
         Value::String(text) => text.replace(char::is_control, " "),

@@ -8,14 +8,14 @@ use oncesink::sqlx::sqlite::{SqliteConnectOptions, SqliteConnection, SqliteJourn
 use oncesink::sqlx::{self, ConnectOptions, Connection};
 use tokio::runtime::Runtime;
 
-use super::load::Ledger;
+use super::workload::DemoTable;
 use crate::exit::Failed;
 
 /// The `application_id` that marks a SQLite file as created by the demo. It spells `once` in ASCII.
-pub(super) const MARK: i64 = 0x6f6e_6365;
+pub(super) const APPLICATION_ID: i64 = 0x6f6e_6365;
 
 /// How long to wait for another connection's checkpoint. A checkpoint takes far less time.
-const PATIENCE: Duration = Duration::from_secs(5);
+const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) fn failed(path: &Path, error: &sqlx::Error) -> Failed {
     Failed::preflight(format!("{}: {error}", path.display()))
@@ -30,7 +30,7 @@ pub(super) fn runtime() -> Result<Runtime, Failed> {
 
 /// Returns the connection options for a SQLite file of the demo.
 pub(super) fn options(path: &Path) -> SqliteConnectOptions {
-    SqliteConnectOptions::new().filename(path).busy_timeout(PATIENCE).disable_statement_logging()
+    SqliteConnectOptions::new().filename(path).busy_timeout(BUSY_TIMEOUT).disable_statement_logging()
 }
 
 /// Creates a SQLite file and runs the statement that creates its table.
@@ -38,7 +38,9 @@ pub(super) fn create(path: &Path, table: &str) -> Result<(), Failed> {
     let made = runtime()?.block_on(async {
         let mut connection =
             options(path).create_if_missing(true).journal_mode(SqliteJournalMode::Wal).connect().await?;
-        sqlx::raw_sql(&format!("PRAGMA application_id = {MARK}; {table}")).execute(&mut connection).await?;
+        sqlx::raw_sql(&format!("PRAGMA application_id = {APPLICATION_ID}; {table}"))
+            .execute(&mut connection)
+            .await?;
         connection.close().await
     });
     made.map_err(|error| failed(path, &error))
@@ -53,11 +55,11 @@ pub(super) fn is_marked(path: &Path) -> Result<bool, Failed> {
         Ok::<_, sqlx::Error>(mark)
     });
     // An error means that the file is not the demo's, and perhaps not a SQLite database at all.
-    Ok(mark.is_ok_and(|mark| mark == MARK))
+    Ok(mark.is_ok_and(|mark| mark == APPLICATION_ID))
 }
 
 /// Returns the ids of all rows.
-pub(super) fn ids(path: &Path, Ledger { name, id }: Ledger) -> Result<Vec<String>, Failed> {
+pub(super) fn ids(path: &Path, DemoTable { name, id }: DemoTable) -> Result<Vec<String>, Failed> {
     let ids = runtime()?.block_on(async {
         let mut connection = options(path).read_only(true).connect().await?;
         let ids = sqlx::query_scalar(&format!("SELECT {id} FROM {name}")).fetch_all(&mut connection).await?;
@@ -68,39 +70,40 @@ pub(super) fn ids(path: &Path, Ledger { name, id }: Ledger) -> Result<Vec<String
 }
 
 /// Watches the row count and the write lock of a SQLite file while a child process writes to it.
-pub(super) struct Look {
+pub(super) struct SqliteWatcher {
     runtime: Runtime,
-    ledger: Ledger,
-    reading: SqliteConnection,
+    demo_table: DemoTable,
+    reader: SqliteConnection,
     /// The connection that tests the write lock. It has no busy timeout, so that a held lock is reported at
     /// once.
-    trying: SqliteConnection,
+    lock_probe: SqliteConnection,
 }
 
-impl Look {
-    pub(super) fn open(path: &Path, ledger: Ledger) -> Result<Self, Failed> {
+impl SqliteWatcher {
+    pub(super) fn open(path: &Path, demo_table: DemoTable) -> Result<Self, Failed> {
         let runtime = runtime()?;
-        let (reading, trying) = (options(path), options(path).busy_timeout(Duration::ZERO));
-        let connected = runtime.block_on(async { Ok((reading.connect().await?, trying.connect().await?)) });
-        let (reading, trying) = connected.map_err(|error| failed(path, &error))?;
-        Ok(Self { runtime, ledger, reading, trying })
+        let (reader, lock_probe) = (options(path), options(path).busy_timeout(Duration::ZERO));
+        let connected =
+            runtime.block_on(async { Ok((reader.connect().await?, lock_probe.connect().await?)) });
+        let (reader, lock_probe) = connected.map_err(|error| failed(path, &error))?;
+        Ok(Self { runtime, demo_table, reader, lock_probe })
     }
 
     /// Returns the number of committed rows. No row is ever deleted, so the highest rowid equals the count.
     pub(super) fn rows(&mut self) -> Result<i64, Failed> {
-        self.number(&format!("SELECT COALESCE(MAX(rowid), 0) FROM {}", self.ledger.name))
+        self.number(&format!("SELECT COALESCE(MAX(rowid), 0) FROM {}", self.demo_table.name))
     }
 
     /// Returns the number of rows that repeat an earlier row's id.
-    pub(super) fn doubled(&mut self) -> Result<i64, Failed> {
+    pub(super) fn duplicates(&mut self) -> Result<i64, Failed> {
         self.number(&format!(
             "SELECT COUNT(*) - COUNT(DISTINCT {}) FROM {}",
-            self.ledger.id, self.ledger.name
+            self.demo_table.id, self.demo_table.name
         ))
     }
 
     fn number(&mut self, sql: &str) -> Result<i64, Failed> {
-        let number = self.runtime.block_on(sqlx::query_scalar(sql).fetch_one(&mut self.reading));
+        let number = self.runtime.block_on(sqlx::query_scalar(sql).fetch_one(&mut self.reader));
         number.map_err(|error| Failed::preflight(format!("cannot count the rows: {error}")))
     }
 
@@ -108,9 +111,9 @@ impl Look {
     /// open.
     pub(super) fn is_locked(&mut self) -> bool {
         self.runtime.block_on(async {
-            match sqlx::raw_sql("BEGIN IMMEDIATE").execute(&mut self.trying).await {
+            match sqlx::raw_sql("BEGIN IMMEDIATE").execute(&mut self.lock_probe).await {
                 Ok(_) => {
-                    let _ = sqlx::raw_sql("ROLLBACK").execute(&mut self.trying).await;
+                    let _ = sqlx::raw_sql("ROLLBACK").execute(&mut self.lock_probe).await;
                     false
                 }
                 Err(error) => {

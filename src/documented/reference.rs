@@ -3,7 +3,7 @@
 use clap::{Arg, Command, CommandFactory};
 use oncesink_test_support::documents;
 
-use crate::arguments::Arguments;
+use crate::arguments::CliArguments;
 
 const REGENERATE: &str = "ONCESINK_WRITE_MANUAL=1 cargo test -p oncesink-cli --lib -- documented::reference";
 const WIDTH: usize = 100;
@@ -44,7 +44,7 @@ fn commands<'c>(command: &'c Command, path: &str) -> Vec<(String, &'c Command)> 
 }
 
 fn page() -> String {
-    let mut root = Arguments::command();
+    let mut root = CliArguments::command();
     root.build();
     let commands = commands(&root, "");
     let mut page = format!(

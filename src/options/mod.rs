@@ -16,31 +16,31 @@ use crate::exit::Failed;
 /// The contents of `options.toml`. The first section is the top level of the configuration file.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Options {
+struct OptionCatalog {
     #[serde(rename = "section")]
-    sections: Vec<Section>,
+    sections: Vec<OptionSection>,
 }
 
 /// A TOML table with a fixed set of options.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Section {
+struct OptionSection {
     title: String,
     about: String,
     /// Whether options other than the described ones are accepted.
     #[serde(default)]
     open: bool,
     #[serde(rename = "option")]
-    options: Vec<Description>,
+    options: Vec<OptionDescription>,
 }
 
 /// The documentation of one configuration option: its name, types, default and example.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Description {
+struct OptionDescription {
     name: String,
     /// The value has one of these types.
-    types: Vec<Type>,
+    types: Vec<OptionValueType>,
     about: String,
     /// The allowed strings and their meanings. A part in angle brackets stands for any text.
     #[serde(default)]
@@ -60,7 +60,7 @@ struct Description {
 /// The type that the value of a configuration option can have.
 #[derive(Deserialize)]
 #[serde(rename_all = "lowercase")]
-enum Type {
+enum OptionValueType {
     String,
     Integer,
     Boolean,
@@ -70,19 +70,19 @@ enum Type {
     Scalar,
     Any,
     /// A table with the options of the section that has this title.
-    Section(String),
-    List(Box<Type>),
+    OptionSection(String),
+    List(Box<OptionValueType>),
     /// A table whose keys the user chooses. Each value has one of these types.
-    Map(Vec<Type>),
+    Map(Vec<OptionValueType>),
 }
 
-impl Options {
+impl OptionCatalog {
     fn read() -> Result<Self, Failed> {
         toml::from_str(include_str!("options.toml"))
             .map_err(|error| Failed::preflight(format!("the built-in list of options is invalid: {error}")))
     }
 
-    fn section(&self, title: &str) -> Option<&Section> {
+    fn section(&self, title: &str) -> Option<&OptionSection> {
         self.sections.iter().find(|section| section.title == title)
     }
 }

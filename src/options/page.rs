@@ -1,10 +1,10 @@
 //! Generates `docs/reference/configuration.md`.
 
-use super::{Description, Options, Type, anchor, paragraphs};
+use super::{OptionCatalog, OptionDescription, OptionValueType, anchor, paragraphs};
 
 const WIDTH: usize = 100;
 
-pub(super) fn page(options: &Options) -> String {
+pub(super) fn page(options: &OptionCatalog) -> String {
     let mut blocks = vec![include_str!("introduction.txt").trim_end().to_owned()];
     for section in &options.sections {
         blocks.push(format!("## {}", section.title));
@@ -14,7 +14,7 @@ pub(super) fn page(options: &Options) -> String {
     blocks.join("\n\n") + "\n"
 }
 
-fn option(option: &Description) -> Vec<String> {
+fn option(option: &OptionDescription) -> Vec<String> {
     let mut blocks = vec![format!("### `{}`", option.name)];
     blocks.extend(paragraphs(&option.about).iter().map(|paragraph| wrapped(paragraph, "")));
     let range = option.range.map(|(least, most)| format!(" ({least} to {most})")).unwrap_or_default();
@@ -40,25 +40,25 @@ fn option(option: &Description) -> Vec<String> {
     blocks
 }
 
-fn alternatives(types: &[Type]) -> String {
+fn alternatives(types: &[OptionValueType]) -> String {
     types.iter().map(name).collect::<Vec<_>>().join(" or ")
 }
 
-fn name(kind: &Type) -> String {
+fn name(kind: &OptionValueType) -> String {
     match kind {
-        Type::String => "string".to_owned(),
-        Type::Integer => "integer".to_owned(),
-        Type::Boolean => "boolean".to_owned(),
-        Type::Duration => "duration".to_owned(),
-        Type::Size => "size".to_owned(),
-        Type::Scalar => "string, number or boolean".to_owned(),
-        Type::Any => "any value".to_owned(),
-        Type::Section(title) => format!("[table](#{})", anchor(title)),
-        Type::List(item) => match &**item {
-            Type::Section(title) => format!("list of [tables](#{})", anchor(title)),
+        OptionValueType::String => "string".to_owned(),
+        OptionValueType::Integer => "integer".to_owned(),
+        OptionValueType::Boolean => "boolean".to_owned(),
+        OptionValueType::Duration => "duration".to_owned(),
+        OptionValueType::Size => "size".to_owned(),
+        OptionValueType::Scalar => "string, number or boolean".to_owned(),
+        OptionValueType::Any => "any value".to_owned(),
+        OptionValueType::OptionSection(title) => format!("[table](#{})", anchor(title)),
+        OptionValueType::List(item) => match &**item {
+            OptionValueType::OptionSection(title) => format!("list of [tables](#{})", anchor(title)),
             item => format!("list of {}s", name(item)),
         },
-        Type::Map(values) => format!("table in which each value is a {}", alternatives(values)),
+        OptionValueType::Map(values) => format!("table in which each value is a {}", alternatives(values)),
     }
 }
 

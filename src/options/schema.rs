@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value, json};
 
-use super::{Description, Options, Section, Type, anchor, paragraphs};
+use super::{OptionCatalog, OptionDescription, OptionSection, OptionValueType, anchor, paragraphs};
 use crate::exit::Failed;
 
 /// The first lines of a generated configuration. They tell an editor where the schema is.
@@ -19,7 +19,7 @@ const REFERENCE: &str = r"\$\{(env|file):";
 
 /// Returns the schema.
 pub(crate) fn schema() -> Result<Value, Failed> {
-    let options = Options::read()?;
+    let options = OptionCatalog::read()?;
     let mut sections = options.sections.iter();
     let mut root = sections.next().map_or_else(|| json!({}), section);
     root["definitions"] = sections.map(|one| (anchor(&one.title), section(one))).collect();
@@ -55,7 +55,7 @@ pub(crate) fn write_beside(config: &Path) -> Option<PathBuf> {
     written.ok().map(|()| path)
 }
 
-fn section(section: &Section) -> Value {
+fn section(section: &OptionSection) -> Value {
     let mut table = json!({
         "type": "object",
         "description": paragraphs(&section.about).join("\n\n"),
@@ -77,7 +77,7 @@ fn section(section: &Section) -> Value {
 }
 
 /// Checks the options that a connector reads, if the sink uses one of the bundled connectors.
-fn bundled_connectors(options: &Options) -> Value {
+fn bundled_connectors(options: &OptionCatalog) -> Value {
     let of = |title| options.section(title).into_iter().flat_map(|section| &section.options);
     let constraints = |title| -> Map<String, Value> {
         let own = of(title).filter(|option| option.connector);
@@ -97,7 +97,7 @@ fn bundled_connectors(options: &Options) -> Value {
     })
 }
 
-fn description(option: &Description) -> String {
+fn description(option: &OptionDescription) -> String {
     let mut parts = paragraphs(&option.about);
     parts.extend(option.values.iter().map(|(value, meaning)| format!("`{value}`: {meaning}")));
     parts.extend(option.omitted.iter().map(|omitted| format!("Default: {omitted}")));
@@ -106,14 +106,14 @@ fn description(option: &Description) -> String {
 }
 
 /// Returns the allowed strings that have no variable part.
-fn words(option: &Description) -> Vec<&str> {
+fn words(option: &OptionDescription) -> Vec<&str> {
     option.values.iter().map(|(value, _)| value.as_str()).filter(|value| !value.contains('<')).collect()
 }
 
-fn constraint(option: &Description) -> Value {
+fn constraint(option: &OptionDescription) -> Value {
     any_of(option.types.iter().map(|kind| match (kind, option.range) {
-        (Type::Integer, Some((least, most))) => json!({ "type": "integer", "minimum": least, "maximum": most }),
-        (Type::String, _) if !option.values.is_empty() => {
+        (OptionValueType::Integer, Some((least, most))) => json!({ "type": "integer", "minimum": least, "maximum": most }),
+        (OptionValueType::String, _) if !option.values.is_empty() => {
             let prefixes = option.values.iter().filter_map(|(value, _)| value.split_once('<'));
             let mut patterns: Vec<_> = prefixes.map(|(prefix, _)| format!("^{prefix}")).collect();
             patterns.push(REFERENCE.to_owned());
@@ -123,21 +123,23 @@ fn constraint(option: &Description) -> Value {
     }))
 }
 
-fn of_type(kind: &Type) -> Value {
+fn of_type(kind: &OptionValueType) -> Value {
     let with_unit =
         |units| json!({ "type": "string", "pattern": format!(r"^\s*[0-9_]+\s*({units})\s*$|{REFERENCE}") });
     match kind {
-        Type::String => json!({ "type": "string" }),
-        Type::Integer => json!({ "type": "integer" }),
-        Type::Boolean => json!({ "type": "boolean" }),
-        Type::Duration => with_unit("ms|s|min|h|day|days"),
-        Type::Size => with_unit("B|kB|KiB|MB|MiB|GB|GiB"),
-        Type::Scalar => json!({ "type": ["string", "number", "boolean"] }),
-        Type::Any => json!({}),
+        OptionValueType::String => json!({ "type": "string" }),
+        OptionValueType::Integer => json!({ "type": "integer" }),
+        OptionValueType::Boolean => json!({ "type": "boolean" }),
+        OptionValueType::Duration => with_unit("ms|s|min|h|day|days"),
+        OptionValueType::Size => with_unit("B|kB|KiB|MB|MiB|GB|GiB"),
+        OptionValueType::Scalar => json!({ "type": ["string", "number", "boolean"] }),
+        OptionValueType::Any => json!({}),
         // Draft 7 ignores the members beside `$ref`, such as a description.
-        Type::Section(title) => json!({ "allOf": [{ "$ref": format!("#/definitions/{}", anchor(title)) }] }),
-        Type::List(item) => json!({ "type": "array", "items": of_type(item) }),
-        Type::Map(values) => {
+        OptionValueType::OptionSection(title) => {
+            json!({ "allOf": [{ "$ref": format!("#/definitions/{}", anchor(title)) }] })
+        }
+        OptionValueType::List(item) => json!({ "type": "array", "items": of_type(item) }),
+        OptionValueType::Map(values) => {
             json!({ "type": "object", "additionalProperties": any_of(values.iter().map(of_type)) })
         }
     }

@@ -6,7 +6,7 @@ use oncesink::config::{Config, Environment, Known, Librdkafka, REFERENCE, RELAY_
 use oncesink_test_support::documents;
 use toml::{Table, Value};
 
-use super::{Description, Options, page, schema};
+use super::{OptionCatalog, OptionDescription, page, schema};
 
 const REGENERATE: &str = "ONCESINK_WRITE_MANUAL=1 cargo test -p oncesink-cli --lib -- options::";
 
@@ -36,12 +36,12 @@ sinks.example = { topics = ['orders'], target = { kind = 'postgres', url = 'post
 relays.outbox = { topic = 'events', source = { kind = 'postgres', url = 'postgres://app@localhost/shop' } }
 ";
 
-fn options() -> Options {
-    Options::read().unwrap_or_else(|failed| panic!("{failed}"))
+fn options() -> OptionCatalog {
+    OptionCatalog::read().unwrap_or_else(|failed| panic!("{failed}"))
 }
 
 /// Returns every option with the place of its section.
-fn placed(options: &Options) -> Vec<(&'static str, &Description)> {
+fn placed(options: &OptionCatalog) -> Vec<(&'static str, &OptionDescription)> {
     assert_eq!(options.sections.len(), PLACES.len());
     let of =
         |(title, place)| options.section(title).expect(title).options.iter().map(move |one| (place, one));

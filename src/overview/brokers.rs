@@ -11,7 +11,7 @@ use oncesink::kafka::{Ends, GroupMembers, Monitor, MonitorError, NextRecord, Rec
 
 use super::databases::Stored;
 use super::snapshot::Kind;
-use crate::verbs::cluster;
+use crate::commands::cluster;
 
 /// How many groups are described at once. Each request occupies a thread.
 const GROUPS_AT_ONCE: usize = 32;

@@ -18,7 +18,7 @@ use super::databases::{Source, Stored};
 use super::history::Reading;
 use super::now_ms;
 use super::snapshot::{Connection, Kind, Side, Snapshot};
-use crate::verbs::Context;
+use crate::commands::Context;
 
 /// Collecting may take this long when servers answer slowly or not at all.
 const SLOWEST_COLLECTION: Duration = Duration::from_secs(30);

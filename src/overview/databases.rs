@@ -12,7 +12,7 @@ use oncesink::{Failure, TopicPartition};
 use super::collector::Scope;
 use super::observer::Observer;
 use super::snapshot::{Connection, DeadLetters, Event, Kind, Side};
-use crate::verbs::Context;
+use crate::commands::Context;
 
 /// How long a database may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(8);

@@ -4,8 +4,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::commands::cluster::TopicNow;
 use crate::diagnosis::{Advice, State};
-use crate::verbs::cluster::TopicNow;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Snapshot {

@@ -1,0 +1,106 @@
+//! The arguments of `dead-letters`.
+
+use clap::builder::PossibleValuesParser;
+use clap::{Args, Subcommand};
+use oncesink::letters::{DISCARDED, NEW, REPLAYED};
+
+use super::{examples, filled};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum DeadLettersCommand {
+    /// List dead letters, and count them by topic, reason code and column
+    #[command(after_help = examples(&["dead-letters list orders --code unknown_field"]))]
+    List {
+        #[command(flatten)]
+        filter: DeadLetterFilterArgs,
+
+        /// The same as --code
+        #[arg(long, value_name = "CODE", value_parser = reason_code_parser(), hide_possible_values = true)]
+        #[arg(conflicts_with = "code")]
+        reason: Option<String>,
+
+        /// Select only dead letters with this status
+        #[arg(long, default_value = NEW, value_parser = [NEW, REPLAYED, DISCARDED])]
+        status: String,
+
+        /// The maximum number of dead letters to list. The counts always include all of them
+        #[arg(long, value_name = "LETTERS", default_value_t = 20)]
+        limit: u32,
+    },
+
+    /// Show the key, value and headers of one dead letter
+    #[command(after_help = examples(&["dead-letters show orders/3@18271"]))]
+    Show {
+        /// The dead letter, as TOPIC/PARTITION@OFFSET. If there are several sinks, put the sink's name first
+        #[arg(required = true, num_args = 1..=2, value_name = "LETTER")]
+        letter: Vec<String>,
+    },
+
+    /// Retry pending dead letters with the current configuration
+    ///
+    /// Each dead letter is written at most once. The sink can keep running during a replay.
+    #[command(after_help = examples(&["dead-letters replay orders --column coupon"]))]
+    Replay {
+        #[command(flatten)]
+        filter: DeadLetterFilterArgs,
+
+        /// The same as --code
+        #[arg(long, value_name = "CODE", value_parser = reason_code_parser(), hide_possible_values = true)]
+        #[arg(conflicts_with = "code")]
+        reason: Option<String>,
+
+        /// Replay a dead letter even if a newer record with the same key was or may have been written. The
+        /// dead letter then overwrites the newer data. For a relay, replay an event even if an earlier event
+        /// of its aggregate stays dead
+        #[arg(long)]
+        force: bool,
+
+        /// Replay a dead letter even if a reset makes the sink read its offset again. This can write duplicate
+        /// rows
+        #[arg(long)]
+        write_again: bool,
+    },
+
+    /// Mark pending dead letters as discarded
+    ///
+    /// Discarded dead letters stay in their table, but are not counted or replayed.
+    #[command(after_help = examples(&["dead-letters discard --code invalid_json --reason \"test data\""]))]
+    Discard(DiscardArgs),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct DiscardArgs {
+    #[command(flatten)]
+    pub(crate) filter: DeadLetterFilterArgs,
+
+    /// An explanation, which is recorded in the table oncesink_events
+    ///
+    /// --reason <CODE> together with --why is the same as --code.
+    #[arg(long, value_name = "TEXT", value_parser = filled, required_unless_present = "why")]
+    #[allow(rustdoc::invalid_html_tags)]
+    pub(crate) reason: Option<String>,
+
+    /// Another way to give the explanation
+    #[arg(long, value_name = "TEXT", value_parser = filled)]
+    pub(crate) why: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct DeadLetterFilterArgs {
+    /// The dead letters to select, as TOPIC, TOPIC/PARTITION or TOPIC/PARTITION@OFFSET. The default is all
+    /// topics of the sink. If there are several sinks, put the sink's name first
+    #[arg(value_name = "PLACE")]
+    pub(crate) places: Vec<String>,
+
+    /// Select only dead letters with this reason code, such as invalid_json
+    #[arg(long, value_name = "CODE", value_parser = reason_code_parser(), hide_possible_values = true)]
+    pub(crate) code: Option<String>,
+
+    /// Select only dead letters that were rejected because of this column
+    #[arg(long, value_name = "NAME")]
+    pub(crate) column: Option<String>,
+}
+
+fn reason_code_parser() -> PossibleValuesParser {
+    PossibleValuesParser::new(oncesink::BadRecord::codes())
+}

@@ -1,0 +1,29 @@
+//! The arguments of `dedupe`.
+
+use clap::{Args, Subcommand};
+
+use super::{examples, filled};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum DedupeCommand {
+    /// Keep the stored event IDs, because the same IDs have only moved to another header or field
+    #[command(after_help = examples(&["dedupe keep-ids payments --reason \"moved to a header\""]))]
+    KeepIds(DedupeArgs),
+
+    /// Delete the stored event IDs of a sink
+    ///
+    /// Afterwards, the next duplicate of each earlier event is written.
+    #[command(after_help = examples(&["dedupe forget-ids payments --reason \"new producer\""]))]
+    ForgetIds(DedupeArgs),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct DedupeArgs {
+    /// The name of the sink. You can omit it if there is only one
+    #[arg(value_name = "SINK")]
+    pub(crate) sink: Option<String>,
+
+    /// An explanation, which is recorded in the table oncesink_events
+    #[arg(long, value_name = "TEXT", value_parser = filled)]
+    pub(crate) reason: String,
+}

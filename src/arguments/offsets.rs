@@ -1,0 +1,90 @@
+//! The arguments of the commands that move stored offsets: `skip` and `reset`.
+
+use clap::Args;
+
+use super::filled;
+
+#[derive(Debug, Args)]
+pub(crate) struct SkipLocationArgs {
+    /// The stopped partition, as TOPIC/PARTITION, or the name of a relay. If there are several sinks, put the
+    /// sink's name first
+    #[arg(required = true, num_args = 1..=2, value_name = "PLACE")]
+    pub(crate) place: Vec<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct SkipArgs {
+    #[command(flatten)]
+    pub(crate) at: SkipLocationArgs,
+
+    /// The offset of the record to skip, or the position of the relay's event. If the partition or the relay
+    /// is stopped somewhere else, nothing is changed
+    #[arg(long, value_name = "OFFSET", allow_negative_numbers = true)]
+    pub(crate) expect: i64,
+
+    /// Check the command and show what it would skip, but change nothing
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+
+    /// An explanation, which is recorded in the table oncesink_events
+    #[arg(long, value_name = "TEXT", value_parser = filled, required_unless_present = "dry_run")]
+    pub(crate) reason: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ResetArgs {
+    /// The partitions to reset, as TOPIC/PARTITION or TOPIC. If there are several sinks, put the sink's name
+    /// first
+    #[arg(required = true, value_name = "PLACE")]
+    pub(crate) places: Vec<String>,
+
+    /// The new position: earliest, latest, an offset, or a time such as 2026-11-01T00:00:00Z. After renaming
+    /// a sink or its table, use stored to keep the current offsets. The default is the sink's start option
+    #[arg(long, value_name = "POSITION", value_parser = parse_position)]
+    pub(crate) to: Option<ResetPosition>,
+
+    /// Reset only if this is the current stored offset. This requires a single partition
+    #[arg(long, value_name = "OFFSET")]
+    pub(crate) expect: Option<i64>,
+
+    /// Allow records that are already in the table to be written again. In insert mode, this creates
+    /// duplicates unless you delete their rows first
+    #[arg(long)]
+    pub(crate) write_again: bool,
+
+    /// Delete the rows of the records that will be read again, in the same transaction. The tables must be in
+    /// insert mode and store each record's partition and offset
+    #[arg(long, requires = "to")]
+    pub(crate) delete_rows: bool,
+
+    /// Show what would happen, and change nothing
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+
+    /// An explanation, which is recorded in the table oncesink_events
+    #[arg(long, value_name = "TEXT", value_parser = filled, required_unless_present = "dry_run")]
+    pub(crate) reason: Option<String>,
+}
+
+/// The position to which `reset --to` moves the offsets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ResetPosition {
+    /// Each partition keeps its stored offset.
+    Stored,
+    Offset(i64),
+    Policy(oncesink::position::StartPolicy),
+}
+
+pub(super) fn parse_position(text: &str) -> Result<ResetPosition, String> {
+    if text == "stored" {
+        return Ok(ResetPosition::Stored);
+    }
+    if let Ok(offset) = text.parse::<i64>()
+        && offset >= 0
+    {
+        return Ok(ResetPosition::Offset(offset));
+    }
+    oncesink::config::parse_policy(text).map(ResetPosition::Policy).ok_or_else(|| {
+        "expected earliest, latest, stored, an offset, or a time such as 2026-11-01T00:00:00Z".to_owned()
+    })
+}

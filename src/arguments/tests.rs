@@ -1,0 +1,90 @@
+//! Tests that valid command lines are accepted and invalid ones are refused.
+
+use clap::CommandFactory;
+use oncesink::position::StartPolicy;
+
+use super::offsets::parse_position;
+use super::*;
+
+fn parse(line: &str) -> Result<CliArguments, clap::Error> {
+    CliArguments::try_parse_from(line.split(' '))
+}
+
+#[test]
+fn the_definition_is_sound() {
+    CliArguments::command().debug_assert();
+}
+
+#[test]
+fn good_lines() {
+    for line in [
+        "oncesink run",
+        "oncesink --config a.toml run --until-end",
+        "oncesink run --until-end --json --config a.toml",
+        "oncesink check --json",
+        "oncesink config",
+        "oncesink config --resolved",
+        "oncesink config --schema",
+        "oncesink config --resolved --json",
+        "oncesink demo",
+        "oncesink demo --orders 3000 --kills 5",
+        "oncesink demo query x",
+        "oncesink demo child --parent 1 -- --config a.toml run",
+        "oncesink migrate --print",
+        "oncesink migrate --adopt next --group g",
+        "oncesink preview",
+        "oncesink preview shop --limit 20 --json",
+        "oncesink status",
+        "oncesink skip orders/3 --expect 18271 --reason x",
+        "oncesink skip shop orders/3 --expect 18271 --reason x",
+        "oncesink resume orders/3",
+        "oncesink resume shop orders --reason x",
+        "oncesink reset orders/3 --to 5 --expect 6 --reason x",
+        "oncesink reset shop orders --reason x",
+        "oncesink reset shop orders refunds/1 --to earliest --write-again --reason x",
+        "oncesink reset shop orders --to stored --reason x",
+        "oncesink resume",
+        "oncesink resume shop",
+        "oncesink resume shop orders/1 orders/2 refunds",
+    ] {
+        assert!(parse(line).is_ok(), "{line}: {:?}", parse(line).err());
+    }
+}
+
+#[test]
+fn bad_lines_exit_2() {
+    for line in [
+        "oncesink",
+        "oncesink rnu",
+        "oncesink dead-letters discard",
+        "oncesink dead-letters list --code no_such_code",
+        "oncesink demo --kills 4",
+        "oncesink demo query",
+        "oncesink preview --limit 0",
+        "oncesink preview a b",
+        "oncesink skip orders/3 --reason x",
+        "oncesink skip orders/3 --expect 1",
+        "oncesink skip --expect 1 --reason x",
+        "oncesink skip a b c --expect 1 --reason x",
+        "oncesink reset orders/3 --to 5",
+        "oncesink reset orders/3 --to soon --reason x",
+        "oncesink reset orders/3 --to=-5 --reason x",
+        "oncesink migrate --adopt next",
+        "oncesink migrate --adopt perhaps --group g",
+    ] {
+        assert_eq!(parse(line).expect_err(line).exit_code(), 2, "{line}");
+    }
+    let empty = ["oncesink", "reset", "orders/3", "--reason", " "];
+    assert!(CliArguments::try_parse_from(empty).is_err());
+}
+
+#[test]
+fn targets() {
+    assert_eq!(parse_position("0"), Ok(ResetPosition::Offset(0)));
+    assert_eq!(parse_position("stored"), Ok(ResetPosition::Stored));
+    assert_eq!(parse_position("latest"), Ok(ResetPosition::Policy(StartPolicy::Latest)));
+    assert_eq!(
+        parse_position("1970-01-01T00:00:01Z"),
+        Ok(ResetPosition::Policy(StartPolicy::Timestamp(1000)))
+    );
+}

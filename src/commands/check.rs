@@ -1,0 +1,410 @@
+//! `check`: performs the startup checks of `run`, and prints one line with a result for each.
+
+use std::sync::Arc;
+
+use oncesink::config::SinkSection;
+use oncesink::kafka::{Monitor, MonitorError, TopicState};
+use oncesink::store::halts::HaltKind;
+use oncesink::store::operator_rules::{StatusRow, VerbError};
+use oncesink::{Promise, SinkError, TopicIds, Topics, command_hints};
+use serde::Serialize;
+
+use super::check_records::{event_ids, ids_shared_by_topics, mapping};
+use super::cluster::TopicNow;
+use super::{Context, cluster, obstacles, who};
+use crate::exit::{Exit, Failed};
+use crate::output::counted;
+use crate::terminal::{Colour, Terminal};
+
+/// The number of records that are sampled from each topic.
+pub(super) const SAMPLED: usize = 20;
+
+/// The result of one check, which is one line in the output of `check`.
+#[derive(Debug, Serialize)]
+pub(crate) struct CheckFinding {
+    /// The subject of the check, such as `registry`, `kafka`, `target`, `mapping`, `dedupe` or `offsets`.
+    what: &'static str,
+    /// The brokers, database or table that was checked.
+    place: String,
+    ok: bool,
+    /// Whether the check passed with a warning: the setup works, but is not known to be safe.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    warning: bool,
+    says: String,
+}
+
+impl CheckFinding {
+    pub(super) fn new(what: &'static str, place: impl Into<String>, verdict: Result<String, String>) -> Self {
+        let ok = verdict.is_ok();
+        let says = verdict.unwrap_or_else(|problem| problem);
+        Self { what, place: place.into(), ok, warning: false, says }
+    }
+
+    pub(super) fn warning_if(self, is_doubtful: bool) -> Self {
+        Self { warning: self.ok && is_doubtful, ..self }
+    }
+
+    pub(super) fn warning(what: &'static str, place: impl Into<String>, says: String) -> Self {
+        Self { warning: true, ..Self::new(what, place, Ok(says)) }
+    }
+}
+
+/// The results of all checks, and the delivery guarantee of each sink that passed its checks.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct CheckReport {
+    pub(super) checks: Vec<CheckFinding>,
+    pub(super) promises: Vec<String>,
+}
+
+impl CheckReport {
+    pub(crate) fn ok(&self) -> bool {
+        self.checks.iter().all(|finding| finding.ok)
+    }
+
+    fn text(&self, terminal: Terminal) -> String {
+        let rows: Vec<Vec<String>> = self
+            .checks
+            .iter()
+            .map(|finding| {
+                let verdict = match (finding.ok, finding.warning) {
+                    (false, _) => terminal.paint(Colour::Red, "FIX"),
+                    (true, true) => terminal.paint(Colour::Yellow, "WARN"),
+                    (true, false) => terminal.paint(Colour::Green, "ok"),
+                };
+                vec![finding.what.to_owned(), finding.place.clone(), verdict, finding.says.clone()]
+            })
+            .collect();
+        format!("{}{}", terminal.table(&rows), terminal.wrap(&self.promises.join("\n")))
+    }
+}
+
+pub(crate) async fn run(context: &Context) -> Result<Exit, Failed> {
+    let findings = check_all(context).await?;
+    context.output.print(&findings, &findings.text(Terminal::stdout()))?;
+    Ok(if findings.ok() { Exit::Done } else { Exit::Preflight })
+}
+
+/// Runs all checks. A problem in one component does not hide the problems of the others.
+pub(crate) async fn check_all(context: &Context) -> Result<CheckReport, Failed> {
+    let mut findings = CheckReport { checks: check_registry(context).await, ..CheckReport::default() };
+    for sink in &context.config.sinks {
+        if let Some(relay) = sink.relay() {
+            let found = super::relay::check(context, sink, relay).await?;
+            findings.checks.extend(found.checks);
+            findings.promises.extend(found.promises);
+            continue;
+        }
+        let before = findings.checks.len();
+        let (monitor, topics) = match cluster::monitor(&context.config.kafka) {
+            Ok(monitor) => {
+                let topics = cluster::topics(&monitor, sink).await;
+                (Ok(monitor), topics)
+            }
+            Err(failed) => (Err(failed.message), Ok(Vec::new())),
+        };
+        let (brokers, ids) = check_kafka(context, sink, monitor, &topics).await;
+        let promised = brokers.ok.then_some(ids);
+        findings.checks.push(brokers);
+        // If the patterns could not be expanded, the explicitly named topics can still be checked.
+        let mut topics = topics.unwrap_or_else(|_| {
+            let named = sink.topics.iter().filter(|topic| !topic.starts_with('^'));
+            named.map(|topic| topic.as_str().into()).collect()
+        });
+        // With a pattern, the startup check decides which topics `run` would read, so it has to come first.
+        let mut startup = None;
+        if promised.is_some() && sink.topics.iter().any(|topic| topic.starts_with('^')) {
+            startup = Some(check_startup(context, sink).await?);
+        }
+        if let Some(Ok(checked)) = &startup {
+            topics.retain(|topic| !checked.left_out.contains_key(topic));
+            findings.checks.extend(checked.left_out.iter().map(|(topic, reason)| {
+                let says = format!("matches a pattern and is not read until this is fixed: {reason}");
+                CheckFinding::warning("target", format!("topic {topic}"), says)
+            }));
+        }
+        let promise = check_target(context, sink, &topics, promised, &mut findings).await?;
+        if findings.checks.iter().skip(before).all(|finding| finding.ok) {
+            let startup = match startup {
+                Some(startup) => startup,
+                None => check_startup(context, sink).await?,
+            };
+            report_startup(sink, startup, &mut findings);
+        }
+        if findings.checks.iter().skip(before).all(|finding| finding.ok) {
+            findings.promises.extend(promise);
+        }
+    }
+    Ok(findings)
+}
+
+/// Checks each URL of the schema registry. One reachable URL is enough for a sink to run.
+async fn check_registry(context: &Context) -> Vec<CheckFinding> {
+    let Some(sink) = context.config.sinks.first() else { return Vec::new() };
+    let verdicts = sink.schemas.probe().await;
+    let one_answers = verdicts.iter().any(|(_, verdict)| verdict.is_ok());
+    let finding = |(url, verdict): (String, Result<(), String>)| match verdict {
+        Err(why) if one_answers => CheckFinding::warning("registry", url, why),
+        verdict => {
+            let how = if url.starts_with("https") { "TLS" } else { "not encrypted" };
+            CheckFinding::new("registry", url, verdict.map(|()| format!("reachable; {how}")))
+        }
+    };
+    verdicts.into_iter().map(finding).collect()
+}
+
+type StartupCheckResult = Result<oncesink::Checked, oncesink::Failure>;
+
+/// Runs the startup checks of `run`, which refuse, for example, to fill a table that already has rows.
+async fn check_startup(context: &Context, sink: &SinkSection) -> Result<StartupCheckResult, Failed> {
+    Ok(context.registry.of(sink)?.check_startup(&context.config.kafka, sink, &who()).await)
+}
+
+fn report_startup(sink: &SinkSection, startup: StartupCheckResult, findings: &mut CheckReport) {
+    match startup {
+        Ok(checked) => {
+            findings
+                .checks
+                .extend(checked.start.map(|says| CheckFinding::new("start", &sink.name, Ok(says))));
+            findings.checks.extend(checked.mirror.map(|verdict| match verdict {
+                Err(says) => CheckFinding::warning("mirror", &sink.group, says),
+                exact => CheckFinding::new("mirror", &sink.group, exact),
+            }));
+        }
+        Err(failure) => {
+            findings.checks.push(CheckFinding::new("start", &sink.name, Err(failure.to_string())))
+        }
+    }
+}
+
+/// Returns the stored offsets of a sink, or an empty list if its store cannot be created.
+async fn stored_offsets(context: &Context, sink: &SinkSection) -> Result<Vec<StatusRow>, VerbError> {
+    match context.store(sink) {
+        Ok(store) => store.status(&sink.group).await,
+        // The database check reports this error.
+        Err(_) => Ok(Vec::new()),
+    }
+}
+
+/// Checks the brokers and the sink's topics, including whether a topic was recreated after its offsets were
+/// stored. Also returns whether the brokers report topic ids.
+async fn check_kafka(
+    context: &Context,
+    sink: &SinkSection,
+    monitor: Result<Monitor, String>,
+    topics: &Result<Vec<Arc<str>>, MonitorError>,
+) -> (CheckFinding, TopicIds) {
+    let section = &context.config.kafka;
+    let monitor = match monitor {
+        Ok(monitor) => monitor,
+        Err(error) => return (CheckFinding::new("kafka", section.brokers(), Err(error)), TopicIds::Untold),
+    };
+    let mut ids = TopicIds::Told;
+    let verdict = async {
+        let topics = topics.as_ref().map_err(|error| monitor.explain(error, section.brokers()))?;
+        let cluster = monitor.cluster().await;
+        let brokers = cluster.map_err(|error| monitor.explain(&error, section.brokers()))?.brokers;
+        let mut parts = vec![format!(
+            "{}; {}",
+            counted(brokers, "broker"),
+            if section.is_encrypted() { "TLS" } else { "not encrypted" }
+        )];
+        let facts = monitor.topics(topics).await.map_err(|error| error.to_string())?;
+        let stored = stored_offsets(context, sink).await.unwrap_or_default();
+        for facts in facts {
+            let name = facts.name.clone();
+            let now = TopicNow::of(&facts.state, stored.iter().find(|row| row.place.topic == name));
+            let count = match facts.state {
+                _ if now == TopicNow::Recreated => return Err(now.advice(&sink.name, &name)),
+                TopicState::Exists { id, partitions } => {
+                    if id.is_none() {
+                        ids = TopicIds::Untold;
+                    }
+                    partitions
+                }
+                TopicState::Unknown if now == TopicNow::Absent => {
+                    parts.push(now.advice(&sink.name, &name));
+                    continue;
+                }
+                TopicState::Unknown => return Err(obstacles::absent(&monitor, &name).await),
+                TopicState::Error(reason) => return Err(format!("topic {name}: {reason}")),
+            };
+            let places = cluster::partitions(&name, count);
+            let ends = monitor.ends(&places).await.map_err(|error| error.to_string())?;
+            let mut records = 0;
+            for (place, ends) in places.iter().zip(ends) {
+                let ends = ends.map_err(|reason| format!("{place}: {reason}"))?;
+                records += ends.high_watermark - ends.log_start;
+            }
+            let (partitions, records) = (counted(count, "partition"), counted(records, "record"));
+            parts.push(format!("topic {name}: {partitions}, up to {records}"));
+        }
+        if let Some(refusal) = obstacles::group(&monitor, section, sink).await {
+            return Err(refusal);
+        }
+        let patterns = sink.topics.iter().filter(|topic| topic.starts_with('^'));
+        for pattern in patterns.filter_map(|text| Topics::parse([text]).ok()?.patterns().first().cloned()) {
+            if !topics.iter().any(|topic| pattern.matches(topic)) {
+                parts.push(format!("no topic matches {} yet", pattern.text()));
+            }
+        }
+        Ok(parts.join("; "))
+    };
+    let verdict = verdict.await;
+    (CheckFinding::new("kafka", section.brokers(), verdict), ids)
+}
+
+/// Describes the partitions that wait for an operator. They do not prevent a start, so this is a warning.
+/// Fails only if the store cannot list its offsets at all.
+async fn describe_halted(context: &Context, sink: &SinkSection) -> Result<String, VerbError> {
+    let rows = match stored_offsets(context, sink).await {
+        Err(unsupported @ VerbError::Unsupported(_)) => return Err(unsupported),
+        rows => rows.unwrap_or_default(),
+    };
+    let is_paused = |row: &&StatusRow| {
+        HaltKind::of(row.state.as_deref(), row.state_reason.as_deref()) == Some(HaltKind::Paused)
+    };
+    let paused = rows.iter().filter(is_paused).count();
+    let waiting = rows.iter().filter(|row| row.is_halted() || row.state.as_deref() == Some("paused"));
+    let stopped = waiting.count() - paused;
+    let describe = |(count, state)| match count {
+        0 => String::new(),
+        1 => format!("; 1 partition is {state}, see: {}", command_hints::command("status")),
+        more => format!("; {more} partitions are {state}, see: {}", command_hints::command("status")),
+    };
+    Ok([(stopped, "stopped"), (paused, "paused")].map(describe).concat())
+}
+
+/// Returns an error message if offsets were stored for another sink or target, because a claim would refuse
+/// them.
+async fn find_renamed_target(
+    context: &Context,
+    sink: &SinkSection,
+    targets: &[(Arc<str>, String)],
+) -> Option<String> {
+    stored_offsets(context, sink).await.ok()?.into_iter().find_map(|row| {
+        let (topic, target) = targets.iter().find(|(topic, _)| *topic == row.place.topic)?;
+        let here = format!("{}: {target}", sink.name);
+        let there = row.sink.filter(|there| *there != here)?;
+        let reset =
+            command_hints::command(format!("reset {} {topic} --to stored --reason \"...\"", sink.name));
+        Some(format!(
+            "the offset of {} belongs to {there:?}, but this configuration has {here:?}. A second sink \
+             needs its own consumer group. If you renamed the sink or its table, run: {reset}",
+            row.place
+        ))
+    })
+}
+
+/// Checks the target and returns the guarantee that the sink can give. `promised` is what the brokers
+/// contribute to it, and is `None` if their check failed.
+async fn check_target(
+    context: &Context,
+    sink: &SinkSection,
+    topics: &[Arc<str>],
+    promised: Option<TopicIds>,
+    findings: &mut CheckReport,
+) -> Result<Option<String>, Failed> {
+    let shown = sink.target.shown();
+    let preflight = match context.store(sink) {
+        Ok(store) => store.preflight().await.map_err(|failure| failure.to_string()),
+        Err(failed) => Err(failed.message),
+    };
+    let preflight = match preflight {
+        Ok(preflight) => preflight,
+        Err(problem) => {
+            findings.checks.push(CheckFinding::new("target", shown, Err(problem)));
+            return Ok(None);
+        }
+    };
+    let targets =
+        context.registry.of(sink)?.targets(sink, topics, &who()).await.map_err(|error| match error {
+            SinkError::Failed(failure) => SinkError::Failed(failure.of_sink(&sink.name)),
+            bad => bad,
+        });
+    findings.checks.push(CheckFinding::new(
+        "target",
+        shown,
+        match &targets {
+            Ok(targets) => {
+                let rows: Vec<String> =
+                    targets.iter().map(|(topic, target)| format!("{topic} -> {target}")).collect();
+                let encryption = preflight.encryption.map(|how| format!("; {how}")).unwrap_or_default();
+                let role = preflight.role.map(|role| format!("; role {role}")).unwrap_or_default();
+                Ok(format!("{}{encryption}{role}; {}", preflight.server_version, rows.join(", ")))
+            }
+            Err(error) => Err(error.to_string()),
+        },
+    ));
+    if promised.is_some() && targets.is_ok() {
+        for topic in topics {
+            findings.checks.extend(mapping(context, sink, topic).await);
+            findings.checks.extend(event_ids(context, sink, topic).await);
+        }
+        findings.checks.extend(ids_shared_by_topics(context, sink, topics).await);
+    }
+    let offsets = preflight.offsets.clone();
+    let mut halted = String::new();
+    let verdict = match preflight.problems.as_slice() {
+        [] => match find_renamed_target(context, sink, targets.as_deref().unwrap_or_default()).await {
+            Some(refusal) => Err(refusal),
+            None => match describe_halted(context, sink).await {
+                Ok(found) => {
+                    halted = found;
+                    Ok(format!("group {}{halted}", sink.group))
+                }
+                Err(unsupported) => Ok(format!("group {}; {unsupported}", sink.group)),
+            },
+        },
+        problems => {
+            // The output line already begins with the name of the table.
+            let named = format!("{offsets}: ");
+            let messages = problems.iter().map(|problem| problem.strip_prefix(&named).unwrap_or(problem));
+            Err(messages.collect::<Vec<_>>().join("; "))
+        }
+    };
+    let checklist = match (promised, sink.target.cluster()) {
+        (Some(_), Some(kafka)) => {
+            super::transactions::checklist_for_sink(kafka, sink, targets.as_deref().unwrap_or_default()).await
+        }
+        _ => Vec::new(),
+    };
+    let promised = promised.filter(|_| verdict.is_ok() && checklist.iter().all(|finding| finding.ok));
+    findings
+        .checks
+        .push(CheckFinding::new("offsets", offsets.clone(), verdict).warning_if(!halted.is_empty()));
+    findings.checks.extend(checklist);
+    if let (Some(ids), Ok(targets)) = (promised.filter(|_| !topics.is_empty()), targets) {
+        let tables: Vec<&str> = targets.iter().map(|(_, target)| target.as_str()).collect();
+        let promise = Promise {
+            sink: &sink.name,
+            group: &sink.group,
+            offsets: &offsets,
+            targets: &tables,
+            policy: sink.on_bad_record,
+            ids,
+        };
+        return Ok(Some(promise.to_string()));
+    }
+    Ok(None)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_problem_is_marked_and_listed() {
+        let findings = CheckReport {
+            checks: vec![
+                CheckFinding::new("kafka", "b:9092", Ok("1 broker".into())),
+                CheckFinding::new("offsets", "public.kafka_offsets", Err("no such table".into())),
+            ],
+            promises: vec!["orders: exactly once".into()],
+        };
+        assert!(!findings.ok());
+        assert_eq!(
+            findings.text(Terminal::default()),
+            "kafka    b:9092                ok   1 broker\noffsets  public.kafka_offsets  FIX  no such table\norders: exactly once"
+        );
+    }
+}

@@ -1,0 +1,177 @@
+//! The checks of `check` that look at sample records: the mapping and the event ids.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use oncesink::config::{OnBadRecord, SinkSection};
+use oncesink::plan::Met;
+use oncesink::{BadRecord, Class, Record, SinkError, command_hints};
+
+use super::check::{CheckFinding, SAMPLED};
+use super::sample::{self, Sample};
+use super::{Context, cluster};
+use crate::exit::Failed;
+use crate::output::counted;
+
+async fn read_sample(
+    context: &Context,
+    sink: &SinkSection,
+    topic: &str,
+    with_newest: bool,
+) -> Result<Option<Sample>, Failed> {
+    Sample::read(context, &cluster::monitor(&context.config.kafka)?, sink, topic, SAMPLED, with_newest).await
+}
+
+/// Checks that the next records have the id that `dedupe` names. This works for every connector.
+pub(super) async fn event_ids(context: &Context, sink: &SinkSection, topic: &str) -> Option<CheckFinding> {
+    let dedupe = sink.dedupe.as_ref()?;
+    let sample = match read_sample(context, sink, topic, false).await {
+        Ok(sample) => sample?,
+        Err(failed) => return Some(CheckFinding::new("dedupe", topic, Err(failed.message))),
+    };
+    let records = sample.records(SAMPLED);
+    let bad: Vec<BadRecord> = records.iter().filter_map(|record| dedupe.refuses(record)).collect();
+    let (all, good) = (records.len(), records.len() - bad.len());
+    let first = bad.first().map(|first| format!("; the first without an id is {first}")).unwrap_or_default();
+    let mut said = format!("{dedupe}; {good} of {all} sampled records have an id{first}");
+    let unlike = dedupe.unlike_copies(&records);
+    if unlike > 0 {
+        said += &format!(
+            "; {unlike} would be dropped as duplicates although their values differ. Check that this \
+             id identifies a single event"
+        );
+    }
+    let finding = CheckFinding::new("dedupe", topic, if good == 0 && all > 0 { Err(said) } else { Ok(said) });
+    Some(finding.warning_if(good < all || unlike > 0))
+}
+
+/// Warns if different events in different topics have the same id, as when each producer counts from 1.
+pub(super) async fn ids_shared_by_topics(
+    context: &Context,
+    sink: &SinkSection,
+    topics: &[Arc<str>],
+) -> Option<CheckFinding> {
+    let dedupe = sink.dedupe.as_ref().filter(|_| topics.len() > 1)?;
+    let mut samples = Vec::new();
+    for topic in topics {
+        // The mapping check reports why a topic cannot be read.
+        samples.extend(read_sample(context, sink, topic, false).await.ok().flatten());
+    }
+    let samples: Vec<Vec<Record<'_>>> = samples.iter().map(|sample| sample.records(SAMPLED)).collect();
+    let within_topics: usize = samples.iter().map(|records| dedupe.unlike_copies(records)).sum();
+    let shared = dedupe.unlike_copies(&samples.concat()).saturating_sub(within_topics);
+    let warning = format!(
+        "{shared} sampled records have the id of a different record in another topic, and would be dropped. If \
+         each topic has its own ids, add \"topic\" to dedupe, as in dedupe = [\"topic\", \"header:id\"]"
+    );
+    (shared > 0).then(|| CheckFinding::warning("dedupe", &sink.name, warning))
+}
+
+/// Checks what the next records would become. Returns `None` if the connector cannot preview records.
+pub(super) async fn mapping(context: &Context, sink: &SinkSection, topic: &str) -> Option<CheckFinding> {
+    let sample = match read_sample(context, sink, topic, true).await {
+        Ok(sample) => sample?,
+        Err(failed) => return Some(CheckFinding::new("mapping", topic, Err(failed.message))),
+    };
+    let records = sample.records(SAMPLED.max(sample.waiting_partitions()));
+    let (fields, previewed) = match sample::previewed(context, sink, topic, records.clone()).await {
+        Ok(previewed) => previewed,
+        Err(SinkError::Failed(failure)) if matches!(failure.class, Class::Transient | Class::SickObject) => {
+            return Some(CheckFinding::new("mapping", topic, Err(failure.to_string())));
+        }
+        // This connector cannot preview records.
+        Err(_) => return None,
+    };
+    let statements = match super::tables::check_pending_statements(context, sink, topic, &previewed).await {
+        Ok(statements) => statements,
+        Err(why) => return Some(CheckFinding::new("mapping", topic, Err(why))),
+    };
+    let outlook = previewed.outlook?;
+    let schemas = Vec::from_iter(schemas_used(sink, &records));
+    let place = format!("{topic} -> {}", previewed.target);
+    let bad: Vec<&BadRecord> =
+        previewed.becomes.iter().filter_map(|becomes| becomes.as_ref().err()).collect();
+    let sampled = previewed.becomes.len();
+    let records = match sampled {
+        0 => {
+            return Some(CheckFinding::new(
+                "mapping",
+                place,
+                Ok(format!("no records to sample yet; {}", outlook.way)),
+            ));
+        }
+        some => counted(some, "record"),
+    };
+    let (known, fields) = previewed.account.fields.unwrap_or((outlook.known, fields));
+    let remarks: Vec<String> = previewed.account.remarks().into_iter().map(|(_, text)| text).collect();
+    let there = previewed.account.places.iter().filter(|met| met.found > 0);
+    let there: Vec<String> = there.map(ToString::to_string).collect();
+    let said = match bad.first() {
+        None => {
+            let mut said =
+                vec![format!("{records} sampled"), format!("{known} of {fields} fields have a column")];
+            if !there.is_empty() {
+                said.push(there.join(", "));
+            }
+            said.push(outlook.way);
+            said.join("; ")
+        }
+        Some(first) => {
+            let count = bad.len();
+            format!(
+                "{records} sampled, {count} of them bad ({} shows them); first {first}",
+                command_hints::command("preview")
+            )
+        }
+    };
+    let stopping = bad
+        .iter()
+        .find(|bad| sink.on_bad_record == OnBadRecord::Stop && sample.continues_with(&bad.place, bad.offset));
+    let stops = stopping.map(|BadRecord { place, offset, .. }| {
+        let preview = command_hints::command(format_args!("preview {} {place}@{offset}", sink.name));
+        format!("{place} cannot continue, because its next record is bad ({preview} shows it)")
+    });
+    let at_the_end = describe_newest_bad_records(context, sink, topic, &sample).await;
+    // If all records are bad, the mapping does not fit them. A path that no record has is usually misspelled.
+    let takes_none =
+        !previewed.account.unmet.is_empty() && previewed.becomes.iter().flatten().all(Vec::is_empty);
+    let is_wrong = stops.is_some()
+        || takes_none
+        || bad.len() == sampled
+        || previewed.account.places.iter().any(Met::is_missing);
+    let is_doubtful = !bad.is_empty() || at_the_end.is_some();
+    let further = stops.into_iter().chain(at_the_end).collect();
+    let said = [remarks, schemas, vec![said], further, statements].concat().join("; ");
+    Some(
+        CheckFinding::new("mapping", place, if is_wrong { Err(said) } else { Ok(said) })
+            .warning_if(is_doubtful || !previewed.account.misread.is_empty()),
+    )
+}
+
+/// Describes the bad records among the newest ones. They show that a producer has changed what it writes.
+async fn describe_newest_bad_records(
+    context: &Context,
+    sink: &SinkSection,
+    topic: &str,
+    sample: &Sample,
+) -> Option<String> {
+    let newest = Some(sample.newest(SAMPLED)).filter(|newest| sample.has_waiting() && !newest.is_empty())?;
+    let count = newest.len();
+    match sample::previewed(context, sink, topic, newest).await {
+        Ok((_, previewed)) => {
+            let bad: Vec<BadRecord> = previewed.becomes.into_iter().filter_map(Result::err).collect();
+            let first = bad.first()?;
+            Some(format!("bad among the newest records: {} of {count}, first {first}", bad.len()))
+        }
+        Err(error) => Some(format!("the newest records cannot be mapped: {error}")),
+    }
+}
+
+/// Names the schemas with which these records were read.
+fn schemas_used(sink: &SinkSection, records: &[Record<'_>]) -> Option<String> {
+    let frames = records.iter().flat_map(|record| [record.framed_key(), record.framed_value()]);
+    let ids: BTreeSet<_> = frames.filter_map(|framed| Some(framed.ok()??.0)).collect();
+    let named = |id| Some(format!("schema {id} ({})", sink.schemas.known(id)?.language));
+    let used: Vec<String> = ids.into_iter().filter_map(named).collect();
+    (!used.is_empty()).then(|| used.join(", "))
+}

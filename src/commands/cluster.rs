@@ -1,0 +1,125 @@
+//! The Kafka metadata queries of the commands. They use a client that joins no consumer group.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use oncesink::config::{KafkaSection, SinkSection};
+use oncesink::kafka::{Ends, Monitor, MonitorError, TopicFacts, TopicState};
+use oncesink::store::operator_rules::StatusRow;
+use oncesink::{TopicPartition, Topics, command_hints};
+use serde::Serialize;
+
+use crate::exit::Failed;
+
+/// How long to wait for a partition leader. This is longer than an election takes while the brokers are up.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(30);
+const RETRY_PAUSE: Duration = Duration::from_millis(500);
+
+/// Creates a Kafka client that joins no consumer group.
+pub(crate) fn monitor(kafka: &KafkaSection) -> Result<Monitor, Failed> {
+    let properties = kafka.current().map_err(Failed::configuration)?;
+    // This fails if a file that the configuration names is unusable. The configuration itself is valid, so
+    // this is not reported as a configuration error.
+    Monitor::new(&properties).map_err(|error| Failed::preflight(format!("kafka: {error}")))
+}
+
+/// Converts a Kafka error into a command error that begins with the broker addresses.
+pub(crate) fn at(kafka: &KafkaSection, error: &MonitorError) -> Failed {
+    Failed::preflight(format!("kafka {}: {error}", kafka.brokers()))
+}
+
+/// Returns the id and the partition count of a topic that must exist. The id is empty if the brokers report
+/// none.
+pub(crate) fn present(facts: TopicFacts) -> Result<(Arc<str>, i32), String> {
+    match facts.state {
+        TopicState::Exists { id, partitions } => Ok((id.unwrap_or_default().into(), partitions)),
+        TopicState::Unknown => Err(format!("topic {}: no such topic", facts.name)),
+        TopicState::Error(reason) => Err(format!("topic {}: {reason}", facts.name)),
+    }
+}
+
+/// Whether the topic for which an offset was stored still exists.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum TopicNow {
+    /// The topic exists, and there is no sign that it was recreated.
+    Present,
+    /// The topic was deleted and created again with the same name.
+    Recreated,
+    /// No topic has this name.
+    Absent,
+    /// No offset is stored, or the brokers did not report the topic's state.
+    Unknown,
+}
+
+impl TopicNow {
+    pub(crate) fn of(now: &TopicState, row: Option<&StatusRow>) -> Self {
+        let Some(row) = row else { return Self::Unknown };
+        match now {
+            TopicState::Exists { id: Some(id), .. } if row.topic_id.as_ref().is_some_and(|of| of != id) => {
+                Self::Recreated
+            }
+            TopicState::Exists { .. } => Self::Present,
+            TopicState::Unknown => Self::Absent,
+            TopicState::Error(_) => Self::Unknown,
+        }
+    }
+
+    /// Returns the advice for an operator about a topic that was deleted or recreated.
+    pub(crate) fn advice(self, sink: &str, topic: &str) -> String {
+        let reset =
+            command_hints::command(format_args!("reset {sink} {topic} --to earliest --reason \"...\""));
+        match self {
+            Self::Absent => format!(
+                "topic {topic}: does not exist any more. If it is created again, it will not be read \
+                 until you run: {reset}"
+            ),
+            _ => format!(
+                "topic {topic}: it was deleted and created again since its offsets were stored. It \
+                 will not be read until you run: {reset}"
+            ),
+        }
+    }
+}
+
+/// Returns the topics of a sink: the named ones, and those that currently match a pattern.
+pub(crate) async fn topics(monitor: &Monitor, sink: &SinkSection) -> Result<Vec<Arc<str>>, MonitorError> {
+    // Parsing cannot fail here, because the same parser has validated the configuration.
+    let topics = Topics::parse(&sink.topics).map_err(MonitorError::Transient)?;
+    let matching = monitor.matching(&topics).await?.into_iter().map(|(name, _)| name);
+    Ok(topics.names().iter().cloned().chain(matching).collect())
+}
+
+/// Returns all partitions of a topic that has `count` partitions.
+pub(crate) fn partitions(topic: &str, count: i32) -> Vec<TopicPartition> {
+    let topic: Arc<str> = topic.into();
+    (0..count).map(|partition| TopicPartition { topic: Arc::clone(&topic), partition }).collect()
+}
+
+/// Returns the start and end offsets of all given partitions. Waits for a partition that has no leader yet,
+/// because it is new or its leader is changing.
+pub(crate) async fn ends(
+    monitor: &Monitor,
+    kafka: &KafkaSection,
+    places: &[TopicPartition],
+) -> Result<Vec<Ends>, Failed> {
+    let begin = Instant::now();
+    loop {
+        let answers = match monitor.ends(places).await {
+            // The whole request fails if none of the partitions has a leader.
+            Err(MonitorError::Transient(_)) if begin.elapsed() < LEADER_TIMEOUT => {
+                tokio::time::sleep(RETRY_PAUSE).await;
+                continue;
+            }
+            answers => answers.map_err(|error| at(kafka, &error))?,
+        };
+        let named = places.iter().zip(answers);
+        let ends: Result<Vec<Ends>, String> =
+            named.map(|(place, answer)| answer.map_err(|reason| format!("{place}: {reason}"))).collect();
+        match ends {
+            Ok(ends) => return Ok(ends),
+            Err(_) if begin.elapsed() < LEADER_TIMEOUT => tokio::time::sleep(RETRY_PAUSE).await,
+            Err(reason) => return Err(Failed::preflight(format!("kafka {}: {reason}", kafka.brokers()))),
+        }
+    }
+}

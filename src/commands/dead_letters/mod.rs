@@ -1,0 +1,152 @@
+//! `dead-letters`: determines which dead letters the command line selects, and implements `discard`.
+
+mod events;
+mod list;
+mod replay;
+
+use oncesink::BadRecord;
+use oncesink::config::SinkSection;
+use oncesink::letters::{Letters, NEW, Selection};
+use serde_json::json;
+
+use super::{Context, answer, at};
+use crate::arguments::{DeadLetterFilterArgs, DeadLettersCommand, DiscardArgs};
+use crate::exit::{Exit, Failed};
+use crate::place;
+
+pub(crate) async fn run(context: &Context, command: &DeadLettersCommand) -> Result<Exit, Failed> {
+    if let Some(events) = events::SelectedDeadEvents::named_by(context, command) {
+        return events.run(command).await;
+    }
+    let (sink, selection) = match command {
+        DeadLettersCommand::List { filter, reason, status, .. } => {
+            filtered_selection(context, filter, reason.as_deref(), status)?
+        }
+        DeadLettersCommand::Show { letter } => parse_selection(context, letter)?,
+        DeadLettersCommand::Replay { filter, reason, .. } => {
+            filtered_selection(context, filter, reason.as_deref(), NEW)?
+        }
+        DeadLettersCommand::Discard(discard) => {
+            filtered_selection(context, &discard.filter, code_and_text(discard)?.0, NEW)?
+        }
+    };
+    let store = context.store(sink)?;
+    let letters = answer(sink, store.letters())?;
+    let dead_letters = SelectedDeadLetters { context, sink, letters: &*letters, selection };
+    dead_letters.require_known().await?;
+    match command {
+        DeadLettersCommand::List { limit, .. } => dead_letters.list(*limit as usize).await,
+        DeadLettersCommand::Show { .. } => dead_letters.show().await,
+        DeadLettersCommand::Replay { force, write_again, .. } => {
+            dead_letters.replay(*force, *write_again).await
+        }
+        DeadLettersCommand::Discard(discard) => dead_letters.discard(code_and_text(discard)?.1).await,
+    }
+}
+
+/// Returns the reason code that `--reason` selects, if any, and the explanation to record.
+///
+/// `--reason` is the explanation, as for `skip` and `reset`, unless `--why` supplies that. A reason code is
+/// refused as an explanation: it was probably meant as a filter, and ignoring it would discard too much.
+fn code_and_text(discard: &DiscardArgs) -> Result<(Option<&str>, &str), Failed> {
+    let is_code = |text: &str| BadRecord::codes().any(|code| code == text);
+    match (discard.reason.as_deref(), discard.why.as_deref()) {
+        (Some(code), None) if is_code(code) => Err(Failed::configuration(format!(
+            "--reason is an explanation, but {code} is a reason code. To discard the dead letters with \
+             this code, use --code {code} --reason \"...\""
+        ))),
+        (Some(text), None) | (None, Some(text)) => Ok((None, text)),
+        (Some(code), Some(text)) if is_code(code) && discard.filter.code.is_none() => Ok((Some(code), text)),
+        _ => Err(Failed::configuration(
+            "give one explanation with --reason, and select dead letters by reason code with --code",
+        )),
+    }
+}
+
+/// The dead letters of one sink that a command line selects.
+struct SelectedDeadLetters<'c> {
+    context: &'c Context,
+    sink: &'c SinkSection,
+    letters: &'c dyn Letters,
+    selection: Selection,
+}
+
+impl SelectedDeadLetters<'_> {
+    /// Refuses an unknown topic or offset, so that a typo does not look like an empty selection.
+    async fn require_known(&self) -> Result<(), Failed> {
+        for named in &self.selection.places {
+            let why = match named {
+                (topic, Some(partition), Some(offset)) => {
+                    format!("{topic}/{partition}@{offset} is not a dead letter")
+                }
+                (topic, ..) if !place::reads(self.sink, topic) => {
+                    format!("this sink does not read topic {topic}")
+                }
+                _ => continue,
+            };
+            let mut alone = Selection::default();
+            alone.places.push(named.clone());
+            if self.with_sink_context(self.letters.count(&alone).await)?.is_empty() {
+                let name = &self.sink.name;
+                let list = oncesink::command_hints::command(format_args!("dead-letters list {name}"));
+                return Err(Failed::refused(format!("{name}: {why}. To list the dead letters, run: {list}")));
+            }
+        }
+        Ok(())
+    }
+
+    async fn discard(&self, why: &str) -> Result<Exit, Failed> {
+        let (sink, count) =
+            (&self.sink.name, self.with_sink_context(self.letters.discard(&self.selection, why).await)?);
+        self.context
+            .output
+            .print(&json!({ "sink": sink, "discarded": count }), &format!("{sink}: {count} discarded"))?;
+        Ok(Exit::Done)
+    }
+
+    fn with_sink_context<T>(&self, answer: Result<T, oncesink::Failure>) -> Result<T, Failed> {
+        answer.map_err(|failure| at(self.sink, failure))
+    }
+}
+
+fn filtered_selection<'c>(
+    context: &'c Context,
+    filter: &DeadLetterFilterArgs,
+    code: Option<&str>,
+    status: &str,
+) -> Result<(&'c SinkSection, Selection), Failed> {
+    let (sink, mut selection) = parse_selection(context, &filter.places)?;
+    selection.reason = filter.code.as_deref().or(code).map(str::to_owned);
+    selection.column.clone_from(&filter.column);
+    selection.status = Some(status.to_owned());
+    Ok((sink, selection))
+}
+
+/// Parses `[SINK] PLACE...` into a selection. A partition may be followed by `@OFFSET`, as in the log.
+fn parse_selection<'c>(
+    context: &'c Context,
+    words: &[String],
+) -> Result<(&'c SinkSection, Selection), Failed> {
+    let split = |word: &String| match word.split_once('@') {
+        None => Ok((word.clone(), None)),
+        Some((place, offset)) => match offset.parse::<i64>() {
+            Ok(offset @ 0..) if place.contains('/') => Ok((place.to_owned(), Some(offset))),
+            _ => Err(invalid_dead_letter_error(word)),
+        },
+    };
+    let (words, offsets): (Vec<String>, Vec<Option<i64>>) =
+        words.iter().map(split).collect::<Result<_, _>>()?;
+    let (sink, places) = place::several(&words, &context.config)?;
+    let offsets = offsets.into_iter().skip(words.len() - places.len());
+    let mut selection = Selection::default();
+    selection.places.extend(
+        places.into_iter().zip(offsets).map(|(place, offset)| (place.topic, place.partition, offset)),
+    );
+    Ok((sink, selection))
+}
+
+fn invalid_dead_letter_error(what: &str) -> Failed {
+    Failed::configuration(format!(
+        "{what}: specify a dead letter as TOPIC/PARTITION@OFFSET, for example orders/3@18271"
+    ))
+}

@@ -1,0 +1,31 @@
+//! The `dedupe` command, which decides what happens to the stored event ids when the `dedupe` option changes.
+
+use oncesink::inbox::StoredIds;
+use serde_json::json;
+
+use super::{Context, answer, cluster};
+use crate::arguments::DedupeCommand;
+use crate::exit::{Exit, Failed};
+use crate::place;
+
+pub(crate) async fn run(context: &Context, command: &DedupeCommand) -> Result<Exit, Failed> {
+    let (stored, change) = match command {
+        DedupeCommand::KeepIds(change) => (StoredIds::Keep, change),
+        DedupeCommand::ForgetIds(change) => (StoredIds::Forget, change),
+    };
+    let sink = place::sink(change.sink.as_deref(), &context.config)?;
+    let name = &sink.name;
+    let Some(dedupe) = &sink.dedupe else {
+        return Err(Failed::refused(format!("{name} has no dedupe option; nothing was changed")));
+    };
+    let (store, monitor) = (context.store(sink)?, cluster::monitor(&context.config.kafka)?);
+    let deleted =
+        answer(sink, store.change_dedupe(&monitor, &sink.group, dedupe, stored, &change.reason).await)?;
+    let done = match stored {
+        StoredIds::Keep => "kept the stored event ids".to_owned(),
+        StoredIds::Forget => format!("deleted {deleted} event ids"),
+    };
+    let line = format!("{name}: {done}; the sink now writes {dedupe}");
+    context.output.print(&json!({ "sink": name, "deleted_ids": deleted }), &line)?;
+    Ok(Exit::Done)
+}

@@ -1,0 +1,93 @@
+//! `init --create`: creates oncesink's internal tables and the proposed target tables, with the connection
+//! settings that the sink will use.
+
+use std::path::Path;
+
+use oncesink::config::SinkSection;
+use oncesink::mysql::Mysql;
+use oncesink::plan::capability::Target;
+use oncesink::postgres::Postgres;
+use oncesink::sqlite::Sqlite;
+use oncesink::sqlx::{self, Executor};
+use oncesink::{CommitFailure, Failure, Statements};
+
+use super::topics::SampledTopic;
+use crate::commands::{after, answer, at, who};
+use crate::exit::Failed;
+use crate::operated::Operated;
+
+/// Statements that create tables.
+pub(super) struct DdlScript<'s> {
+    sql: &'s str,
+    /// Names the statements in an error.
+    name: String,
+    /// The line to print when they have run.
+    done: String,
+}
+
+impl<'s> DdlScript<'s> {
+    pub(super) fn from_topic(SampledTopic { proposal, .. }: &'s SampledTopic) -> Self {
+        let table = &proposal.table;
+        Self { sql: &proposal.sql, name: format!("CREATE TABLE {table}"), done: format!("created {table}") }
+    }
+
+    pub(super) fn from_file(path: &Path, sql: &'s str) -> Self {
+        Self { sql, name: path.display().to_string(), done: format!("ran {}", path.display()) }
+    }
+}
+
+/// Creates the internal tables and runs the scripts. Returns one line of text for each change.
+pub(super) async fn tables(sink: &SinkSection, scripts: &[DdlScript<'_>]) -> Result<Vec<String>, Failed> {
+    match crate::offline::connector(sink)?.target() {
+        Target::Postgres => {
+            create::<Postgres>(sink, scripts, false, async |tx, sql| tx.sql().execute(sql).await.map(drop))
+                .await
+        }
+        Target::Mysql => {
+            create::<Mysql>(sink, scripts, true, async |tx, sql| tx.sql().execute(sql).await.map(drop)).await
+        }
+        Target::Sqlite => {
+            create::<Sqlite>(sink, scripts, false, async |tx, sql| tx.sql().execute(sql).await.map(drop))
+                .await
+        }
+    }
+}
+
+/// Runs all scripts in one transaction. If `commits` is set, the database commits each DDL statement by
+/// itself, so an error leaves the earlier tables in place.
+async fn create<S: Operated>(
+    sink: &SinkSection,
+    scripts: &[DdlScript<'_>],
+    commits: bool,
+    execute: impl AsyncFn(&mut S::Tx, &str) -> sqlx::Result<()>,
+) -> Result<Vec<String>, Failed> {
+    let store = S::of(sink, &sink.group, &who()).map_err(|failure| at(sink, failure))?;
+    let mut done = answer(sink, store.migrate(None).await)?;
+    let ours = done.len();
+    let outcome = async {
+        let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
+        for script in scripts {
+            execute(&mut tx, script.sql).await.map_err(|error| {
+                Failure::fatal(format!(
+                    "{}: {error}. To use an existing table, or to create it yourself, run \
+                 init without --create",
+                    script.name
+                ))
+            })?;
+            done.push(script.done.clone());
+        }
+        if commits {
+            store.rollback(tx).await;
+            return Ok(());
+        }
+        store
+            .commit(tx)
+            .await
+            .map(drop)
+            .map_err(|(CommitFailure::RolledBack(failure) | CommitFailure::InDoubt(failure))| failure)
+    };
+    match outcome.await {
+        Ok(()) => Ok(done),
+        Err(failure) => Err(after(if commits { &done } else { &done[..ours] }, at(sink, failure))),
+    }
+}

@@ -1,0 +1,81 @@
+//! Writes the files of `init`. Either all of them are created or none, and no file is overwritten.
+
+use std::fs::{File, read_to_string};
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use oncesink::command_hints::command;
+
+use crate::exit::Failed;
+
+/// Fails if one of the files exists. [`NewFilesGuard::write`] would also fail, but only after the topics were
+/// sampled.
+pub(super) fn must_be_new(paths: &[&Path]) -> Result<(), Failed> {
+    match paths.iter().find(|path| path.symlink_metadata().is_ok()) {
+        Some(path) => Err(Failed::refused(format!(
+            "{} already exists. Move it, or specify another file with --config",
+            path.display()
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// The files that an earlier run wrote for the user to review.
+pub(super) struct ExistingInitFiles {
+    config: String,
+    pub(super) sql: String,
+}
+
+impl ExistingInitFiles {
+    /// Returns `None` unless both files can be read.
+    pub(super) fn read(config: &Path, sql: &Path) -> Option<Self> {
+        Some(Self { config: read_to_string(config).ok()?, sql: read_to_string(sql).ok()? })
+    }
+
+    /// Refuses a configuration that this run would not write, because its tables may belong in another
+    /// database. Lines of comments are ignored, since their notes change with the sample.
+    pub(super) fn must_match(&self, path: &Path, config: &str) -> Result<(), Failed> {
+        let is_option = |line: &&str| !line.is_empty() && !line.starts_with('#');
+        if self.config.lines().filter(is_option).eq(config.lines().filter(is_option)) {
+            return Ok(());
+        }
+        Err(Failed::refused(format!(
+            "{} already exists, and differs from what this command would write. To keep it, run {} in the \
+             database and then {}. To start again, remove both files",
+            path.display(),
+            super::tables_beside(path).display(),
+            command("migrate")
+        )))
+    }
+}
+
+/// Newly created files, which are removed on drop unless [`NewFilesGuard::keep`] is called.
+#[derive(Default)]
+pub(super) struct NewFilesGuard(Vec<PathBuf>);
+
+impl NewFilesGuard {
+    pub(super) fn write(&mut self, path: &Path, text: &str) -> Result<(), Failed> {
+        let failed = |error| {
+            Failed::preflight(format!(
+                "{}: cannot be written: {error}; specify another file with --config",
+                path.display()
+            ))
+        };
+        let mut file = File::create_new(path).map_err(failed)?;
+        self.0.push(path.to_owned());
+        file.write_all(text.as_bytes()).map_err(failed)
+    }
+
+    pub(super) fn keep(mut self) {
+        self.0.clear();
+    }
+}
+
+impl Drop for NewFilesGuard {
+    fn drop(&mut self) {
+        for path in &self.0 {
+            // Ignore this error, because the error that caused the cleanup is the one to report.
+            let _ = std::fs::remove_file(path);
+        }
+    }
+}

@@ -1,0 +1,210 @@
+//! `init`: generates a first configuration and its table definitions from the records in the topics.
+//!
+//! Invariant: no existing file or table is changed, and a failed `init` leaves no file behind. It must not
+//! join a consumer group, or write a password or a record value.
+
+mod create;
+mod files;
+pub(crate) mod target;
+mod topics;
+
+use std::path::{Path, PathBuf};
+
+use oncesink::command_hints::command;
+use oncesink::config::{Config, Environment, Known, SinkSection};
+use oncesink::plan::dry::{self, toml_string};
+use serde_json::json;
+
+use self::create::DdlScript;
+use self::files::{ExistingInitFiles, NewFilesGuard};
+use self::target::{PASSWORD, TargetOption};
+use self::topics::SampledTopic;
+use crate::exit::{Exit, Failed};
+use crate::options::schema;
+use crate::output::Output;
+use crate::terminal::Terminal;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct InitArgs {
+    /// Topic names, or regular expressions that begin with ^. The default is all topics whose names do not
+    /// begin with an underscore
+    #[arg(value_name = "TOPIC")]
+    topics: Vec<String>,
+
+    /// The Kafka bootstrap servers. Set other Kafka options in the environment, for example
+    /// ONCESINK_KAFKA__SECURITY__PROTOCOL
+    #[arg(long, value_name = "HOST:PORT", default_value = "localhost:9092")]
+    brokers: String,
+
+    /// The database URL, such as postgres://app@localhost/shop, mysql://app@localhost/shop or sqlite:shop.db
+    #[arg(long, value_name = "URL", default_value = "sqlite:oncesink.db")]
+    target: String,
+
+    /// The schema registry URL, for topics in Avro, Protobuf or JSON Schema. Credentials are read from
+    /// ONCESINK_SCHEMA_REGISTRY__USERNAME and ONCESINK_SCHEMA_REGISTRY__PASSWORD
+    #[arg(long, value_name = "URL")]
+    registry: Option<String>,
+
+    /// Name the columns in snake case, so that the field orderId gets the column order_id
+    #[arg(long)]
+    snake_case: bool,
+
+    /// Add the columns kafka_partition and kafka_offset, which trace each row to its record
+    #[arg(long)]
+    offsets: bool,
+
+    /// Also create the target tables and the offsets table. Without this flag, init does not connect to the
+    /// database. If the same command has already written the files, this runs the SQL file with your changes
+    #[arg(long)]
+    create: bool,
+}
+
+/// Returns the path of the SQL file with the table definitions that belongs to a configuration file.
+pub(crate) fn tables_beside(config: &Path) -> PathBuf {
+    config.with_extension("sql")
+}
+
+pub(crate) fn run(init: &InitArgs, path: &Path, known: &Known<'_>, output: Output) -> Result<Exit, Failed> {
+    let sql_path = tables_beside(path);
+    let earlier = if init.create { ExistingInitFiles::read(path, &sql_path) } else { None };
+    if earlier.is_none() {
+        files::must_be_new(&[path, &sql_path])?;
+    }
+    let target = TargetOption::from_url(&init.target, known)?;
+    let runtime = tokio::runtime::Runtime::new()
+        .map_err(|error| Failed::preflight(format!("cannot start threads: {error}")))?;
+    // Sinks and relays that the environment defines belong to another configuration file.
+    let variables =
+        std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    let environment: Environment = variables
+        .filter(|(name, _)| !name.starts_with("ONCESINK_SINKS__") && !name.starts_with("ONCESINK_RELAYS__"))
+        .collect();
+    let read = |topics: &[SampledTopic]| {
+        Config::parse(&configuration(init, &target.given, topics), "the new file", &environment, known)
+    };
+
+    let (mut topics, mut lines) = runtime.block_on(topics::sample_and_propose(&read(&[])?, init))?;
+    let config = read(&topics)?;
+    topics.iter_mut().try_for_each(|topic| note_bad_records(&config.sinks[0], topic))?;
+    let sql: Vec<&str> = topics.iter().map(|topic| topic.proposal.sql.as_str()).collect();
+    let sql = format!("{SQL_HEAD}\n{}", sql.join("\n"));
+    let text = format!("{}{}", schema::DIRECTIVE, configuration(init, &target.written, &topics));
+    let mut files = NewFilesGuard::default();
+    let mut scripts: Vec<DdlScript<'_>> = topics.iter().map(DdlScript::from_topic).collect();
+    if let Some(earlier) = &earlier {
+        earlier.must_match(path, &text)?;
+        if earlier.sql != sql {
+            scripts = vec![DdlScript::from_file(&sql_path, &earlier.sql)];
+        }
+    } else {
+        files.write(path, &text)?;
+        files.write(&sql_path, &sql)?;
+    }
+    let created =
+        if init.create { runtime.block_on(create::tables(&config.sinks[0], &scripts))? } else { Vec::new() };
+    files.keep();
+    let schema = schema::write_beside(path);
+
+    let (hints, next) = (hints(init, &topics), next_steps(init, &target, &sql_path));
+    let (path, sql_path) = (path.display().to_string(), sql_path.display().to_string());
+    let summaries: Vec<_> = topics.iter().map(SampledTopic::json).collect();
+    let result = json!({ "config": path, "tables": sql_path, "topics": summaries, "left_out": lines, "created": created, "hints": hints, "next": next });
+    lines.extend(topics.iter().map(SampledTopic::text));
+    lines.extend(hints.iter().map(|hint| format!("hint: {hint}")));
+    lines.push(format!("{} {path} and {sql_path}", if earlier.is_some() { "kept" } else { "wrote" }));
+    lines.extend(schema.map(|schema| format!("wrote {} for your editor", schema.display())));
+    lines.extend(created);
+    lines.push(format!("next: {}", next.join("\nthen: ")));
+    output.print(&result, &Terminal::stdout().wrap(&lines.join("\n")))?;
+    Ok(Exit::Done)
+}
+
+/// Suggests the flags that would have changed the proposal.
+fn hints(init: &InitArgs, topics: &[SampledTopic]) -> Vec<String> {
+    let mut proposals = topics.iter().map(|topic| &topic.proposal);
+    let camel_case = proposals.clone().find_map(|proposal| proposal.camel_case.as_deref());
+    let snake_case = camel_case.filter(|_| !init.snake_case).map(|name| {
+        format!("columns such as {} keep their capital letters; --snake-case avoids that", toml_string(name))
+    });
+    let offsets = (!init.offsets && proposals.any(|proposal| proposal.appends)).then(|| {
+        "--offsets stores the partition and offset of each record, which reset --delete-rows needs".to_owned()
+    });
+    snake_case.into_iter().chain(offsets).collect()
+}
+
+fn next_steps(init: &InitArgs, target: &TargetOption, sql: &Path) -> Vec<String> {
+    let mut next = Vec::new();
+    if target.given != target.written {
+        next.push(format!("export {PASSWORD}=...    # the password is not in the file"));
+    }
+    if !init.create {
+        next.extend([
+            format!("review {} and run it in the database", sql.display()),
+            command("migrate"),
+            command("check"),
+        ]);
+    }
+    next.push(command("run"));
+    next
+}
+
+/// Maps the sample records with the generated configuration and SQL, and adds a note if any record is bad.
+fn note_bad_records(sink: &SinkSection, topic: &mut SampledTopic) -> Result<(), Failed> {
+    let tables =
+        dry::tables(&topic.proposal.sql, "the new tables", crate::offline::connector(sink)?.target())
+            .map_err(Failed::preflight)?;
+    let trial = crate::offline::trial(sink, &tables, &topic.name, &topic.records())?;
+    let bad: Vec<_> = trial.effects.iter().filter_map(|effects| effects.as_ref().err()).collect();
+    topic.proposal.notes.extend(bad.first().map(|first| {
+        format!(
+            "bad records would stop their partitions (see on_bad_record): {} of {}; the first: {first}",
+            bad.len(),
+            trial.effects.len()
+        )
+    }));
+    Ok(())
+}
+
+const SQL_HEAD: &str = "\
+-- Written by `oncesink init` from a sample of the records. Types that no schema gives are
+-- deliberately wide. Narrow them, and add NOT NULL constraints and indexes, to suit your data.
+";
+
+/// Returns the text of the configuration file. Without topics, it is only good for connecting to Kafka and
+/// the database.
+fn configuration(init: &InitArgs, target: &str, topics: &[SampledTopic]) -> String {
+    let name = topics.first().map_or("init", |topic| &topic.proposal.table);
+    let listed: Vec<String> = topics.iter().map(|topic| toml_string(&topic.name)).collect();
+    let listed = if listed.is_empty() { "\"^.*\"".to_owned() } else { listed.join(", ") };
+    let brokers = toml_string(&init.brokers);
+    let registry: String = init
+        .registry
+        .iter()
+        .map(|url| format!("\n[schema_registry]\nurl = {}\n", toml_string(url)))
+        .collect();
+    let mut text = format!(
+        "# Written by `oncesink init`. Run `oncesink config` to see all options, including the defaults.
+[kafka]
+brokers = {brokers}
+{registry}
+[sinks.{name}]
+topics = [{listed}]
+target = {target}
+# Every database that reads these topics needs its own consumer group.
+group = \"oncesink-{name}\"
+start = \"earliest\"          # used until an offset is stored; or \"latest\", or a timestamp
+on_bad_record = \"stop\"      # stop the partition; \"dead-letter\" saves the record and continues
+"
+    );
+    for SampledTopic { name: topic, proposal, .. } in topics {
+        text += &format!(
+            "\n# Records are {}. Each field is written to the column with the same name.\n",
+            proposal.format
+        );
+        text.extend(
+            proposal.notes.iter().map(|note| format!("# Note: {}\n", note.replace(char::is_control, " "))),
+        );
+        text += &format!("[sinks.{name}.tables.{}]\n{}", toml_string(topic), proposal.keys);
+    }
+    text
+}

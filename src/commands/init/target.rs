@@ -1,0 +1,99 @@
+//! Converts `--target` into the `target` option of the configuration file, which must not contain the
+//! password.
+
+use oncesink::config::{Known, Secret};
+use oncesink::plan::capability;
+use oncesink::plan::dry::toml_string;
+use percent_encoding::percent_decode_str;
+
+use crate::exit::Failed;
+
+/// The environment variable that the generated file refers to instead of a password.
+pub(super) const PASSWORD: &str = "DATABASE_PASSWORD";
+
+/// The TOML value of a sink's `target` option, with and without the password.
+pub(crate) struct TargetOption {
+    /// The value with the URL as it was given, which this process uses.
+    pub(crate) given: String,
+    /// The value without the password, which is written to the file.
+    pub(super) written: String,
+}
+
+impl TargetOption {
+    pub(crate) fn from_url(url: &str, known: &Known<'_>) -> Result<Self, Failed> {
+        let wrong = |why: String| Failed::configuration(format!("--target: {why}"));
+        let resolved = Secret::parse(url).map_err(wrong)?;
+        let scheme = resolved.expose().split(':').next().unwrap_or_default();
+        let kinds = || {
+            known
+                .kinds
+                .iter()
+                .filter(|kind| capability::Target::ALL.iter().any(|target| target.kind() == kind.name))
+        };
+        let kind = kinds().find(|kind| kind.schemes.contains(&scheme)).ok_or_else(|| {
+            wrong(format!(
+                "write a URL like {}",
+                kinds().map(|kind| kind.example).collect::<Vec<_>>().join(" or ")
+            ))
+        })?;
+        // Validate the URL first, because the password can be located reliably only in a valid URL.
+        (kind.check_url)(resolved.expose()).map_err(wrong)?;
+        let keys =
+            |url: &str, more: &str| format!("{{ kind = {:?}, url = {}{more} }}", kind.name, toml_string(url));
+        let bare = if scheme == "sqlite" { url.to_owned() } else { without_password(url) };
+        let password =
+            if bare == url { String::new() } else { format!(", password = \"${{env:{PASSWORD}}}\"") };
+        Ok(Self { given: keys(url, ""), written: keys(&bare, &password) })
+    }
+}
+
+/// Removes the password from a URL, where it can follow the user name or be a query parameter. A `${env:...}`
+/// or `${file:...}` reference is kept.
+fn without_password(url: &str) -> String {
+    let is_secret = |text: &str| {
+        !((text.starts_with("${env:") || text.starts_with("${file:"))
+            && text.find('}') == Some(text.len() - 1))
+    };
+    let (address, query) = url.split_once('?').unwrap_or((url, ""));
+    let mut bare = address.to_owned();
+    if let (Some(start), Some(end)) = (address.find("://").map(|at| at + "://".len()), address.rfind('@')) {
+        let is_of_reference =
+            |at: usize| address[..at].ends_with("${env") || address[..at].ends_with("${file");
+        let colon = address
+            .match_indices(':')
+            .map(|(at, _)| at)
+            .find(|at| (start..end).contains(at) && !is_of_reference(*at));
+        if let Some(colon) = colon.filter(|colon| is_secret(&address[colon + 1..end])) {
+            bare.replace_range(colon..end, "");
+        }
+    }
+    let is_password = |pair: &str| {
+        pair.split_once('=')
+            .is_some_and(|(name, value)| percent_decode_str(name).eq(*b"password") && is_secret(value))
+    };
+    let pairs: Vec<&str> = query.split('&').filter(|pair| !is_password(pair)).collect();
+    if pairs.is_empty() || address == url { bare } else { format!("{bare}?{}", pairs.join("&")) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_password_is_taken_out_wherever_it_stands() {
+        for (url, bare) in [
+            (
+                "postgres://app:a:b@c@db:5432/shop?sslmode=require",
+                "postgres://app@db:5432/shop?sslmode=require",
+            ),
+            ("postgres://db/shop?password=x", "postgres://db/shop"),
+            ("postgres://db/shop?pass%77ord=x&user=a@b", "postgres://db/shop?user=a@b"),
+            ("mysql://${env:USER}:x${env:Y}@db/shop", "mysql://${env:USER}@db/shop"),
+        ] {
+            assert_eq!(without_password(url), bare);
+        }
+        for url in ["${env:URL}", "mysql://app:${file:/run/db}@db/shop", "postgres://app@[::1]:5432/shop?"] {
+            assert_eq!(without_password(url), url);
+        }
+    }
+}

@@ -1,0 +1,129 @@
+//! Selects the topics for `init`, samples them, and proposes a table for each.
+
+use std::sync::Arc;
+
+use oncesink::config::{Config, KafkaSection};
+use oncesink::kafka::Monitor;
+use oncesink::plan::dry::{Proposal, Wish};
+use oncesink::{Part, Record, Topics};
+use serde_json::{Value, json};
+
+use super::InitArgs;
+use crate::commands::tables::SAMPLED;
+use crate::commands::{cluster, sample};
+use crate::exit::Failed;
+use crate::output::counted;
+
+/// The most topics that `init` takes if none are named. With more, the user is unlikely to want all of them.
+const UNNAMED_MAX: usize = 20;
+
+/// A topic with its sample records and the table that `init` proposes for it.
+pub(super) struct SampledTopic {
+    pub(super) name: Arc<str>,
+    parts: Vec<Part>,
+    pub(super) proposal: Proposal,
+}
+
+impl SampledTopic {
+    pub(super) fn records(&self) -> Vec<Record<'_>> {
+        self.parts.iter().flat_map(Part::records).collect()
+    }
+
+    pub(super) fn text(&self) -> String {
+        let Proposal { table, format, notes, .. } = &self.proposal;
+        let notes: String = notes.iter().map(|note| format!("\n  note: {note}")).collect();
+        format!(
+            "{} -> table {table}: {format}; {} sampled{notes}",
+            self.name,
+            counted(self.records().len(), "record")
+        )
+    }
+
+    pub(super) fn json(&self) -> Value {
+        let Proposal { table, format, notes, .. } = &self.proposal;
+        json!({ "topic": &*self.name, "table": table, "format": format, "sampled": self.records().len(), "notes": notes })
+    }
+}
+
+/// Samples the topics and proposes their tables. Returns at least one topic, and a message for each topic
+/// that was skipped. A topic that the user named is never skipped, and causes an error instead.
+pub(super) async fn sample_and_propose(
+    config: &Config,
+    init: &InitArgs,
+) -> Result<(Vec<SampledTopic>, Vec<String>), Failed> {
+    let InitArgs { topics: ref asked, snake_case, offsets, .. } = *init;
+    let (kafka, sink) = (&config.kafka, &config.sinks[0]);
+    let (monitor, dry) = (cluster::monitor(kafka)?, crate::offline::connector(sink)?);
+    let (mut topics, mut left_out, mut taken) = (Vec::new(), Vec::new(), Vec::new());
+    for name in names(&monitor, kafka, asked).await? {
+        let Some(parts) = sample::oldest_and_newest(&monitor, kafka, sink, &name, SAMPLED).await? else {
+            let meant =
+                monitor.meant(&name).await.ok().flatten().map(|near| format!(". Did you mean {near}?"));
+            return Err(Failed::preflight(format!(
+                "topic {name} does not exist, or you are not authorized to read it{}",
+                meant.unwrap_or_default()
+            )));
+        };
+        let records: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
+        let proposal = match records.len() {
+            0 => Err("it has no records to infer a table from; produce one first".to_owned()),
+            _ if !sink.schemas.has_registry()
+                && records.iter().any(|record| matches!(record.framed_value(), Ok(Some(_)))) =>
+            {
+                Err("its records refer to schemas in a schema registry; add --registry URL".to_owned())
+            }
+            _ => {
+                let wish = Wish { topic: &name, taken: &taken, ledger: None, snake_case, offsets };
+                let propose = || dry.propose(&wish, &records);
+                sink.schemas
+                    .answer(&records, propose)
+                    .await
+                    .map_err(|failure| Failed::preflight(failure.to_string()))?
+            }
+        };
+        match proposal {
+            Ok(proposal) => {
+                taken.push(proposal.table.clone());
+                topics.push(SampledTopic { name, parts, proposal });
+            }
+            Err(why) if asked.iter().any(|named| *named == *name) => {
+                return Err(Failed::preflight(format!("topic {name}: {why}")));
+            }
+            Err(why) => left_out.push(format!("{name} was skipped: {why}")),
+        }
+    }
+    if topics.is_empty() {
+        left_out.insert(0, format!("kafka {}: found no topic with JSON objects", kafka.brokers()));
+        return Err(Failed::preflight(left_out.join("\n")));
+    }
+    Ok((topics, left_out))
+}
+
+async fn names(monitor: &Monitor, kafka: &KafkaSection, asked: &[String]) -> Result<Vec<Arc<str>>, Failed> {
+    let topics = if asked.is_empty() { Topics::parse(["^[^_].*"]) } else { Topics::parse(asked) }
+        .map_err(Failed::configuration)?;
+    monitor.cluster().await.map_err(|error| {
+        Failed::preflight(format!(
+            "--brokers {}: {}",
+            kafka.brokers(),
+            monitor.explain(&error, kafka.brokers())
+        ))
+    })?;
+    let matching = monitor.matching(&topics).await.map_err(|error| cluster::at(kafka, &error))?;
+    let mut names: Vec<Arc<str>> = matching.into_iter().map(|(name, _)| name).collect();
+    names.sort();
+    if asked.is_empty() && names.len() > UNNAMED_MAX {
+        let some = names[..UNNAMED_MAX].join(", ");
+        return Err(Failed::configuration(format!(
+            "the cluster has {} topics. Pass the topics that you want to init, by name or as a regex \
+             such as '^shop'. The first topics are: {some}, ...",
+            names.len()
+        )));
+    }
+    names.splice(0..0, topics.names().iter().cloned());
+    let unmet = topics.patterns().iter().find(|pattern| !names.iter().any(|name| pattern.matches(name)));
+    match unmet.filter(|_| !asked.is_empty()) {
+        Some(pattern) => Err(Failed::preflight(format!("no topic matches {}", pattern.text()))),
+        None => Ok(names),
+    }
+}

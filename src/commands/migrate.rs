@@ -1,0 +1,116 @@
+//! `migrate`: creates or upgrades oncesink's internal tables in each configured database, or prints the SQL
+//! for an administrator.
+
+use oncesink::config::SinkSection;
+use oncesink::store::operator_rules::{Meaning, VerbError};
+use serde_json::json;
+
+use super::{Context, answer, at, who};
+use crate::arguments::{LastOffsetMeaning, MigrateArgs};
+use crate::exit::{Exit, Failed};
+
+pub(crate) async fn run(context: &Context, migrate: &MigrateArgs) -> Result<Exit, Failed> {
+    let sinks = match &migrate.group {
+        Some(group) => vec![sink_of_group(context, group)?],
+        None => one_sink_per_database(&context.config.sinks),
+    };
+    let adopt = migrate.adopt.map(|adopt| match adopt {
+        LastOffsetMeaning::Next => Meaning::Next,
+        LastOffsetMeaning::Processed => Meaning::Processed,
+    });
+    let mut lines = Vec::new();
+    let mut results = Vec::new();
+    let mut without = 0;
+    for sink in &sinks {
+        let group = migrate.group.as_deref().unwrap_or(&sink.group);
+        let store =
+            context.registry.of(sink)?.store(sink, group, &who()).map_err(|failure| at(sink, failure))?;
+        let database = sink.target.shown();
+        let made = if migrate.print {
+            store.migration_text().await.map(|text| {
+                lines.push(format!("-- {database}\n{text}"));
+                json!({ "database": database, "sql": text })
+            })
+        } else {
+            store.migrate(adopt).await.map(|done| {
+                if done.is_empty() {
+                    lines.push(nothing_to_do(&database));
+                }
+                lines.extend(done.iter().cloned());
+                json!({ "database": database, "done": done })
+            })
+        };
+        match made {
+            // A store that does not support `migrate` is only mentioned in the output. The command fails if
+            // no other store supports it either.
+            Err(VerbError::Unsupported(why)) => {
+                lines.push(format!("-- {database}: {why}"));
+                results.push(json!({ "database": database, "unsupported": why }));
+                without += 1;
+            }
+            made => results.push(answer(sink, made)?),
+        }
+    }
+    for (sink, relay) in context.config.sinks.iter().filter_map(|sink| Some((sink, sink.relay()?))) {
+        let database = sink.target.shown();
+        if migrate.print {
+            let text = super::relay::migration_text(context, sink, relay).await?;
+            lines.push(format!("-- {database}\n{text}"));
+            results.push(json!({ "database": database, "relay": sink.name, "sql": text }));
+        } else {
+            let done = super::relay::migrate(context, sink, relay)
+                .await
+                .map_err(|failed| super::after(&lines, failed))?;
+            lines.retain(|line| done.is_empty() || *line != nothing_to_do(&database));
+            lines.extend(done.iter().cloned());
+            results.push(json!({ "database": database, "relay": sink.name, "done": done }));
+        }
+    }
+    for sink in context.config.sinks.iter().filter(|_| migrate.print) {
+        if let Some(text) = super::tables::migration_text(context, sink).await {
+            results.push(json!({ "database": sink.target.shown(), "sink": sink.name, "sql": text }));
+            lines.push(text);
+        }
+    }
+    if without == results.len() {
+        return Err(Failed::refused(lines.join("\n")));
+    }
+    context.output.print(&results, &lines.join("\n"))?;
+    Ok(Exit::Done)
+}
+
+fn nothing_to_do(database: &str) -> String {
+    format!("{database}: nothing to do")
+}
+
+/// Returns one sink for each combination of database and offsets table. A sink with `dedupe` is preferred,
+/// because it needs an additional table.
+fn one_sink_per_database(sinks: &[SinkSection]) -> Vec<&SinkSection> {
+    let mut chosen: Vec<&SinkSection> = Vec::new();
+    for sink in sinks {
+        let same = |other: &&SinkSection| {
+            other.target.url == sink.target.url && other.target.offsets == sink.target.offsets
+        };
+        // Sinks that write to Kafka are never merged, because each has its own internal topic.
+        match chosen.iter().position(same).filter(|_| sink.target.cluster().is_none()) {
+            None => chosen.push(sink),
+            Some(other) if sink.dedupe.is_some() => chosen[other] = sink,
+            Some(_) => {}
+        }
+    }
+    chosen
+}
+
+/// Returns the sink whose consumer group the adopted offsets will belong to.
+fn sink_of_group<'c>(context: &'c Context, group: &str) -> Result<&'c SinkSection, Failed> {
+    let sinks = &context.config.sinks;
+    if let Some(sink) = sinks.iter().find(|sink| sink.group == group) {
+        return Ok(sink);
+    }
+    let groups: Vec<&str> = sinks.iter().map(|sink| sink.group.as_str()).collect();
+    Err(Failed::refused(format!(
+        "no sink has group {group:?}, so the adopted offsets would not be used. The configured groups \
+         are: {}",
+        groups.join(", ")
+    )))
+}

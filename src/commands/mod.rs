@@ -1,0 +1,186 @@
+//! The implementations of the subcommands. Each prints one result and returns one exit code.
+//!
+//! Invariant: a command that is refused or fails has changed nothing, and its exit code is not 0. If it
+//! completed a part of its work, it reports which part.
+
+pub(crate) mod check;
+mod check_records;
+pub(crate) mod cluster;
+pub(crate) mod completions;
+pub(crate) mod config;
+pub(crate) mod dead_letters;
+pub(crate) mod dedupe;
+pub(crate) mod duplicates;
+pub(crate) mod events;
+pub(crate) mod import;
+pub(crate) mod init;
+pub(crate) mod migrate;
+pub(crate) mod monitor;
+pub(crate) mod obstacles;
+pub(crate) mod pause;
+pub(crate) mod preview;
+pub(crate) mod relay;
+pub(crate) mod reset;
+pub(crate) mod reset_rows;
+pub(crate) mod resume;
+pub(crate) mod run;
+pub(crate) mod sample;
+pub(crate) mod skip;
+pub(crate) mod status;
+mod tables;
+pub(crate) mod test;
+pub(crate) mod transactions;
+pub(crate) mod verify;
+
+use oncesink::TopicPartition;
+use oncesink::command_hints;
+use oncesink::config::{Config, SinkSection};
+use oncesink::store::operator_rules::{Moved, VerbError};
+use serde::Serialize;
+
+use crate::exit::Failed;
+use crate::output::Output;
+use crate::place::Place;
+use crate::registry::{AnyStore, Registry};
+use crate::relays::AnyRelay;
+
+/// The configuration, the connectors and the output format that every command works with.
+pub(crate) struct Context {
+    pub(crate) config: Config,
+    pub(crate) registry: Registry,
+    pub(crate) output: Output,
+}
+
+impl Context {
+    /// Creates the relay for a `[relays]` section, which is represented by the sink of its ledger topic.
+    pub(crate) fn relay(&self, sink: &SinkSection) -> Result<Box<dyn AnyRelay>, Failed> {
+        let (_, make) = self.registry.relay(sink)?;
+        make(&self.config.kafka, sink, &who()).map_err(|failure| at(sink, failure))
+    }
+
+    /// Creates the store of a sink.
+    pub(crate) fn store(&self, sink: &SinkSection) -> Result<Box<dyn AnyStore>, Failed> {
+        self.registry.of(sink)?.store(sink, &sink.group, &who()).map_err(|failure| at(sink, failure))
+    }
+}
+
+/// Puts the name of a sink in front of a line that begins with a topic, unless the two names are the same.
+pub(crate) fn with_sink(sink: &str, topic: &str, line: &str) -> String {
+    if sink == topic { line.to_owned() } else { format!("{sink}: {line}") }
+}
+
+/// Returns `sink NAME` or `relay NAME`. A bare name could be mistaken for the topic of the same name.
+fn label(sink: &SinkSection) -> String {
+    format!("{} {}", if sink.relay().is_some() { "relay" } else { "sink" }, sink.name)
+}
+
+/// Converts a database failure into a command error that begins with the sink and its target.
+pub(crate) fn at(sink: &SinkSection, failure: oncesink::Failure) -> Failed {
+    // Commands query only oncesink's internal tables, so `migrate` is the fix for a missing table.
+    let no_table = failure.sql_state.as_deref() == Some("42P01")
+        || failure.has_cause(oncesink::FailureCause::MissingTable);
+    let remedy =
+        if no_table { format!(". Run: {}", command_hints::command("migrate")) } else { String::new() };
+    Failed::preflight(format!("{}: {}: {failure}{remedy}", sink.name, sink.target.shown()))
+}
+
+/// Parses `[SINK] TOPIC[/PARTITION]`. Invalid arguments are reported as a usage error.
+pub(crate) fn place(words: &[String]) -> Result<Place, Failed> {
+    Place::parse(words).map_err(Failed::configuration)
+}
+
+/// Returns the selected partition, for commands that need exactly one.
+pub(crate) fn partition(place: &Place) -> Result<TopicPartition, Failed> {
+    match place.partition {
+        Some(partition) => Ok(TopicPartition::new(place.topic.as_str(), partition)),
+        None => Err(Failed::configuration(format!("{place}: specify one partition, for example {place}/0"))),
+    }
+}
+
+/// Converts the error of a store operation into a command error that names the sink.
+pub(crate) fn answer<T>(sink: &SinkSection, answer: Result<T, VerbError>) -> Result<T, Failed> {
+    answer.map_err(|error| match error {
+        VerbError::Refused(reason) | VerbError::Unsupported(reason) => {
+            Failed::refused(format!("{}: {reason}", label(sink)))
+        }
+        VerbError::Failed(failure) => at(sink, failure),
+    })
+}
+
+/// Adds the steps that were completed before an error to its message, because they are not rolled back.
+pub(crate) fn after(done: &[String], failed: Failed) -> Failed {
+    if done.is_empty() {
+        return failed;
+    }
+    Failed {
+        message: format!("{}. Completed before the error: {}", failed.message, done.join("; ")),
+        ..failed
+    }
+}
+
+/// The old and the new offset of a partition, for JSON output.
+#[derive(Debug, Serialize)]
+pub(crate) struct MovedRow {
+    topic: String,
+    partition: i32,
+    old_offset: Option<i64>,
+    new_offset: Option<i64>,
+}
+
+impl From<&Moved> for MovedRow {
+    fn from(moved: &Moved) -> Self {
+        Self {
+            topic: moved.place.topic.to_string(),
+            partition: moved.place.partition,
+            old_offset: moved.old,
+            new_offset: moved.new,
+        }
+    }
+}
+
+/// Describes the old and the new offset of a partition, for text output.
+pub(crate) fn moved_line(moved: &Moved) -> String {
+    let place = &moved.place;
+    match (moved.old, moved.new) {
+        (Some(old), Some(new)) if old == new => format!("{place}: stays at offset {new}"),
+        (Some(old), Some(new)) => format!("{place}: from offset {old} to {new}"),
+        (None, Some(new)) => format!("{place}: begins at offset {new}"),
+        (Some(old), None) => format!("{place}: was at offset {old} and no longer exists in the topic"),
+        (None, None) => format!("{place}: nothing to do"),
+    }
+}
+
+/// Returns `user@host`, which identifies the operator in the events that commands record.
+fn who() -> String {
+    let user = ["USER", "LOGNAME"].into_iter().find_map(|name| std::env::var(name).ok());
+    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
+    let host = host.as_deref().map_or("unknown", str::trim);
+    format!("{}@{host}", user.as_deref().unwrap_or("unknown"))
+}
+
+#[cfg(test)]
+mod custom_store_tests;
+#[cfg(test)]
+mod sqlite_tests;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn moves_read_as_sentences() {
+        let moved = |old, new| moved_line(&Moved { place: TopicPartition::new("t", 1), old, new });
+        assert_eq!(moved(Some(1), Some(2)), "t/1: from offset 1 to 2");
+        assert_eq!(moved(Some(2), Some(2)), "t/1: stays at offset 2");
+        assert_eq!(moved(None, Some(2)), "t/1: begins at offset 2");
+        assert_eq!(moved(Some(2), None), "t/1: was at offset 2 and no longer exists in the topic");
+    }
+
+    #[test]
+    fn a_partition_must_be_named_where_one_is_needed() {
+        let words = |text: &str| place(&[text.to_owned()]).unwrap();
+        assert_eq!(partition(&words("orders/3")).unwrap(), TopicPartition::new("orders", 3));
+        assert_eq!(partition(&words("orders")).unwrap_err().exit, crate::Exit::Configuration);
+        assert_eq!(place(&["a/b/c".to_owned()]).unwrap_err().exit, crate::Exit::Configuration);
+    }
+}

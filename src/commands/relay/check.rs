@@ -1,0 +1,139 @@
+//! `check` for a relay: checks its ledger topic, its tables, and the events that it would publish first.
+
+use std::collections::BTreeSet;
+
+use oncesink::Class;
+use oncesink::config::{OnBadRecord, RelaySection, SinkSection};
+use oncesink::relay::{Inspection, promise, transactional_id};
+
+use super::{OutboxBacklog, ledger_topic};
+use crate::commands::check::{CheckFinding, CheckReport};
+use crate::commands::cluster::{self, TopicNow};
+use crate::commands::{Context, obstacles, transactions};
+use crate::exit::Failed;
+
+/// The number of outbox events that are sampled.
+const SAMPLED: usize = 1000;
+
+pub(crate) async fn check(
+    context: &Context,
+    sink: &SinkSection,
+    relay: &RelaySection,
+) -> Result<CheckReport, Failed> {
+    let (mut found, database) = (CheckReport::default(), sink.target.shown());
+    let ledger = ledger(context, sink).await;
+    let mut topics: BTreeSet<String> = relay.topic.fixed().into_iter().collect();
+    found.checks.push(CheckFinding::new(
+        "ledger",
+        ledger_topic(sink),
+        ledger.clone().map(|()| format!("group {}", sink.group)),
+    ));
+    found.checks.push(CheckFinding::new("source", &database, check_offsets(context, sink).await));
+    let outbox = context.relay(sink)?.inspect(SAMPLED).await;
+    match &outbox {
+        Ok(outbox) => {
+            found.checks.push(check_events(sink, relay, outbox, &mut topics));
+            found.checks.extend(
+                outbox
+                    .remarks
+                    .iter()
+                    .map(|remark| CheckFinding::warning("outbox", &outbox.table, remark.clone())),
+            );
+        }
+        Err(failure) => {
+            found.checks.push(CheckFinding::new("outbox", &relay.outbox.table, Err(failure.to_string())))
+        }
+    }
+    if ledger.is_ok() {
+        let topics: Vec<String> = [ledger_topic(sink)].into_iter().chain(topics).collect();
+        let id = transactional_id(&sink.group);
+        found.checks.extend(
+            transactions::checklist(
+                &context.config.kafka,
+                oncesink::kafka::Transactions::Records,
+                &id,
+                &sink.group,
+                &topics,
+            )
+            .await,
+        );
+    }
+    if let (true, Ok(outbox)) = (found.ok(), outbox) {
+        found.promises.push(promise(relay, &outbox.table));
+    }
+    Ok(found)
+}
+
+/// Checks that the relay can use its ledger topic and its consumer group.
+pub(crate) async fn ledger(context: &Context, sink: &SinkSection) -> Result<(), String> {
+    let (kafka, relay) = (&context.config.kafka, context.relay(sink).map_err(|failed| failed.message)?);
+    let head = relay.ledger_head().await.map_err(|failure| failure.to_string())?;
+    // If the outbox cannot be read, the outbox check reports that, and ownership is not checked.
+    if relay.inspect(1).await.is_ok()
+        && let Err(failure) = relay.owns(&head).await
+        && failure.class == Class::Fatal
+    {
+        return Err(failure.to_string());
+    }
+    let monitor = cluster::monitor(kafka).map_err(|failed| failed.message)?;
+    obstacles::group(&monitor, kafka, sink).await.map_or(Ok(()), Err)
+}
+
+/// Checks the internal tables, and the state in the offsets row of the ledger topic.
+async fn check_offsets(context: &Context, sink: &SinkSection) -> Result<String, String> {
+    let store = context.store(sink).map_err(|failed| failed.message)?;
+    let found = store.preflight().await.map_err(|failure| failure.to_string())?;
+    if !found.problems.is_empty() {
+        return Err(found.problems.join("; "));
+    }
+    let monitor = cluster::monitor(&context.config.kafka).map_err(|failed| failed.message)?;
+    for row in store.status(&sink.group).await.map_err(|error| error.to_string())? {
+        let facts = monitor.topics(std::slice::from_ref(&row.place.topic)).await;
+        let facts = facts.map_err(|error| error.to_string())?;
+        if facts.iter().any(|facts| TopicNow::of(&facts.state, Some(&row)) == TopicNow::Recreated) {
+            return Err(TopicNow::Recreated.advice(&sink.name, &row.place.topic));
+        }
+        if row.is_halted() || row.state.as_deref() == Some("blocked") {
+            return Err(format!("the last attempt failed: {}", row.state_reason.unwrap_or_default()));
+        }
+    }
+    let said = [Some(found.server_version), found.encryption, Some(format!("offsets in {}", found.offsets))];
+    Ok(said.into_iter().flatten().collect::<Vec<_>>().join("; "))
+}
+
+/// Checks that the sampled events can be published, and adds their topics to `topics`.
+fn check_events(
+    sink: &SinkSection,
+    relay: &RelaySection,
+    outbox: &Inspection,
+    topics: &mut BTreeSet<String>,
+) -> CheckFinding {
+    let mut first_bad = None;
+    for event in &outbox.events {
+        match event.address(&relay.topic) {
+            Ok(address) => drop(topics.insert(address.topic)),
+            Err(why) => first_bad = first_bad.or(Some((event.position, why))),
+        }
+    }
+    let Some((position, why)) = first_bad else {
+        let unknown = if topics.is_empty() {
+            "; its topics can be checked once the outbox contains events"
+        } else {
+            ""
+        };
+        return CheckFinding::new(
+            "outbox",
+            &outbox.table,
+            Ok(format!("{}{unknown}", OutboxBacklog::new(sink, outbox))),
+        );
+    };
+    let bad = format!("the event at position {position} cannot be published: {why}");
+    match relay.on_bad_event {
+        OnBadRecord::DeadLetter => CheckFinding::warning(
+            "outbox",
+            &outbox.table,
+            format!("{bad}; it will be moved to oncesink_dead_events"),
+        ),
+        _ => CheckFinding::new("outbox", &outbox.table, Err(bad)),
+    }
+}

@@ -1,0 +1,419 @@
+//! `reset`: moves stored offsets, and assigns them to the current cluster, topic id and sink.
+
+use oncesink::config::{KafkaSection, SinkSection};
+use oncesink::kafka::{Ends, Monitor};
+use oncesink::offsets::undo::{Deletion, RowCounts, TracedTable};
+use oncesink::position::StartPolicy;
+use oncesink::store::TopicIdentity;
+use oncesink::store::operator_rules::{
+    Moved, Reset, ResetTo, Standing, StatusRow, VerbError, other_log, reset_all, reset_one,
+};
+use oncesink::{TopicPartition, command_hints};
+use serde_json::json;
+
+use super::duplicates::{self, PlannedOffsetMove};
+use super::{Context, MovedRow, after, answer, cluster, moved_line, reset_rows, who, with_sink};
+use crate::arguments::{ResetArgs, ResetPosition};
+use crate::exit::{Exit, Failed};
+use crate::output::counted;
+use crate::place::{self, Place};
+use crate::registry::AnyStore;
+
+pub(crate) async fn run(context: &Context, reset: &ResetArgs) -> Result<Exit, Failed> {
+    let (sink, mut places) = place::several(&reset.places, &context.config)?;
+    // A reset needs a topic, so a name that stands alone means the topic as well as the sink.
+    if places.is_empty() && place::implied_sink(&sink.name, &context.config).is_some() {
+        places.push(Place { sink: None, topic: sink.name.clone(), partition: None });
+    }
+    check_arguments(reset, sink, &places)?;
+    let kafka = &context.config.kafka;
+    let monitor = cluster::monitor(kafka)?;
+    let cluster_id = monitor.cluster_id().await.map_err(|error| cluster::at(kafka, &error))?;
+    let target = reset.to.unwrap_or(ResetPosition::Policy(sink.start));
+    let mut resets = Vec::new();
+    for place in places {
+        resets.push(PlannedReset::new(context, &monitor, sink, place, target).await?);
+    }
+    let store = context.store(sink)?;
+    let deleter = reset.delete_rows.then(|| reset_rows::deleter(context, sink)).transpose()?;
+    if let Some(deleter) = deleter {
+        let stored = answer(sink, store.status(&sink.group).await)?;
+        for planned in &mut resets {
+            planned.tables = answer(sink, deleter.tables(sink, &planned.place.topic).await)?;
+            reset_rows::refuse_loss(context, &monitor, sink, &planned.topic, &stored).await?;
+            if matches!(target, ResetPosition::Policy(StartPolicy::Timestamp(_))) {
+                planned.never_forward(&stored);
+            }
+        }
+    } else if !reset.write_again && target != ResetPosition::Stored {
+        refuse_duplicates(context, sink, &resets, target).await?;
+    }
+    let reason = reset.reason.as_deref().unwrap_or_default();
+    let (mut lines, mut rows, mut deleted) = (Vec::new(), Vec::new(), Vec::new());
+    for planned in &resets {
+        let PlannedReset { place, topic, .. } = planned;
+        let to = (target != ResetPosition::Stored)
+            .then(|| planned.reset_to(reset.expect, policy(target, sink.start)));
+        let deletion = Deletion { tables: &planned.tables, write_again: reset.write_again };
+        let outcome = async {
+            if reset.dry_run {
+                let moves = planned.planned_moves(&*store, &sink.group, to.as_ref()).await?;
+                let Some(deleter) = deleter else { return Ok((moves, RowCounts::new())) };
+                let counts = deleter.count(sink, &place.topic, &moves, deletion).await?;
+                return Ok((moves, counts));
+            }
+            match (to.map(|to| Reset { topic, cluster_id: &cluster_id, to, reason }), deleter) {
+                (Some(reset), Some(deleter)) => deleter.reset(sink, &reset, deletion).await,
+                (Some(reset), None) => Ok((store.reset(&reset).await?, RowCounts::new())),
+                (None, _) => {
+                    Ok((store.take_over(&sink.group, topic, &cluster_id, reason).await?, RowCounts::new()))
+                }
+            }
+        };
+        let done = if reset.dry_run { Vec::new() } else { lines.clone() };
+        let (moves, counts) = answer(sink, outcome.await).map_err(|failed| after(&done, failed))?;
+        lines.extend(moves.iter().map(|moved| with_sink(&sink.name, &place.topic, &moved_line(moved))));
+        rows.extend(moves.iter().map(MovedRow::from));
+        for (table, count) in counts {
+            let action = if reset.dry_run { "would delete" } else { "deleted" };
+            lines.push(format!("{table}: {action} {}", counted(count, "row")));
+            deleted.push(json!({ "topic": place.topic, "table": table, "rows": count }));
+        }
+        if !reset.dry_run {
+            let paused = super::pause::still_paused(context, sink, &moves).await;
+            lines.extend(paused.map_err(|failed| after(&lines, failed))?);
+        }
+        if place.partition.is_none() && !reset.dry_run {
+            let forgotten = super::tables::forget_dropped(context, sink, &place.topic).await;
+            lines.extend(forgotten.map_err(|failed| after(&lines, failed))?);
+        }
+    }
+    let mut result = json!({ "sink": sink.name, "reset": rows });
+    if reset.delete_rows {
+        result["deleted"] = deleted.into();
+    }
+    if reset.dry_run {
+        result["dry_run"] = true.into();
+        lines.push("This was a dry run. Nothing was changed.".to_owned());
+    }
+    context.output.print(&result, &lines.join("\n"))?;
+    Ok(Exit::Done)
+}
+
+/// Refuses combinations of arguments that make no sense for this sink.
+fn check_arguments(reset: &ResetArgs, sink: &SinkSection, places: &[Place]) -> Result<(), Failed> {
+    if places.is_empty() {
+        return Err(Failed::configuration(format!(
+            "specify the topics to reset. Sink {} reads: {}",
+            sink.name,
+            sink.topics.join(" ")
+        )));
+    }
+    if let (None, Some(group)) = (reset.to, &sink.start_group) {
+        return Err(Failed::configuration(format!(
+            "{}: start = \"group:{group}\" applies only to the first start. Specify the new position \
+             with --to",
+            sink.name
+        )));
+    }
+    if reset.delete_rows
+        && matches!(reset.to, Some(ResetPosition::Stored | ResetPosition::Policy(StartPolicy::Latest)))
+    {
+        return Err(Failed::configuration(
+            "--delete-rows moves offsets back. Set --to to an offset, a time or earliest",
+        ));
+    }
+    if reset.expect.is_some() && !matches!(places, [Place { partition: Some(_), .. }]) {
+        return Err(Failed::configuration("--expect needs one partition: TOPIC/PARTITION"));
+    }
+    for place in places {
+        if !place::reads(sink, &place.topic) {
+            let topics = sink.topics.join(", ");
+            return Err(Failed::refused(format!(
+                "{} does not read topic {:?}; it reads {topics}",
+                sink.name, place.topic
+            )));
+        }
+        if reset.to == Some(ResetPosition::Stored) && place.partition.is_some() {
+            return Err(Failed::configuration(format!(
+                "--to stored applies to all partitions of a topic. Specify only the topic: {}",
+                place.topic
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// The planned reset of one topic or partition from the command line.
+struct PlannedReset {
+    place: Place,
+    topic: TopicIdentity,
+    partitions: Vec<TopicPartition>,
+    ends: Vec<Ends>,
+    /// The next offset to read after the reset, for each of `partitions`.
+    to: Vec<i64>,
+    /// The tables from which `--delete-rows` deletes.
+    tables: Vec<TracedTable>,
+}
+
+impl PlannedReset {
+    async fn new(
+        context: &Context,
+        monitor: &Monitor,
+        sink: &SinkSection,
+        place: Place,
+        target: ResetPosition,
+    ) -> Result<Self, Failed> {
+        let kafka = &context.config.kafka;
+        let (id, count) = require_topic(monitor, kafka, sink, &place.topic).await?;
+        let mut partitions = cluster::partitions(&place.topic, count);
+        partitions.retain(|candidate| place.partition.is_none_or(|number| candidate.partition == number));
+        if partitions.is_empty() {
+            return Err(Failed::refused(format!("{place}: the topic has {}", counted(count, "partition"))));
+        }
+        let (ends, to) = if target == ResetPosition::Stored {
+            (Vec::new(), Vec::new())
+        } else {
+            let ends = cluster::ends(monitor, kafka, &partitions).await?;
+            let to = positions(monitor, target, &partitions, &ends).await?;
+            (ends, to)
+        };
+        let name = place.topic.as_str().into();
+        let topic = TopicIdentity { name, id, target: identity(context, sink, &place.topic).await?.into() };
+        Ok(Self { place, topic, partitions, ends, to, tables: Vec::new() })
+    }
+
+    fn reset_to(&self, expect: Option<i64>, policy: StartPolicy) -> ResetTo<'_> {
+        match (self.place.partition, self.to.as_slice()) {
+            (Some(partition), [to]) => ResetTo::One { partition, expect, to: *to },
+            _ => ResetTo::All { to: &self.to, policy },
+        }
+    }
+
+    /// Leaves a partition where it is if it has not reached its new position yet.
+    fn never_forward(&mut self, stored: &[StatusRow]) {
+        for (partition, to) in self.partitions.iter().zip(&mut self.to) {
+            *to = stored.iter().find(|row| row.place == *partition).map_or(*to, |row| row.offset.min(*to));
+        }
+    }
+
+    /// Returns the moves that the store would make. `to` is `None` for `--to stored`.
+    async fn planned_moves(
+        &self,
+        store: &dyn AnyStore,
+        group: &str,
+        to: Option<&ResetTo<'_>>,
+    ) -> Result<Vec<Moved>, VerbError> {
+        let mut rows = store.status(group).await?;
+        rows.retain(|row| row.place.topic == self.topic.name);
+        match to {
+            Some(ResetTo::One { partition, expect, to }) => {
+                let count = store.recorded(std::slice::from_ref(&self.topic.name)).await?.pop().flatten();
+                let row = rows.into_iter().find(|row| row.place.partition == *partition);
+                let row = row.map(|row| Standing { offset: row.offset, state: row.state });
+                let place = TopicPartition::new(self.topic.name.clone(), *partition);
+                Ok(vec![reset_one(group, &place, *expect, *to, count, row.as_ref())?])
+            }
+            Some(ResetTo::All { to, .. }) => {
+                let offsets: Vec<_> = rows.iter().map(|row| (row.place.partition, row.offset)).collect();
+                Ok(reset_all(&self.topic, to, &offsets))
+            }
+            None if rows.is_empty() => {
+                Err(VerbError::Refused(format!("{} has no stored offset in group {group}", self.topic.name)))
+            }
+            None if rows.iter().any(|row| duplicates::is_for_earlier_topic(row, &self.topic.id)) => {
+                Err(VerbError::Refused(other_log(&self.topic.name)))
+            }
+            None => {
+                let stays =
+                    |row: StatusRow| Moved { place: row.place, old: Some(row.offset), new: Some(row.offset) };
+                Ok(rows.into_iter().map(stays).collect())
+            }
+        }
+    }
+
+    /// Returns whether the reset would skip unread records: those before the new offset, or the last records
+    /// of a log that was recreated or truncated.
+    fn skips_unread_records(&self, rows: &[StatusRow]) -> bool {
+        self.partitions.iter().zip(&self.ends).zip(&self.to).any(|((partition, ends), to)| {
+            rows.iter().find(|row| row.place == *partition).map_or(*to > 0, |row| {
+                duplicates::is_for_earlier_topic(row, &self.topic.id)
+                    || *to > row.offset
+                    || row.offset > ends.high_watermark
+            })
+        })
+    }
+
+    /// Returns an upper bound for the number of records that would be written again.
+    fn count_duplicates(&self, rows: &[StatusRow], trusts_operator: bool) -> i64 {
+        let moves = self.partitions.iter().zip(&self.ends).zip(&self.to).map(|((partition, ends), to)| {
+            PlannedOffsetMove { to: *to, ends, row: rows.iter().find(|row| row.place == *partition) }
+        });
+        duplicates::count_records(&moves.collect::<Vec<_>>(), &self.topic.id, trusts_operator)
+    }
+}
+
+/// Returns the id and the partition count of a topic. Fails if the topic does not exist.
+async fn require_topic(
+    monitor: &Monitor,
+    kafka: &KafkaSection,
+    sink: &SinkSection,
+    topic: &str,
+) -> Result<(std::sync::Arc<str>, i32), Failed> {
+    let facts = monitor.topics(&[topic.into()]).await.map_err(|error| cluster::at(kafka, &error))?;
+    match facts.into_iter().next().map(cluster::present) {
+        Some(Ok(present)) => Ok(present),
+        Some(Err(reason)) => Err(Failed::refused(format!("{}: {reason}", sink.name))),
+        None => Err(Failed::preflight(format!("kafka {}: no answer about {topic}", kafka.brokers()))),
+    }
+}
+
+/// Refuses a reset that would write duplicate rows into a table that cannot detect them.
+async fn refuse_duplicates(
+    context: &Context,
+    sink: &SinkSection,
+    resets: &[PlannedReset],
+    target: ResetPosition,
+) -> Result<(), Failed> {
+    let rows = match context.store(sink)?.status(&sink.group).await {
+        // This store cannot list its offsets, so there is nothing to compare with.
+        Err(VerbError::Unsupported(_)) => return Ok(()),
+        rows => answer(sink, rows)?,
+    };
+    if sink.relay().is_some() && resets.iter().any(|planned| planned.skips_unread_records(&rows)) {
+        return super::relay::refuse_reset(context, sink).await;
+    }
+    // The option that allows a start on a table with rows applies only to partitions without a stored offset.
+    let trusts_operator = matches!(target, ResetPosition::Offset(_)) || sink.into_rows;
+    for planned in resets {
+        let again = planned.count_duplicates(&rows, trusts_operator);
+        let topic = &planned.place.topic;
+        if again == 0 || !holds_rows(context, sink, topic).await? {
+            continue;
+        }
+        let table =
+            planned.topic.target.strip_prefix(&format!("{}: ", sink.name)).unwrap_or(&planned.topic.target);
+        let (rows, first) = match sink.target.cluster() {
+            Some(_) => ("records", ""),
+            None => (
+                "rows",
+                "first delete their rows (only those, because older records may have expired from \
+                 the topic), then ",
+            ),
+        };
+        let undo = match context.registry.row_deleter(sink) {
+            Some(deleter) if deleter.tables(sink, topic).await.is_ok() => {
+                ". To delete these rows and move back in one step, add --delete-rows"
+            }
+            _ => "",
+        };
+        let stored =
+            command_hints::command(format_args!("reset {} {topic} --to stored --reason \"...\"", sink.name));
+        return Err(Failed::refused(format!(
+            "sink {}: resetting {} would write up to {} a second time, and {table} \
+             already contains {rows}; nothing was changed. To continue from the stored offsets, for \
+             example after a rename, run: {stored}. To write the records again, {first}add \
+             --write-again{undo}",
+            sink.name,
+            planned.place,
+            counted(again, "record")
+        )));
+    }
+    Ok(())
+}
+
+async fn holds_rows(context: &Context, sink: &SinkSection, topic: &str) -> Result<bool, Failed> {
+    let holds = context.registry.of(sink)?.holds_rows(sink, topic, &who()).await;
+    holds.map_err(|error| {
+        Failed::preflight(format!(
+            "sink {}: could not check whether the table for topic {topic} contains rows that this \
+             reset would write again (add --write-again to reset anyway): {error}",
+            sink.name
+        ))
+    })
+}
+
+/// Returns the text `SINK: TARGET`, which a claim compares with the stored one.
+async fn identity(context: &Context, sink: &SinkSection, topic: &str) -> Result<String, Failed> {
+    let targets = context
+        .registry
+        .of(sink)?
+        .targets(sink, &[topic.into()], &who())
+        .await
+        .map_err(|error| Failed::preflight(format!("{}: {}: {error}", sink.name, sink.target.shown())))?;
+    let target = targets.into_iter().next().map(|(_, target)| target);
+    Ok(format!("{}: {}", sink.name, target.unwrap_or_default()))
+}
+
+/// Returns the start policy that is stored with the topic's partition count. If `--to` is not a policy, the
+/// configured one is kept.
+fn policy(target: ResetPosition, configured: StartPolicy) -> StartPolicy {
+    match target {
+        ResetPosition::Policy(policy) => policy,
+        ResetPosition::Offset(_) | ResetPosition::Stored => configured,
+    }
+}
+
+/// Returns the next offset to read for each partition. `ends` was read before the timestamp is looked up, so
+/// a record that arrives in between is read and not skipped.
+async fn positions(
+    monitor: &Monitor,
+    target: ResetPosition,
+    places: &[TopicPartition],
+    ends: &[Ends],
+) -> Result<Vec<i64>, Failed> {
+    match target {
+        ResetPosition::Policy(StartPolicy::Earliest) => Ok(ends.iter().map(|ends| ends.log_start).collect()),
+        ResetPosition::Policy(StartPolicy::Latest) => Ok(ends.iter().map(|ends| ends.last_stable).collect()),
+        ResetPosition::Policy(StartPolicy::Timestamp(time)) => {
+            let found = monitor
+                .at_time(places, time)
+                .await
+                .map_err(|error| Failed::preflight(format!("kafka: {error}")))?;
+            Ok(found
+                .into_iter()
+                .zip(ends)
+                .map(|(found, ends)| found.unwrap_or(ends.high_watermark))
+                .collect())
+        }
+        // No offset changes.
+        ResetPosition::Stored => Ok(Vec::new()),
+        ResetPosition::Offset(offset) => {
+            places.iter().zip(ends).map(|(place, ends)| check_in_range(place, offset, ends)).collect()
+        }
+    }
+}
+
+fn check_in_range(place: &TopicPartition, offset: i64, ends: &Ends) -> Result<i64, Failed> {
+    if (ends.log_start..=ends.high_watermark).contains(&offset) {
+        return Ok(offset);
+    }
+    Err(Failed::refused(format!(
+        "{place}: offset {offset} is out of range; the valid offsets are {} to {}; nothing was changed",
+        ends.log_start, ends.high_watermark
+    )))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_offset_outside_the_log_is_refused() {
+        let ends = Ends { log_start: 10, high_watermark: 20, last_stable: 15, leader_epoch: None };
+        let place = TopicPartition::new("t", 0);
+        for (offset, possible) in [(9, false), (10, true), (17, true), (20, true), (21, false)] {
+            assert_eq!(check_in_range(&place, offset, &ends).is_ok(), possible, "{offset}");
+        }
+        assert_eq!(check_in_range(&place, 9, &ends).unwrap_err().exit, Exit::Refused);
+    }
+
+    #[test]
+    fn a_bare_offset_leaves_the_policy() {
+        assert_eq!(policy(ResetPosition::Offset(5), StartPolicy::Latest), StartPolicy::Latest);
+        assert_eq!(
+            policy(ResetPosition::Policy(StartPolicy::Earliest), StartPolicy::Latest),
+            StartPolicy::Earliest
+        );
+    }
+}

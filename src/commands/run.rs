@@ -1,0 +1,133 @@
+//! `run`: runs the sinks until a signal arrives or, with `--until-end`, until they reach the ends of their
+//! topics.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use oncesink::metrics::{Live, PartitionSeries, SinkSeries};
+use oncesink::{Ended, LiveSink};
+
+use super::{Context, who};
+use crate::exit::{Exit, Failed};
+use crate::http::{self, Bound};
+use crate::overview::{Collector, Scope};
+use crate::progress::Progress;
+use crate::{signals, systemd};
+
+/// How often the status page is refreshed while it has a viewer.
+const PAGE_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Runs all sinks and relays. If `any_port` is set and the configured HTTP port is in use, a free port is
+/// used instead.
+pub(crate) async fn run(context: Context, until_end: bool, any_port: bool) -> Result<Exit, Failed> {
+    let stopped = signals::listen()?;
+    let recorded = http::recorder()?;
+    let listen = context.config.http.listen;
+    let bound = match Bound::bind(listen).await {
+        Err(_) if any_port => Bound::bind(SocketAddr::new(listen.ip(), 0)).await?,
+        bound => bound?,
+    };
+    let mut tasks = Vec::new();
+    for sink in &context.config.sinks {
+        if sink.relay().is_some() {
+            tasks.push(context.relay(sink)?.task(until_end));
+            continue;
+        }
+        let kind = context.registry.of(sink)?;
+        let task = kind.task(&context.config.kafka, sink, &who(), until_end);
+        tasks.push(task.map_err(|failure| super::at(sink, failure))?);
+    }
+    let live = Arc::new(AllSinks(tasks.iter().map(oncesink::SinkTask::live).collect()));
+    tokio::spawn(systemd::notify(live.clone(), stopped.clone()));
+    let sinks = live.0.clone();
+    let groups = context.config.sinks.iter().map(|sink| sink.group.clone());
+    let scope = Scope::Process(groups.zip(live.0.clone()).collect());
+    let page = http::page::routes(Collector::spawn(context, scope, PAGE_INTERVAL));
+    let serving = tokio::spawn(bound.serve(live, recorded, page, std::future::pending()));
+    let running = oncesink::run(tasks, signals::stopped(stopped));
+    let ended = match until_end {
+        true => Progress::start("processing", "records", None).follow(running, || progress(&sinks)).await,
+        false => running.await,
+    };
+    serving.abort();
+    Ok(exit_code(&ended))
+}
+
+/// Returns the records that all sinks have processed, and the total that is expected when they end.
+fn progress(sinks: &[Arc<LiveSink>]) -> (u64, Option<u64>) {
+    let processed = sinks.iter().map(|sink| sink.processed()).sum();
+    let remaining = sinks.iter().filter_map(|sink| sink.remaining()).reduce(u64::saturating_add);
+    (processed, remaining.map(|remaining| processed + remaining))
+}
+
+/// Returns the exit code for the worst outcome among the sinks, even if the others succeeded, so that a
+/// process supervisor notices the failure. Each sink has already logged why it ended.
+fn exit_code(ended: &[(Arc<str>, Ended)]) -> Exit {
+    let codes: Vec<Exit> = ended
+        .iter()
+        .map(|(_, ended)| match ended {
+            Ended::Stopped | Ended::Reached => Exit::Done,
+            Ended::DrainPassed => Exit::DrainPassed,
+            Ended::Refused(_) => Exit::Preflight,
+            Ended::Short(_) | Ended::Fatal(_) => Exit::Fatal,
+        })
+        .collect();
+    let worst = [Exit::DrainPassed, Exit::Fatal, Exit::Preflight];
+    worst.into_iter().find(|exit| codes.contains(exit)).unwrap_or(Exit::Done)
+}
+
+/// The combined health and metrics of all sinks in this process.
+struct AllSinks(Vec<Arc<LiveSink>>);
+
+impl Live for AllSinks {
+    fn partition_series(&self) -> Vec<PartitionSeries> {
+        self.0.iter().flat_map(|sink| sink.partition_series()).collect()
+    }
+
+    fn healthy(&self) -> Result<(), String> {
+        self.0.iter().try_for_each(|sink| sink.healthy())
+    }
+
+    fn ready(&self) -> Result<(), String> {
+        let waiting: Vec<String> = self.0.iter().filter_map(|sink| sink.ready().err()).collect();
+        if waiting.is_empty() { Ok(()) } else { Err(waiting.join("\n")) }
+    }
+
+    fn standing(&self) -> Vec<String> {
+        self.0.iter().flat_map(|sink| sink.standing()).collect()
+    }
+
+    fn sink_series(&self) -> Vec<SinkSeries> {
+        self.0.iter().flat_map(|sink| sink.sink_series()).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use oncesink::Failure;
+
+    use super::*;
+
+    #[test]
+    fn a_sink_that_ended_by_itself_counts_also_beside_one_that_did_its_work() {
+        let refused = || Ended::Refused(Failure::fatal("no table"));
+        let fatal = || Ended::Fatal(Failure::fatal("fenced"));
+        let short = || Ended::Short(Vec::new());
+        for (ended, expected) in [
+            (vec![Ended::Stopped, Ended::Reached], Exit::Done),
+            (vec![refused(), Ended::Stopped], Exit::Preflight),
+            (vec![Ended::Stopped, fatal(), fatal()], Exit::Fatal),
+            (vec![refused()], Exit::Preflight),
+            (vec![fatal(), fatal()], Exit::Fatal),
+            (vec![fatal(), refused()], Exit::Fatal),
+            (vec![refused(), fatal()], Exit::Fatal),
+            (vec![Ended::Reached, short()], Exit::Fatal),
+            (vec![Ended::Stopped, Ended::DrainPassed, fatal()], Exit::DrainPassed),
+        ] {
+            let words = format!("{ended:?}");
+            let ended: Vec<(Arc<str>, Ended)> = ended.into_iter().map(|ended| ("s".into(), ended)).collect();
+            assert_eq!(exit_code(&ended), expected, "{words}");
+        }
+    }
+}

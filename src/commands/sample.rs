@@ -1,0 +1,262 @@
+//! Samples the records of a topic, and finds out what a sink would make of them.
+//!
+//! This module must not join a consumer group, write anything, or log a record value.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use oncesink::config::{KafkaSection, SinkSection};
+use oncesink::kafka::{Ends, Monitor};
+use oncesink::position::StartPolicy;
+use oncesink::{Part, Record, SinkError, TopicPartition};
+use serde_json::value::RawValue;
+
+use super::{Context, cluster, duplicates, who};
+use crate::exit::Failed;
+use crate::output::counted;
+use crate::registry::{SampledRecords, TopicPreview};
+
+/// The fewest offsets that are read before the end of a partition. Transaction markers take up some of them.
+const TAIL_MIN: usize = 20;
+
+/// The records that a sink will read next, and the newest records of the topic.
+#[derive(Default)]
+pub(crate) struct Sample {
+    next: Vec<Part>,
+    newest: Vec<Part>,
+    /// The partitions that have a stored offset.
+    started: BTreeSet<TopicPartition>,
+}
+
+impl Sample {
+    /// Reads up to `limit` records at the sink's position in each partition. The newest records are read if
+    /// `with_newest` is set, or if no record is waiting. Returns `None` if the topic does not exist.
+    pub(crate) async fn read(
+        context: &Context,
+        monitor: &Monitor,
+        sink: &SinkSection,
+        topic: &str,
+        limit: usize,
+        with_newest: bool,
+    ) -> Result<Option<Self>, Failed> {
+        let kafka = &context.config.kafka;
+        let failed = |error| cluster::at(kafka, &error);
+        let Some((id, logs)) = partitions(monitor, kafka, topic).await? else { return Ok(None) };
+        let stored = stored_offsets(context, sink, topic, &id).await;
+        let starts = match stored.is_empty() {
+            true => start_offsets(monitor, kafka, sink, &logs).await?,
+            false => stored.clone(),
+        };
+        let from = |start: &dyn Fn(&TopicPartition, &Ends) -> i64| -> Vec<(TopicPartition, Ends)> {
+            let rest = |(place, ends): &(TopicPartition, Ends)| {
+                (place.clone(), Ends { log_start: start(place, ends).max(ends.log_start), ..*ends })
+            };
+            logs.iter().map(rest).collect()
+        };
+        let waiting = from(&|place, ends| starts.get(place).copied().unwrap_or(ends.log_start));
+        let mut next = monitor.first_records(&sink.group, &waiting, limit).await.map_err(failed)?;
+        next.retain(|part| part.records().next().is_some());
+        let mut newest = Vec::new();
+        if with_newest || next.is_empty() {
+            let length = limit.max(TAIL_MIN);
+            let tails = from(&|place, ends| {
+                let read = next.iter().find(|part| part.topic_partition() == place);
+                read.map_or(0, |part| part.interval().to).max(ends.last_stable - length as i64)
+            });
+            newest = monitor.first_records(&sink.group, &tails, length).await.map_err(failed)?;
+        }
+        Ok(Some(Self { next, newest, started: stored.into_keys().collect() }))
+    }
+
+    /// Returns whether the sink has records to read.
+    pub(crate) fn has_waiting(&self) -> bool {
+        !self.next.is_empty()
+    }
+
+    /// Returns the number of partitions in which records are waiting.
+    pub(crate) fn waiting_partitions(&self) -> usize {
+        self.next.len()
+    }
+
+    /// Returns up to `limit` of the next records, or of the newest if none are waiting.
+    pub(crate) fn records(&self, limit: usize) -> Vec<Record<'_>> {
+        if self.has_waiting() { round_robin(&self.next, limit) } else { self.newest(limit) }
+    }
+
+    /// Returns up to `limit` of the newest records that are not among the next ones.
+    pub(crate) fn newest(&self, limit: usize) -> Vec<Record<'_>> {
+        alternate(self.newest.iter().map(|part| Vec::from_iter(part.records()).into_iter().rev()), limit)
+    }
+
+    /// Returns whether a partition with a stored offset continues with this very record.
+    pub(crate) fn continues_with(&self, place: &TopicPartition, offset: i64) -> bool {
+        let part = self.next.iter().find(|part| part.topic_partition() == place);
+        self.started.contains(place)
+            && part.and_then(|part| part.records().next()).is_some_and(|first| first.offset() == offset)
+    }
+}
+
+/// Returns the stored offsets that apply to this topic. There are none before `migrate`, and the callers
+/// report an unavailable database when they open the sink.
+async fn stored_offsets(
+    context: &Context,
+    sink: &SinkSection,
+    topic: &str,
+    topic_id: &str,
+) -> BTreeMap<TopicPartition, i64> {
+    let Ok(store) = context.store(sink) else { return BTreeMap::new() };
+    let rows = store.status(&sink.group).await.unwrap_or_default().into_iter();
+    let rows =
+        rows.filter(|row| &*row.place.topic == topic && !duplicates::is_for_earlier_topic(row, topic_id));
+    rows.map(|row| (row.place, row.offset)).collect()
+}
+
+/// Returns where the `start` option begins. A partition that is left out begins at its oldest record.
+async fn start_offsets(
+    monitor: &Monitor,
+    kafka: &KafkaSection,
+    sink: &SinkSection,
+    logs: &[(TopicPartition, Ends)],
+) -> Result<BTreeMap<TopicPartition, i64>, Failed> {
+    let places: Vec<TopicPartition> = logs.iter().map(|(place, _)| place.clone()).collect();
+    if let Some(group) = &sink.start_group {
+        let committed = monitor.committed(group, &places).await.map(BTreeMap::from_iter);
+        return committed.map_err(|error| {
+            Failed::preflight(format!("cannot read the offsets of group {group}: {error}"))
+        });
+    }
+    let found = match sink.start {
+        StartPolicy::Earliest => return Ok(BTreeMap::new()),
+        StartPolicy::Latest => vec![None; logs.len()],
+        StartPolicy::Timestamp(time) => {
+            monitor.at_time(&places, time).await.map_err(|error| cluster::at(kafka, &error))?
+        }
+    };
+    let start = |((place, ends), found): (&(TopicPartition, Ends), Option<i64>)| {
+        (place.clone(), found.unwrap_or(ends.last_stable))
+    };
+    Ok(logs.iter().zip(found).map(start).collect())
+}
+
+/// Reads the record at an offset and up to `limit - 1` records after it. Refuses if there is no such record.
+pub(crate) async fn records_at(
+    context: &Context,
+    monitor: &Monitor,
+    sink: &SinkSection,
+    place: &TopicPartition,
+    offset: i64,
+    limit: usize,
+) -> Result<Vec<Part>, Failed> {
+    let kafka = &context.config.kafka;
+    let missing = |reason: String| Failed::refused(format!("there is no record {place}@{offset}: {reason}"));
+    let logs = partitions(monitor, kafka, &place.topic).await?;
+    let (_, logs) = logs.ok_or_else(|| missing("the topic does not exist".to_owned()))?;
+    let Some((_, ends)) = logs.iter().find(|(candidate, _)| candidate == place) else {
+        return Err(missing(format!("the topic has {}", counted(logs.len(), "partition"))));
+    };
+    if offset < ends.log_start {
+        return Err(missing(format!("Kafka has deleted the records before offset {}", ends.log_start)));
+    }
+    if offset >= ends.last_stable {
+        return Err(missing(format!("the committed records end before offset {}", ends.last_stable)));
+    }
+    let wanted = [(place.clone(), Ends { log_start: offset, ..*ends })];
+    let parts = monitor.first_records(&sink.group, &wanted, limit).await;
+    let parts = parts.map_err(|error| cluster::at(kafka, &error))?;
+    let first = parts.iter().flat_map(Part::records).next().map(|record| record.offset());
+    if first == Some(offset) {
+        return Ok(parts);
+    }
+    let next = first.map(|next| format!(". The next record is {place}@{next}")).unwrap_or_default();
+    Err(missing(format!("it was compacted or aborted, or the offset holds a transaction marker{next}")))
+}
+
+/// Reads about `limit` of the oldest records and as many of the newest, because producers change their format
+/// over time. Returns `None` if the topic does not exist.
+pub(crate) async fn oldest_and_newest(
+    monitor: &Monitor,
+    kafka: &KafkaSection,
+    sink: &SinkSection,
+    topic: &str,
+    limit: usize,
+) -> Result<Option<Vec<Part>>, Failed> {
+    let Some((_, mut partitions)) = partitions(monitor, kafka, topic).await? else { return Ok(None) };
+    partitions.retain(|(_, ends)| ends.log_start < ends.last_stable);
+    let each = limit.div_ceil(partitions.len().max(1)).max(super::check::SAMPLED);
+    let failed = |error| cluster::at(kafka, &error);
+    let mut parts = monitor.first_records(&sink.group, &partitions, each).await.map_err(failed)?;
+    for (place, ends) in &mut partitions {
+        let read = parts.iter().find(|part| part.topic_partition() == place);
+        ends.log_start =
+            read.map_or(ends.log_start, |part| part.interval().to).max(ends.last_stable - each as i64);
+    }
+    parts.extend(monitor.first_records(&sink.group, &partitions, each).await.map_err(failed)?);
+    Ok(Some(parts))
+}
+
+/// Returns the id of a topic and the ends of its partitions, or `None` if the topic does not exist.
+async fn partitions(
+    monitor: &Monitor,
+    kafka: &KafkaSection,
+    topic: &str,
+) -> Result<Option<(Arc<str>, Vec<(TopicPartition, Ends)>)>, Failed> {
+    let facts = monitor.topics(&[topic.into()]).await.map_err(|error| cluster::at(kafka, &error))?;
+    let Some((id, count)) = facts.into_iter().next().and_then(|facts| cluster::present(facts).ok()) else {
+        return Ok(None);
+    };
+    let places = cluster::partitions(topic, count);
+    let ends = cluster::ends(monitor, kafka, &places).await?;
+    Ok(Some((id, places.into_iter().zip(ends).collect())))
+}
+
+/// Takes up to `limit` records from the partitions round-robin, and sorts them by partition and offset.
+pub(crate) fn round_robin(parts: &[Part], limit: usize) -> Vec<Record<'_>> {
+    alternate(parts.iter().map(Part::records), limit)
+}
+
+fn alternate<'p>(
+    sources: impl Iterator<Item = impl Iterator<Item = Record<'p>>>,
+    limit: usize,
+) -> Vec<Record<'p>> {
+    let mut sources: Vec<_> = sources.collect();
+    let mut chosen = Vec::new();
+    loop {
+        let before = chosen.len();
+        for source in &mut sources {
+            if chosen.len() < limit {
+                chosen.extend(source.next());
+            }
+        }
+        if chosen.len() == before {
+            break;
+        }
+    }
+    chosen.sort_by_key(|record| (record.partition(), record.offset()));
+    chosen
+}
+
+/// Returns the number of distinct top-level fields in the records, and what the sink would write for them.
+pub(crate) async fn previewed(
+    context: &Context,
+    sink: &SinkSection,
+    topic: &str,
+    records: Vec<Record<'_>>,
+) -> Result<(usize, TopicPreview), SinkError> {
+    let sampled = SampledRecords { fields: fields(&records), records };
+    let kind = context.registry.of(sink).map_err(|failed| oncesink::Failure::fatal(failed.message))?;
+    let previewed = kind.preview(sink, &who(), topic, &sampled).await.map_err(|error| match error {
+        SinkError::Failed(failure) => SinkError::Failed(failure.of_sink(&sink.name)),
+        bad => bad,
+    })?;
+    Ok((sampled.fields.len(), previewed))
+}
+
+/// Returns the names of the top-level fields in the values that are JSON objects.
+fn fields(records: &[Record<'_>]) -> Vec<String> {
+    let mut fields = BTreeSet::new();
+    for value in records.iter().filter_map(Record::value) {
+        let object: Result<BTreeMap<String, &RawValue>, _> = serde_json::from_slice(value);
+        fields.extend(object.unwrap_or_default().into_keys());
+    }
+    fields.into_iter().collect()
+}

@@ -1,0 +1,216 @@
+//! Lays out a status report as a table, followed by the commands that help.
+
+use std::collections::{BTreeMap, HashMap};
+
+use oncesink::command_hints;
+use oncesink::store::pauses::Scope;
+
+use super::report::{Line, Obstacle, Report, WidePause};
+use crate::commands::with_sink;
+use crate::diagnosis::State;
+use crate::output::counted;
+use crate::terminal::{Colour, Terminal, escaped};
+
+const HEADINGS: [&str; 8] = ["SINK", "PARTITION", "STORED", "LAG", "STATE", "MOVED", "OWNER", "REASON"];
+
+pub(super) fn render(report: &Report, now: i64, terminal: Terminal) -> String {
+    let mut rows = vec![HEADINGS.map(ToOwned::to_owned).to_vec()];
+    rows.extend(report.lines.iter().map(|line| partition_row(line, now, terminal)));
+    rows.extend(report.obstacles.iter().map(|obstacle| obstacle_row(obstacle, terminal)));
+    let table = if rows.len() > 1 { terminal.table(&rows) } else { "no offset is stored yet\n".to_owned() };
+    let mut notes = advice(report);
+    notes.extend(report.pauses.iter().map(|pause| wide_pause(pause, &report.lines)));
+    if !report.without_process.is_empty() {
+        let (sinks, run) = (report.without_process.join(", "), command_hints::command("run"));
+        notes.push(format!(
+            "No process has joined the consumer group of {sinks}.\n  To start one, run: {run}"
+        ));
+    }
+    notes.extend(dead_letters(&report.lines));
+    notes.extend(report.outboxes.iter().map(ToString::to_string));
+    (table + &terminal.wrap(&notes.join("\n"))).trim_end().to_owned()
+}
+
+fn partition_row(line: &Line, now: i64, terminal: Terminal) -> Vec<String> {
+    let or_dash = |cell: Option<String>| cell.unwrap_or_else(|| "-".to_owned());
+    vec![
+        line.sink.clone(),
+        line.place().to_string(),
+        or_dash(line.stored_offset.map(|offset| offset.to_string())),
+        lag(line),
+        state(line.effective_state, terminal),
+        or_dash(line.updated_at_ms.map(|then| age(then, now))),
+        or_dash(line.owner.as_deref().map(escaped)),
+        escaped(line.effective_reason.as_deref().unwrap_or_default()),
+    ]
+}
+
+fn obstacle_row(obstacle: &Obstacle, terminal: Terminal) -> Vec<String> {
+    let place = obstacle.topic.as_ref().zip(obstacle.partition);
+    let place = place.map_or_else(|| "-".to_owned(), |(topic, partition)| format!("{topic}/{partition}"));
+    let state = state(obstacle.effective_state, terminal);
+    let cells = [&*obstacle.sink, &place, "-", "-", &state, "-", "-", &obstacle.state_reason];
+    cells.map(ToOwned::to_owned).to_vec()
+}
+
+fn state(state: State, terminal: Terminal) -> String {
+    let colour = match state {
+        State::Running => Colour::Green,
+        State::Paused | State::Rebalancing | State::Claiming | State::Unknown => Colour::Yellow,
+        _ => Colour::Red,
+    };
+    terminal.paint(colour, state.word())
+}
+
+/// Returns a note for each command that helps. Partitions that need the same command share a note.
+fn advice(report: &Report) -> Vec<String> {
+    let (mut groups, mut index) = (Vec::<(&Line, usize)>::new(), HashMap::new());
+    for line in &report.lines {
+        let has_other_note = line.effective_state == State::NoProcess
+            && report.without_process.contains(&line.sink)
+            || report.pauses.iter().any(|pause| is_paused_by(line, pause));
+        let Some(advice) = line.advice.as_ref().filter(|_| !has_other_note) else { continue };
+        let position = *index.entry((&line.sink, &advice.command)).or_insert(groups.len());
+        match groups.get_mut(position) {
+            Some((_, others)) => *others += 1,
+            None => groups.push((line, 0)),
+        }
+    }
+    let note = |(line, others): (&Line, usize)| {
+        let has = matches!(line.effective_state, State::NoProcess | State::NoTopic);
+        let subject = match others {
+            0 => format!("{} {}", line.place(), if has { "has" } else { "is" }),
+            _ => format!("{} and {others} more {}", line.place(), if has { "have" } else { "are" }),
+        };
+        let heading = with_sink(&line.sink, &line.topic, &format!("{subject} {}.", line.effective_state));
+        line.advice
+            .iter()
+            .chain(&line.alternatives)
+            .fold(heading, |text, advice| format!("{text}\n  {advice}"))
+    };
+    groups.into_iter().map(note).collect()
+}
+
+fn is_paused_by(line: &Line, pause: &WidePause) -> bool {
+    line.effective_state == State::Paused
+        && line.sink == pause.sink
+        && line.effective_reason.as_ref() == Some(&pause.reason)
+        && pause.scope.contains(&line.place())
+}
+
+fn wide_pause(pause: &WidePause, lines: &[Line]) -> String {
+    let WidePause { sink, scope, reason, command } = pause;
+    let subject = if *scope == Scope::Sink { sink.clone() } else { format!("{sink}: {scope}") };
+    if lines.iter().any(|line| is_paused_by(line, pause)) {
+        return format!("{subject} is paused.\n  To continue, run: {command}");
+    }
+    format!(
+        "{subject} is paused for new partitions ({}).\n  To end the pause, run: {command}",
+        escaped(reason)
+    )
+}
+
+/// Returns a note for each topic that has pending dead letters.
+fn dead_letters(lines: &[Line]) -> Vec<String> {
+    let mut topics: BTreeMap<(&str, &str, &str), i64> = BTreeMap::new();
+    for line in lines.iter().filter(|line| line.new_dead_letters > 0) {
+        *topics.entry((&line.sink, &line.group, &line.topic)).or_default() += line.new_dead_letters;
+    }
+    let notes = topics.into_iter().map(|((sink, group, topic), count)| {
+        let count = counted(count, "new dead letter");
+        with_sink(
+            sink,
+            topic,
+            &format!("{topic}: {count} in oncesink_dead_letters (consumer_group {group:?})"),
+        )
+    });
+    notes.collect()
+}
+
+/// A stored offset above the end of the partition must not look like a lag of 0.
+fn lag(line: &Line) -> String {
+    match line.lag_records {
+        Some(_) if line.stored_offset > line.high_watermark_offset => "beyond the end".to_owned(),
+        Some(lag) => lag.to_string(),
+        None => "?".to_owned(),
+    }
+}
+
+/// Returns how long ago the row was last written, by this machine's clock.
+fn age(then: i64, now: i64) -> String {
+    let seconds = (now - then).max(0) / 1000;
+    match seconds {
+        0..=119 => format!("{seconds} s ago"),
+        120..=7199 => format!("{} min ago", seconds / 60),
+        7200..=172_799 => format!("{} h ago", seconds / 3600),
+        _ => format!("{} days ago", seconds / 86_400),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use oncesink::TopicPartition;
+    use oncesink::kafka::{Ends, TopicState};
+    use oncesink::store::operator_rules::StatusRow;
+
+    use super::*;
+    use crate::diagnosis::Facts;
+
+    /// A partition that stopped at offset 7. If the topic's id is given, its partitions end at offset 5.
+    fn line(partition: i32, topic_id: Option<&str>) -> Line {
+        let row = StatusRow {
+            group: "g".into(),
+            place: TopicPartition::new("t", partition),
+            offset: 7,
+            owner: None,
+            epoch: 1,
+            topic_id: Some("one".into()),
+            sink: None,
+            state: Some("stopped".into()),
+            state_reason: Some("field \"a\"\x1b".into()),
+            state_since: None,
+            record_timestamp: None,
+            updated_at: 0,
+            new_dead_letters: partition.into(),
+        };
+        let topic = topic_id.map(|id| TopicState::Exists { id: Some(id.into()), partitions: 3 });
+        let ends =
+            topic_id.map(|_| Ends { log_start: 0, high_watermark: 5, last_stable: 5, leader_epoch: None });
+        let (topic, ends) = (topic.as_ref(), ends.as_ref());
+        Line::new("g", &Facts { sink: Some("s"), row: Some(&row), topic, ends, ..Facts::new(&row.place) })
+    }
+
+    fn rendered(lines: Vec<Line>) -> String {
+        let mut report = Report::new();
+        report.lines = lines;
+        render(&report, 300_000, Terminal::default())
+    }
+
+    #[test]
+    fn a_stop_is_shown_with_its_commands_even_without_kafka() {
+        assert_eq!(
+            rendered(vec![line(0, None)]),
+            "SINK  PARTITION  STORED  LAG  STATE    MOVED      OWNER  REASON\n\
+             s     t/0        7       ?    stopped  5 min ago  -      field \"a\"\\u{1b}\n\
+             s: t/0 is stopped.\n  After fixing the cause, run: oncesink resume s t/0\n  \
+             To skip the bad record, run: oncesink skip s t/0 --expect 7 --reason \"...\""
+        );
+        assert_eq!(lag(&line(0, Some("one"))), "beyond the end");
+    }
+
+    #[test]
+    fn the_partitions_of_a_recreated_topic_share_one_command_and_have_no_lag() {
+        let text = rendered((0..3).map(|partition| line(partition, Some("two"))).collect());
+        let notes = "s: t/0 and 2 more are refused.\n  \
+                     To start over, run: oncesink reset s t --to earliest --reason \"...\"\n\
+                     s: t: 3 new dead letters in oncesink_dead_letters (consumer_group \"g\")";
+        assert!(text.ends_with(notes) && !text.contains("resume"), "{text}");
+        assert_eq!(lag(&line(0, Some("two"))), "?");
+    }
+
+    #[test]
+    fn ages_use_the_largest_unit_that_keeps_two_of_it() {
+        let ages = [0, 119, 120, 7200, 172_800].map(|seconds| age(0, seconds * 1000));
+        assert_eq!(ages, ["0 s ago", "119 s ago", "2 min ago", "2 h ago", "2 days ago"]);
+    }
+}

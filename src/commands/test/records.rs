@@ -1,0 +1,104 @@
+//! Converts the lines of the `--records` file into Kafka records.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use oncesink::config::SinkSection;
+use oncesink::value::{self, Form, Reading};
+use oncesink::{Part, SliceBuilder, TopicPartition, Topics};
+use serde::Deserialize;
+use serde_json::value::RawValue;
+
+use super::TestArgs;
+use crate::exit::Failed;
+use crate::json_file::JsonFileEntry;
+
+const WHOLE: &str = "with --whole, each line must be an object with the member value and, optionally, key, key_hex, \
+     headers (an object), topic, partition, offset and timestamp (milliseconds)";
+
+/// One line of the `--records` file, in the format of `--whole`.
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct RecordLine<'l> {
+    topic: Option<String>,
+    #[serde(default)]
+    partition: u16,
+    offset: Option<i64>,
+    timestamp: Option<i64>,
+    #[serde(borrow)]
+    key: Option<&'l RawValue>,
+    key_hex: Option<&'l RawValue>,
+    value: Option<&'l RawValue>,
+    #[serde(default)]
+    headers: BTreeMap<String, Option<&'l RawValue>>,
+}
+
+/// Returns one single-record [`Part`] for each line.
+pub(super) fn parse(
+    entries: &[JsonFileEntry],
+    test: &TestArgs,
+    sink: &SinkSection,
+) -> Result<Vec<Part>, Failed> {
+    let topics = Topics::parse(&sink.topics).map_err(Failed::configuration)?;
+    let only = topics.names().first().filter(|_| sink.topics.len() == 1).map(|name| &**name);
+    let part = |nth, json: &RawValue| {
+        let line = match test.whole {
+            // The message from serde is not used, because it would quote a value.
+            true => serde_json::from_str(json.get())
+                .map_err(|error| format!("column {}: {WHOLE}", error.column()))?,
+            false => RecordLine { value: Some(json), ..RecordLine::default() },
+        };
+        let topic = line.topic.as_deref().or(test.topic.as_deref()).or(only);
+        let topic = topic.filter(|topic| topics.is_named(topic) || topics.pattern_of(topic).is_some());
+        line.part(
+            topic.ok_or_else(|| {
+                format!(
+                    "specify a topic of sink {} with --topic; it reads {}",
+                    sink.name,
+                    sink.topics.join(", ")
+                )
+            })?,
+            nth,
+            test.whole,
+        )
+    };
+    (0..)
+        .zip(entries)
+        .map(|(nth, entry)| {
+            part(nth, &entry.json).map_err(|why| Failed::configuration(format!("{}: {why}", entry.location)))
+        })
+        .collect()
+}
+
+impl RecordLine<'_> {
+    /// Builds the record. With `whole`, a JSON string stands for its content, which need not be JSON itself.
+    fn part(&self, topic: &str, nth: i64, whole: bool) -> Result<Part, String> {
+        let bytes = |json: &RawValue| {
+            value::text(json.get()).ok().filter(|_| whole).unwrap_or(json.get().into()).as_bytes().to_vec()
+        };
+        let key = match (self.key, self.key_hex) {
+            (key, None) => key.map(bytes),
+            (None, Some(hex)) => Some(
+                value::bytes(hex.get(), &Form { reading: Some(Reading::Hex), zone: None })
+                    .map_err(|fault| format!("key_hex is {}", fault.what))?,
+            ),
+            _ => return Err("key and key_hex cannot be used together".to_owned()),
+        };
+        let offset = self.offset.unwrap_or(nth);
+        if !(0..i64::MAX).contains(&offset) {
+            return Err("offset is out of range; Kafka offsets start at 0".to_owned());
+        }
+        let headers: Vec<_> = self.headers.iter().map(|(name, value)| (name, value.map(bytes))).collect();
+        let headers = headers.iter().map(|(name, value)| (name.as_bytes(), value.as_deref()));
+        let mut slice = SliceBuilder::new(TopicPartition::new(topic, self.partition.into()), offset);
+        slice.push(
+            offset,
+            self.timestamp.or(Some(0)),
+            None,
+            key.as_deref(),
+            self.value.map(bytes).as_deref(),
+            headers,
+        );
+        Ok(Part::whole(Arc::new(slice.build())))
+    }
+}

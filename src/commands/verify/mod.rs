@@ -1,0 +1,125 @@
+//! `verify`: compares the tables of sinks with their topics.
+//!
+//! Invariant: the exit code is 0 only if everything was compared and is equal, and 1 only for a difference.
+
+mod text;
+
+use std::any::TypeId;
+
+use clap::Args;
+use oncesink::config::SinkSection;
+use oncesink::plan::Keys;
+use oncesink::verify::{Counts, Report, Request, Verdict, Verifiable, verify};
+use oncesink::{Failure, TableSink};
+use serde::Serialize;
+
+use super::{Context, at, who};
+use crate::exit::{Exit, Failed};
+use crate::operated::Operated;
+use crate::place;
+use crate::progress::Progress;
+
+#[derive(Debug, Args)]
+pub(crate) struct VerifyArgs {
+    /// The sink to verify. The default is every sink
+    sink: Option<String>,
+
+    /// The number of examples to show for each table and each kind of difference
+    #[arg(long, value_name = "COUNT", default_value_t = 10)]
+    examples: usize,
+
+    /// Show the values of the rows in the examples, and not only their keys
+    #[arg(long)]
+    values: bool,
+}
+
+#[derive(Serialize)]
+struct VerifySummary<'s> {
+    result: Verdict,
+    #[serde(flatten)]
+    counts: Counts,
+    sinks: &'s [Report],
+}
+
+pub(crate) async fn run(context: &Context, arguments: &VerifyArgs) -> Result<Exit, Failed> {
+    let mut reports = Vec::new();
+    for sink in selected_sinks(context, arguments.sink.as_deref())? {
+        reports.push(verify_sink(context, sink, arguments).await?);
+    }
+    let mut summary = VerifySummary { result: Verdict::Equal, counts: Counts::default(), sinks: &reports };
+    for report in &reports {
+        summary.result = summary.result.max(report.result);
+        summary.counts += report.counts;
+    }
+    context.output.print(&summary, &reports.iter().map(text::render).collect::<Vec<_>>().join("\n"))?;
+    Ok(match summary.result {
+        Verdict::Equal => Exit::Done,
+        Verdict::Different => Exit::Refused,
+        Verdict::Incomplete => Exit::Fatal,
+    })
+}
+
+/// Returns the named sink, or all sinks. A wrong name is a usage error, because exit code 1 means different.
+fn selected_sinks<'c>(context: &'c Context, name: Option<&str>) -> Result<Vec<&'c SinkSection>, Failed> {
+    let mut sinks = match name {
+        None => context.config.sinks.iter().collect(),
+        name => {
+            vec![place::sink(name, &context.config).map_err(|failed| Failed::configuration(failed.message))?]
+        }
+    };
+    sinks.retain(|sink| sink.relay().is_none());
+    if sinks.is_empty() {
+        return Err(Failed::configuration(
+            "verify compares the tables of a sink, and cannot be used for a relay",
+        ));
+    }
+    Ok(sinks)
+}
+
+async fn verify_sink(
+    context: &Context,
+    sink: &SinkSection,
+    arguments: &VerifyArgs,
+) -> Result<Report, Failed> {
+    let sink_type = context.registry.of(sink)?.sink_type();
+    let report = if is_table_sink::<oncesink_postgres::Postgres>(sink_type) {
+        verify_tables::<oncesink_postgres::Postgres>(context, sink, arguments).await
+    } else if is_table_sink::<oncesink_mysql::Mysql>(sink_type) {
+        verify_tables::<oncesink_mysql::Mysql>(context, sink, arguments).await
+    } else if is_table_sink::<oncesink_sqlite::Sqlite>(sink_type) {
+        verify_tables::<oncesink_sqlite::Sqlite>(context, sink, arguments).await
+    } else {
+        Ok(Report::unsupported(&sink.name, &sink.target.kind))
+    };
+    report.map_err(|failure| at(sink, failure.of_sink(&sink.name)))
+}
+
+/// The name of the kind is not enough, because a program can replace a bundled connector with its own.
+fn is_table_sink<D: Verifiable>(sink_type: TypeId) -> bool {
+    sink_type == TypeId::of::<TableSink<D, Keys>>()
+}
+
+async fn verify_tables<D>(
+    context: &Context,
+    sink: &SinkSection,
+    arguments: &VerifyArgs,
+) -> Result<Report, Failure>
+where
+    D: Verifiable<Store: Operated>,
+{
+    let store = <D::Store as Operated>::of(sink, &sink.group, &who())?;
+    let progress = Progress::start("verifying", "records", None);
+    let request = Request {
+        kafka: &context.config.kafka,
+        sink,
+        examples: arguments.examples,
+        shows_values: arguments.values,
+        progress: &|read, total| {
+            progress.set_total(total);
+            progress.set_position(read);
+        },
+    };
+    let report = verify::<D>(&store, &request).await;
+    progress.finish();
+    report
+}
