@@ -33,9 +33,9 @@ oncesink refuses to start with an unsupported mode or option. All
 const COLUMN_TYPES: &str = "
 ## Column types
 
-A table can have columns of an unsupported type, as long as no record has a value for them. The
-column \"As key\" shows whether a type can be used in the `key` option. The table always needs a
-unique index on exactly the key columns.
+A target table can have columns of an unsupported type, as long as no record has a value for them.
+In the lists below, \"As key\" shows whether a column of that type can be named in the `key` option.
+The target table always needs a unique index on exactly the key columns.
 
 The pages for [Postgres](../../connectors/postgres/README.md),
 [MySQL and MariaDB](../../connectors/mysql/README.md) and

@@ -24,32 +24,34 @@ See [Replicating tables with Debezium](../guides/debezium.md) for the rest of th
 
 ## How to read the tables
 
-Each section lists the column types of one source. The tests write every row to Postgres, MySQL and
-SQLite, with and without a schema.
+Each section lists the column types of one source database. oncesink's tests write every example to
+Postgres, MySQL and SQLite, from events with and without a schema. The tables have these headings:
 
 | Heading | Meaning |
 |---|---|
-| Source type, Example | A column type in the source database, and a value. Some types have more rows for their special values. |
+| Source type, Example | A column type in the source database, and an example of a value. Some types have additional rows for special values. If both cells are empty, the row continues the example above it. |
 | Target types | A suitable column type in Postgres, MySQL and SQLite, in this order. |
-| Mode | The value of the connector property that affects this type. The properties are listed below. |
-| Schema, Sent as | The type in the event's schema, and the value in JSON. Avro has the same types. |
-| Options | What the table mapping needs. An `as` belongs in the entry of the column in `columns`. |
+| Mode | The value of the Debezium connector property that determines how this type is sent. The next table lists these properties. |
+| Schema | The type of the field in the event's schema. The type is the same in JSON and Avro events. |
+| Sent as | The example value as it appears in a JSON event. |
+| Options | The options that you must set in the table mapping. Set `as` in the column's entry in `columns`, as in the example above. |
+| Notes | Exceptions and losses of information. In a note, "the source" is the Debezium source connector. |
 
 | Connector property | Affects | Default |
 |---|---|---|
-| `time.precision.mode` | Dates and times | `adaptive`, and for MySQL `adaptive_time_microseconds` |
+| `time.precision.mode` | Dates and times | `adaptive_time_microseconds` for MySQL, and `adaptive` for the other sources |
 | `decimal.handling.mode` | Decimals and money | `precise` |
 | `binary.handling.mode` | Binary types | `bytes` |
 | `interval.handling.mode` | Intervals | `numeric` |
 | `hstore.handling.mode` | `hstore` | `json` |
 | `bigint.unsigned.handling.mode` | `bigint unsigned` | `long` |
 
-If an option is missing, oncesink rejects the record or [warns about the
-column](../guides/debezium.md#warnings-about-misread-columns). The message names the option. The
-notes point out the few exceptions.
+If you omit a required option, oncesink rejects the record or [warns about the
+column](../guides/debezium.md#warnings-about-misread-columns). The message names the missing option.
+In a few cases, oncesink cannot detect that the option is missing, and the note in that row says so.
 
-MongoDB's events must be flattened with `ExtractNewDocumentState`. The mode `structured` exists only
-in recent releases of Debezium.
+Events from MongoDB must be flattened with the transform `ExtractNewDocumentState`. The value
+`structured` of `time.precision.mode` exists only in recent releases of Debezium.
 "#;
 
 const DATABASES: [&str; 3] = ["Postgres", "MySQL", "SQLite"];

@@ -15,7 +15,7 @@ pub const fn mode(mode: Mode) -> Row {
         Mode::Upsert => row(
             With("BEFORE INSERT triggers also fire for rows that already exist"),
             With(
-                "ON DUPLICATE KEY UPDATE matches on any unique index, so a table with a second unique index is refused unless you list it in `accept_unique_indexes`. BEFORE INSERT triggers also fire for rows that already exist",
+                "ON DUPLICATE KEY UPDATE matches on any unique index, so a table with a second unique index is refused unless you list that index in `accept_unique_indexes`. BEFORE INSERT triggers also fire for rows that already exist",
             ),
             With("BEFORE INSERT triggers also fire for rows that already exist"),
         ),
@@ -38,7 +38,9 @@ pub const fn option(choice: Choice) -> Row {
         }
         Choice::AcceptUniqueIndexes => row(
             No("this option is not needed, because ON CONFLICT matches only on the key columns"),
-            With("this option applies to `upsert`, and to `insert-ignore` with the `key` option"),
+            With(
+                "this option applies to `upsert` mode. It also applies to `insert-ignore` mode if the `key` option is set",
+            ),
             No("this option is not needed, because ON CONFLICT matches only on the key columns"),
         ),
         Choice::ExtraColumn => row(Yes, Yes, Yes),
@@ -56,11 +58,15 @@ pub const fn option(choice: Choice) -> Row {
         Choice::Password => row(Yes, Yes, No("a SQLite file takes no password, so remove this option")),
         Choice::Tls => row(Yes, Yes, Absent("SQLite has no server")),
         Choice::AsynchronousCommit => row(
-            With("batches commit with `synchronous_commit = off`. Claims still wait for the disk"),
+            With(
+                "batches commit with `synchronous_commit = off`. The transaction in which a process takes ownership of a partition still waits for the disk",
+            ),
             No(
                 "a session cannot choose its durability. Set `innodb_flush_log_at_trx_commit` on the server instead of using this option",
             ),
-            With("batches commit with `synchronous = NORMAL`. Claims still wait for the disk"),
+            With(
+                "batches commit with `synchronous = NORMAL`. The transaction in which a process takes ownership of a partition still waits for the disk",
+            ),
         ),
         Choice::Pooler => row(
             With(
@@ -78,7 +84,7 @@ pub const fn option(choice: Choice) -> Row {
         ),
         Choice::OwnStatements => row(
             With(
-                "if the connector runs COMMIT, oncesink detects it and ends the sink, but the committed rows remain",
+                "if the connector runs COMMIT, oncesink detects the commit and stops the sink with an error. The committed rows remain in the table",
             ),
             With("the statements run in an XA transaction, in which the server rejects DDL and COMMIT"),
             With("a COMMIT by the connector is rejected"),
@@ -140,14 +146,16 @@ pub const fn written(class: Class) -> Row {
         Class::Boolean => row(
             Yes,
             With(
-                "booleans are stored as 1 and 0, and other 8-bit integers are also accepted. You can use `bit(1)` too",
+                "booleans are stored as 1 and 0. The column also accepts other 8-bit integers. You can store booleans in a `bit(1)` column too",
             ),
             With("booleans are stored as 1 and 0"),
         ),
         Class::Text => row(
             With("text that contains U+0000 is rejected, because Postgres cannot store it"),
-            With("characters outside the column's character set are rejected. U+0000 is stored"),
-            With("U+0000 is stored"),
+            With(
+                "characters outside the column's character set are rejected. U+0000 (NUL) is accepted and stored",
+            ),
+            With("U+0000 (NUL) is accepted and stored"),
         ),
         Class::FoldedText => row(
             With("this type comes from the citext extension"),
