@@ -45,14 +45,17 @@ async fn readyz(State(board): State<Arc<Board>>) -> (StatusCode, String) {
 type Gauge = (&'static str, &'static str);
 
 const UP: Gauge =
-    ("oncesink_monitor_up", "1 if Kafka or the database answered the last refresh, otherwise 0.");
+    ("oncesink_monitor_up", "1 if this system (Kafka or a database) answered the latest poll, otherwise 0.");
 const LAG_RECORDS: Gauge = ("oncesink_group_lag_records", "High watermark minus stored offset.");
 const LAG_SECONDS: Gauge =
     ("oncesink_group_lag_seconds", "Age of the first record not yet stored; 0 when there is no lag.");
 const STORED: Gauge = ("oncesink_group_stored_offset", "Next offset to read, as stored in the database.");
 const HIGH_WATERMARK: Gauge =
     ("oncesink_group_high_watermark_offset", "The offset that the next produced record will get.");
-const STATE: Gauge = ("oncesink_group_partition_state", "1 for the current state of the partition.");
+const STATE: Gauge = (
+    "oncesink_group_partition_state",
+    "1 for the series whose state label is the current state of the partition.",
+);
 const MEMBERS: Gauge = ("oncesink_group_members", "Live members of the consumer group.");
 const DEAD_LETTERS: Gauge =
     ("oncesink_group_dead_letters", "Dead letters that have been neither replayed nor discarded.");

@@ -119,8 +119,8 @@ pub const LIST: &[Metric] = &[
     counter(
         names::RECORDS_READ,
         &["group", "topic"],
-        "Records in committed transactions; read = written + collapsed + deleted + skipped + dead-lettered \
-         + duplicate.",
+        "Records processed in committed transactions. This is the sum of the counters for written, \
+         collapsed, deleted, skipped, dead-lettered and duplicate records.",
     ),
     counter(names::RECORDS_WRITTEN, &["group", "topic"], "Records that became rows."),
     counter(
@@ -149,7 +149,7 @@ pub const LIST: &[Metric] = &[
     counter(
         names::TRANSACTIONS,
         &["group", "outcome"],
-        "Transactions by outcome: committed, rolled_back, in_doubt.",
+        "Transactions by outcome: committed, rolled_back, in_doubt (the COMMIT got no response).",
     ),
     counter(
         names::RETRIES,
@@ -162,7 +162,7 @@ pub const LIST: &[Metric] = &[
     counter(
         names::FENCED,
         &["group", "topic"],
-        "Times that the records of one partition in a batch were not written because another process or an \
+        "Times that a partition's records in a batch were not written, because another process or an \
          operator had taken over the partition.",
     ),
     counter(
@@ -198,8 +198,9 @@ pub const LIST: &[Metric] = &[
     counter(
         names::WRITE_GAPS,
         &["group", "topic"],
-        "Gaps between the records read and the records to be written. Only a bug can cause a gap, so this \
-         counter should stay 0. If a gap occurs, the partition stops before it.",
+        "Times that records which had been read were missing from the records to be written. Only a bug can \
+         cause such a gap, so this counter should stay 0. If a gap occurs, the partition stops before the \
+         gap.",
     ),
     histogram(
         names::TRANSACTION_SECONDS,
@@ -216,7 +217,8 @@ pub const LIST: &[Metric] = &[
         &["group", "topic"],
         Unit::Seconds,
         LATENCIES,
-        "Time from a record's timestamp to its commit, for the last record of each partition in a batch.",
+        "Time from a record's timestamp until the record is committed. It is measured for the last record of \
+         each partition in a batch.",
     ),
     histogram(
         names::CLAIM_SECONDS,
@@ -230,9 +232,9 @@ pub const LIST: &[Metric] = &[
         &["group", "kind"],
         Unit::Seconds,
         SECONDS,
-        "How long a rebalance interrupted partitions, by kind: assign (until all assigned partitions are \
-         claimed), revoke (until the process acknowledges the revocation), lost (until the partitions of \
-         the next assignment are claimed).",
+        "How long a rebalance interrupted the processing of partitions, by kind: assign (until all assigned \
+         partitions are claimed), revoke (until the process acknowledges the revocation), lost (until the \
+         partitions of the next assignment are claimed).",
     ),
     Metric {
         name: names::INFO,

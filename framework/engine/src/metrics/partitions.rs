@@ -97,8 +97,8 @@ const GAUGES: [(&str, &str, Value); 8] = [
 
 const STATE: (&str, &str) = (
     "oncesink_partition_state",
-    "1 for the current state: claiming, running, blocked, stopped, paused (by an operator), refused, \
-     elsewhere.",
+    "1 for the series whose state label is the current state of the partition: claiming, running, blocked, \
+     stopped, paused (by an operator), refused or elsewhere (assigned to another consumer).",
 );
 
 /// Names of all series per partition.

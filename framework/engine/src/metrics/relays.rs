@@ -15,23 +15,32 @@ const fn gauge(name: &'static str, unit: Unit, help: &'static str) -> Metric {
 const PUBLISHED: Metric = counter(
     "oncesink_relay_published_total",
     LABELS,
-    "Events whose commit to Kafka was confirmed to this process.",
+    "Events that this process published and whose commit Kafka confirmed.",
 );
 const PRODUCERS: Metric = counter(
     "oncesink_relay_producers_total",
     LABELS,
-    "Producers opened: one at each takeover, and one after each transaction that failed or was slow to commit.",
+    "Kafka producers opened. A process opens one when it takes over the relay, and another after each \
+     transaction that failed or was slow to commit.",
 );
 const WAITING: Metric = gauge("oncesink_relay_waiting_events", Unit::Count, "Rows in the outbox.");
-const DEAD: Metric =
-    gauge("oncesink_relay_dead_events", Unit::Count, "Rows of this relay in oncesink_dead_events.");
+const DEAD: Metric = gauge(
+    "oncesink_relay_dead_events",
+    Unit::Count,
+    "Events that this relay could not publish and saved in oncesink_dead_events.",
+);
 const OLDEST: Metric = gauge(
     "oncesink_relay_oldest_event_seconds",
     Unit::Seconds,
     "Age of the first row in the outbox; 0 when it is empty.",
 );
-const LOOK: Metric =
-    histogram("oncesink_relay_look_seconds", LABELS, Unit::Seconds, SECONDS, "Time to read the next events.");
+const LOOK: Metric = histogram(
+    "oncesink_relay_look_seconds",
+    LABELS,
+    Unit::Seconds,
+    SECONDS,
+    "Time to read the next events from the outbox table.",
+);
 
 /// The metrics of a relay.
 pub const RELAY_METRICS: &[Metric] = &[PUBLISHED, PRODUCERS, WAITING, DEAD, OLDEST, LOOK];

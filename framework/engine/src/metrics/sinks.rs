@@ -25,11 +25,13 @@ const UP: (&str, &str) =
     ("oncesink_sink_up", "1 while the sink as a whole is working; when it is 0, /readyz gives the reason.");
 const STANDSTILLS: (&str, &str) = (
     "oncesink_standstills",
-    "Ongoing stalls, by cause: kafka (the brokers do not answer), login, group, topic (missing or not \
-     readable), database, table, claim (an offset row cannot be claimed), stopped (waiting for an \
-     operator), stranger (the partition is assigned to a group member that is not a sink), ended (the sink \
-     had a fatal error), outbox (a relay is not publishing), registry (a schema cannot be fetched). /readyz \
-     gives the details and the fix.",
+    "Problems that currently prevent progress, by cause: kafka (the brokers do not answer), login \
+     (authentication to Kafka fails), group (the sink cannot join its group), topic (a topic is missing or \
+     not readable), database (the database is unavailable or full), table (a table is missing or unusable), \
+     claim (the sink cannot take ownership of a partition), stopped (a partition needs an operator), \
+     stranger (a partition is assigned to a group member that is not a sink), ended (the sink had a fatal \
+     error), outbox (a relay is not publishing), registry (a schema cannot be fetched). /readyz gives the \
+     details and the fix.",
 );
 
 /// Names of all series per sink.
