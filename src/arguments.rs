@@ -123,7 +123,13 @@ pub(crate) enum Verb {
     ///
     /// Works whether or not a sink is running. For a partition that needs an operator, it prints the command
     /// that helps.
-    #[command(after_help = examples(&["status", "status --watch", "status --check", "status --json"]))]
+    #[command(after_help = examples(&[
+        "status",
+        "status --watch",
+        "status --check",
+        "status --json",
+        "status --url http://localhost:9719",
+    ]))]
     Status(crate::verbs::status::Status),
 
     /// List who paused, resumed, skipped or reset what, and why

@@ -4,15 +4,19 @@
 //! names as in the log and in the metric `oncesink_partition_state`. A partition is `running` only if its row
 //! and its consumer group both say so.
 
+pub(crate) mod pauses;
+
 use std::fmt;
 use std::time::Duration;
 
 use oncesink::kafka::{Ends, GroupMembers, TopicState};
 use oncesink::store::halts::{HaltKind, NeededReset};
 use oncesink::store::operator_rules::{Standing, StatusRow, waits_at_record};
-use oncesink::{TopicPartition, command_hints};
+use oncesink::store::pauses::{Pauses, Scope};
+use oncesink::{TopicPartition, Topics, command_hints};
 use serde::{Deserialize, Serialize};
 
+use self::pauses::WidePause;
 use crate::verbs::cluster::TopicNow;
 
 /// Everything that is known about a partition. `None` means that Kafka did not say.
@@ -25,8 +29,14 @@ pub(crate) struct Facts<'f> {
     pub(crate) row: Option<&'f StatusRow>,
     /// Where a partition without a stored offset is going to start.
     pub(crate) start: Option<i64>,
-    /// The reason of the pause that applies to a partition without a stored offset.
-    pub(crate) pause: Option<&'f str>,
+    /// Whether the partition once had the row that it lacks now.
+    pub(crate) is_row_deleted: bool,
+    /// The pauses that apply to partitions without a stored offset.
+    pub(crate) pauses: Option<&'f Pauses>,
+    /// Those of them that cover a topic or the sink, with their commands.
+    pub(crate) wide_pauses: &'f [WidePause],
+    /// The topics that the sink is configured to read, if its configuration is known.
+    pub(crate) configured: Option<&'f Topics>,
     pub(crate) topic: Option<&'f TopicState>,
     /// The ends must be read after the row, so that the lag is never negative.
     pub(crate) ends: Option<&'f Ends>,
@@ -46,7 +56,10 @@ impl<'f> Facts<'f> {
             place,
             row: None,
             start: None,
-            pause: None,
+            is_row_deleted: false,
+            pauses: None,
+            wide_pauses: &[],
+            configured: None,
             topic: None,
             ends: None,
             group: None,
@@ -56,13 +69,22 @@ impl<'f> Facts<'f> {
     }
 
     fn advice(&self, purpose: &str, command: &str, target: impl fmt::Display, options: &str) -> Advice {
-        let sink = self.sink.map(|sink| format!("{sink} ")).unwrap_or_default();
-        let line = format!("{command} {sink}{target} {options}");
-        Advice { purpose: purpose.to_owned(), command: command_hints::command(line.trim_end()) }
+        Advice::new(purpose, command_line(command, self.sink, target, options))
     }
 
     fn resume(&self, purpose: &str) -> Advice {
-        self.advice(purpose, "resume", self.place, "")
+        self.resume_with(purpose, "")
+    }
+
+    fn resume_with(&self, purpose: &str, options: &str) -> Advice {
+        let resume = Resume { sink: self.sink.map(str::to_owned), options: options.to_owned() };
+        Advice { resume: Some(resume), ..self.advice(purpose, "resume", self.place, options) }
+    }
+
+    /// A partition that was paused together with its topic or sink is resumed together with it.
+    fn end_pause(&self, reason: Option<&str>) -> Advice {
+        let wide = self.wide_pauses.iter().find(|pause| pause.explains(self.place, reason));
+        wide.map_or_else(|| self.resume("To continue"), |pause| pause.advice("To continue"))
     }
 
     fn skip(&self, row: &StatusRow) -> Advice {
@@ -85,8 +107,13 @@ impl<'f> Facts<'f> {
 
     fn dead_letter(&self) -> Option<Advice> {
         let purpose = "To save the bad records as dead letters and continue";
-        self.can_dead_letter.then(|| self.advice(purpose, "resume", self.place, "--dead-letter"))
+        self.can_dead_letter.then(|| self.resume_with(purpose, "--dead-letter"))
     }
+}
+
+fn command_line(command: &str, sink: Option<&str>, target: impl fmt::Display, options: &str) -> String {
+    let sink = sink.map(|sink| format!("{sink} ")).unwrap_or_default();
+    command_hints::command(format!("{command} {sink}{target} {options}").trim_end())
 }
 
 const REASON: &str = "--reason \"...\"";
@@ -154,6 +181,28 @@ impl fmt::Display for State {
 pub(crate) struct Advice {
     pub(crate) purpose: String,
     pub(crate) command: String,
+    /// Set if the command resumes one partition.
+    #[serde(skip)]
+    resume: Option<Resume>,
+}
+
+/// The arguments of `resume` other than its partitions.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Resume {
+    sink: Option<String>,
+    options: String,
+}
+
+impl Advice {
+    pub(crate) fn new(purpose: &str, command: String) -> Self {
+        Self { purpose: purpose.to_owned(), command, resume: None }
+    }
+
+    /// Returns the same advice for other partitions or topics, if its command accepts several.
+    pub(crate) fn for_places(&self, places: &[String]) -> Option<Self> {
+        let Resume { sink, options } = self.resume.as_ref()?;
+        Some(Self::new(&self.purpose, command_line("resume", sink.as_deref(), places.join(" "), options)))
+    }
 }
 
 impl fmt::Display for Advice {
@@ -177,6 +226,8 @@ pub(crate) struct Diagnosis {
     pub(crate) advice: Option<Advice>,
     /// Ways to get past bad records without fixing their cause.
     pub(crate) alternatives: Vec<Advice>,
+    /// False for the remaining offsets of a topic that the sink is not expected to read any more.
+    pub(crate) is_wanted: bool,
 }
 
 impl Diagnosis {
@@ -189,7 +240,7 @@ pub(crate) fn diagnose(facts: &Facts<'_>) -> Diagnosis {
     let topic_now = facts.topic.map_or(TopicNow::Unknown, |topic| TopicNow::of(topic, facts.row));
     // An offset says nothing about the log of another topic.
     let ends = facts.ends.filter(|_| topic_now != TopicNow::Recreated);
-    let position = facts.row.map(|row| row.offset).or(facts.start);
+    let position = facts.row.map(|row| row.offset).or(facts.start.filter(|_| !facts.is_row_deleted));
     let mut diagnosis = Diagnosis {
         state: State::Unknown,
         topic_now,
@@ -198,11 +249,32 @@ pub(crate) fn diagnose(facts: &Facts<'_>) -> Diagnosis {
         reason: None,
         advice: None,
         alternatives: Vec::new(),
+        is_wanted: true,
     };
-    if facts.row.is_none() && facts.pause.is_some() {
-        diagnosis.set(State::Paused, facts.pause, Some(facts.resume("To continue")));
+    let pause = facts.pauses.and_then(|pauses| pauses.reason(&Scope::Partition(facts.place.clone())));
+    if facts.is_row_deleted {
+        let reason = "its row was deleted from the offsets table, but the rows that it wrote are still in \
+                      the target table";
+        let options = format!("--to OFFSET {REASON}");
+        let advice = facts.advice("To continue after them", "reset", facts.place, &options);
+        diagnosis.set(State::Stopped, Some(reason), Some(advice));
+    } else if facts.row.is_none() && pause.is_some() {
+        diagnosis.set(State::Paused, pause, Some(facts.end_pause(pause)));
     } else if !facts.row.is_some_and(|row| needs_operator(facts, row, ends, &mut diagnosis)) {
         judge_process(facts, &mut diagnosis);
+    }
+    // A member that has the partition runs with a newer configuration than ours.
+    let has_member = facts.group.is_some_and(|group| group.owner(facts.place).is_some());
+    match facts.configured {
+        Some(topics) if !topics.select(&facts.place.topic) && !has_member => {
+            diagnosis.set(diagnosis.state, Some("the sink is not configured to read this topic"), None);
+            (diagnosis.alternatives, diagnosis.is_wanted) = (Vec::new(), false);
+        }
+        // A topic that only matched a pattern may be deleted.
+        Some(topics) if topic_now == TopicNow::Absent => {
+            diagnosis.is_wanted = topics.is_named(&facts.place.topic)
+        }
+        _ => {}
     }
     diagnosis
 }
@@ -220,9 +292,7 @@ fn needs_operator(
     let is_beyond = ends.is_some_and(|ends| row.offset > ends.high_watermark);
     let is_expired = ends.is_some_and(|ends| row.offset < ends.log_start);
     match (kind, diagnosis.topic_now) {
-        (Some(HaltKind::Paused), _) => {
-            diagnosis.set(State::Paused, reason, Some(facts.resume("To continue")))
-        }
+        (Some(HaltKind::Paused), _) => diagnosis.set(State::Paused, reason, Some(facts.end_pause(reason))),
         (_, TopicNow::Absent) => {
             let reason = "the topic does not exist any more";
             let advice = facts.reset_topic("If it is created again", "earliest");
@@ -271,8 +341,7 @@ fn judge_process(facts: &Facts<'_>, diagnosis: &mut Diagnosis) {
     let stored = facts.row.and_then(|row| row.state.as_deref());
     // The reason of a row that waits for its claim is the operator's explanation, and not a problem.
     let reason = facts.row.and_then(|row| row.state_reason.as_deref()).filter(|_| stored != Some("waiting"));
-    let run =
-        || Some(Advice { purpose: "To start a process".to_owned(), command: command_hints::command("run") });
+    let run = || Some(Advice::new("To start a process", command_hints::command("run")));
     match (facts.group, stored) {
         (Some(group), _) if group.members.is_empty() => diagnosis.set(State::NoProcess, reason, run()),
         (_, Some("blocked")) => {

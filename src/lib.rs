@@ -32,6 +32,7 @@ mod progress;
 mod registry;
 mod relays;
 mod signals;
+mod start_positions;
 mod systemd;
 mod terminal;
 mod verbs;
@@ -131,6 +132,9 @@ impl Command {
             Verb::Monitor(monitor) => {
                 let configured = verbs::monitor::configure(monitor, &path, environment, &known)?;
                 return verbs::monitor::run(monitor, configured, self.registry, Output { json });
+            }
+            Verb::Status(status) if status.url.is_some() => {
+                return verbs::status::run_remote(status, Output { json });
             }
             Verb::Init(init) => return verbs::init::run(init, &path, &known, Output { json }),
             Verb::Test(test) => return verbs::test::run(test, &path, &environment, &known, Output { json }),

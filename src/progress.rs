@@ -63,12 +63,6 @@ impl Progress {
         Self { counter, stop: Arc::new(stop) }
     }
 
-    /// Adds to the count.
-    #[allow(dead_code)]
-    pub(crate) fn advance(&self, count: u64) {
-        self.counter.bar.inc(count);
-    }
-
     /// Replaces the count.
     pub(crate) fn set_position(&self, count: u64) {
         self.counter.bar.set_position(count);

@@ -107,3 +107,29 @@ fn each_kind_of_halt_gets_the_command_that_ends_it() {
         assert_eq!(diagnosis.lag.is_none(), topic_id == "two");
     }
 }
+
+#[test]
+fn a_partition_that_was_paused_with_its_topic_is_resumed_with_it() {
+    let (place, mut pauses) = (place(), Pauses::default());
+    pauses.set(&Scope::Topic("t".into()), Some("migration".to_owned()));
+    let wide_pauses = WidePause::all(&pauses, "s", false);
+    let facts =
+        Facts { sink: Some("s"), pauses: Some(&pauses), wide_pauses: &wide_pauses, ..Facts::new(&place) };
+    let (together, alone) = (row(7, "paused", "migration"), row(7, "paused", "another reason"));
+    for (row, expected) in
+        [(None, "resume s t"), (Some(&together), "resume s t"), (Some(&alone), "resume s t/0")]
+    {
+        let diagnosis = diagnose(&Facts { row, ..facts });
+        assert_eq!((diagnosis.state, command(&diagnosis)), (State::Paused, expected));
+    }
+}
+
+#[test]
+fn a_topic_that_left_the_configuration_is_wanted_only_while_a_member_has_it() {
+    let (place, row, topics) = (place(), row(7, "running", ""), Topics::parse(["u"]).unwrap());
+    for (group, is_wanted) in [(group(&[]), false), (group(&[0]), true)] {
+        let facts =
+            Facts { row: Some(&row), group: Some(&group), configured: Some(&topics), ..Facts::new(&place) };
+        assert_eq!(diagnose(&facts).is_wanted, is_wanted);
+    }
+}

@@ -22,7 +22,7 @@ use tokio::sync::Mutex;
 use self::chart::Chart;
 use crate::output::timestamp;
 use crate::overview::Board;
-use crate::overview::snapshot::{Kind, Level, Point, Sink, Snapshot};
+use crate::overview::snapshot::{Kind, Level, Point, Side, Sink, Snapshot};
 use crate::overview::wording::{counted, duration, grouped};
 
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; \
@@ -136,7 +136,8 @@ fn values(snapshot: &Snapshot) -> minijinja::Value {
     let extras =
         |sink: &Sink| SinkExtras { chart: Chart::new(&sink.flow.history, now, lag), legend: legend(sink) };
     let sink_extras: Vec<SinkExtras> = snapshot.sinks.iter().map(extras).collect();
-    let is_complete = snapshot.connections.iter().all(|connection| connection.up);
+    let is_complete =
+        snapshot.connections.iter().all(|connection| connection.up || connection.side == Side::Kafka);
     context! {
         status => Serde(snapshot),
         stale_after_ms => snapshot.stale_after_ms,

@@ -4,10 +4,9 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
-use oncesink::TopicPartition;
 use oncesink::kafka::NextRecord;
-use oncesink::position::StartPolicy;
 use oncesink::store::operator_rules::StatusRow;
+use oncesink::{TopicPartition, Topics};
 
 use super::brokers::Cluster;
 use super::databases::Stored;
@@ -16,7 +15,9 @@ use super::problems;
 use super::snapshot::{
     Connection, DeadLetters, Event, Flow, Kind, Level, Outbox, Partition, Point, Sink, Snapshot, Trend,
 };
+use crate::diagnosis::pauses::WidePause;
 use crate::diagnosis::{Facts, State, diagnose};
+use crate::start_positions::Start;
 
 /// A partition is stalled if readable records have waited this long, plus the sink's linger, for a commit.
 const STALLED_AFTER: Duration = Duration::from_secs(60);
@@ -153,19 +154,14 @@ pub(super) fn positions<'s>(
     let mut all: BTreeMap<_, _> =
         rows.iter().map(|row| (row.place.clone(), (Some(row), Some(row.offset)))).collect();
     for topic in cluster.subscriptions.get(&stored.group).into_iter().flatten() {
-        // The option `start` applies only to a topic that has no stored offset at all.
-        let policy = match &stored.section {
-            Some(section) if rows.iter().all(|row| row.place.topic != *topic) => {
-                section.start_group.is_none().then_some(section.start)
-            }
-            _ => Some(StartPolicy::Earliest),
-        };
         for place in cluster.partitions(topic) {
-            let start = cluster.ends_of(&place).and_then(|ends| match policy? {
-                StartPolicy::Earliest => Some(ends.log_start),
-                StartPolicy::Latest => Some(ends.last_stable),
-                StartPolicy::Timestamp(_) => None,
-            });
+            // Without a configuration, only topics with stored offsets are known. Their new partitions
+            // are read from the beginning.
+            let start = match cluster.starts.get(&stored.group) {
+                Some(starts) => starts.as_ref().ok().and_then(|starts| starts.get(&place).copied()),
+                None => Some(Start::Earliest),
+            };
+            let start = start.zip(cluster.ends_of(&place)).map(|(start, ends)| start.offset(ends));
             all.entry(place).or_insert((None, start));
         }
     }
@@ -174,9 +170,16 @@ pub(super) fn positions<'s>(
 
 fn sink(stored: &Stored, cluster: &Cluster, clock: &mut Clock<'_>) -> Sink {
     let positions = positions(stored, cluster).into_iter();
-    let mut partitions: Vec<Partition> = positions
-        .map(|(place, row, offset)| partition(stored, cluster, clock, &place, row, offset))
-        .collect();
+    let name = stored.name.as_deref();
+    let pauses =
+        WidePause::all(&stored.pauses, name.unwrap_or_default(), stored.is_only_sink || name.is_none());
+    let topics = stored.section.as_ref().and_then(|section| Topics::parse(&section.topics).ok());
+    let assess = |(place, row, start): (TopicPartition, Option<&StatusRow>, Option<i64>)| {
+        let facts =
+            Facts { row, start, wide_pauses: &pauses, configured: topics.as_ref(), ..Facts::new(&place) };
+        partition(stored, cluster, clock, &facts)
+    };
+    let mut partitions: Vec<Partition> = positions.filter_map(assess).collect();
     partitions.sort_by_key(|partition| Reverse(partition.level));
     let outbox = stored.section.as_ref().and_then(|section| {
         let backlog = stored.outbox.as_ref()?.as_ref().ok()?;
@@ -216,6 +219,7 @@ fn sink(stored: &Stored, cluster: &Cluster, clock: &mut Clock<'_>) -> Sink {
         members: members.map(|found| found.members.len()),
         flow,
         outbox,
+        pauses,
         partitions,
     }
 }
@@ -226,14 +230,15 @@ fn oldest(lags: impl Iterator<Item = (Option<i64>, Option<f64>)> + Clone) -> Opt
     lags.filter_map(|(_, seconds)| seconds).reduce(f64::max).filter(|seconds| *seconds > 0.0 || !has_undated)
 }
 
+/// Completes the facts of a partition and diagnoses it. Returns `None` for the remaining offset of a topic
+/// that the sink is not expected to read any more.
 fn partition(
     stored: &Stored,
     cluster: &Cluster,
     clock: &mut Clock<'_>,
-    place: &TopicPartition,
-    row: Option<&StatusRow>,
-    offset: Option<i64>,
-) -> Partition {
+    facts: &Facts<'_>,
+) -> Option<Partition> {
+    let (place, row, offset) = (facts.place, facts.row, facts.start);
     let ends = cluster.ends_of(place);
     let unread = offset.and_then(|offset| cluster.unread(place, offset));
     let next = unread.as_ref().and_then(|position| cluster.next_records.get(position)).copied();
@@ -250,16 +255,20 @@ fn partition(
     let stalled_for = running.map(|row| clock.waited(row)).filter(|waited| *waited >= limit);
     let mut found = diagnose(&Facts {
         sink: stored.name.as_deref(),
-        row,
-        start: offset,
+        is_row_deleted: row.is_none()
+            && stored.recorded.get(&*place.topic).is_some_and(|count| place.partition < *count),
+        pauses: Some(&stored.pauses),
         topic: cluster.topics.get(&place.topic),
         ends,
         group: members,
         stalled_for,
         can_dead_letter: stored.kind == Kind::Sink
             && stored.section.as_ref().is_none_or(|section| section.target.cluster().is_none()),
-        ..Facts::new(place)
+        ..*facts
     });
+    if !found.is_wanted {
+        return None;
+    }
     let mut level = Level::of(found.state);
     if stored.kind == Kind::Consumer {
         // Our commands do not apply to another program, and it never claims a partition.
@@ -290,12 +299,14 @@ fn partition(
         _ if members.is_some_and(|members| member.is_none() && !members.is_rebalancing) => None,
         _ => row.and_then(|row| row.owner.clone()),
     };
-    Partition {
+    Some(Partition {
         topic: place.topic.to_string(),
         partition: place.partition,
         level,
         state: found.state,
         state_reason: found.reason,
+        stored_state: row.and_then(|row| row.state.clone()),
+        stored_state_reason: row.and_then(|row| row.state_reason.clone()),
         advice: found.advice,
         alternatives: found.alternatives,
         topic_now: found.topic_now,
@@ -308,7 +319,7 @@ fn partition(
         owner_epoch: row.map(|row| row.epoch),
         updated_at_ms: row.map(|row| row.updated_at).filter(|at| *at > 0),
         new_dead_letters: row.map_or(0, |row| row.new_dead_letters),
-    }
+    })
 }
 
 fn reading(sink: &Sink) -> Reading {

@@ -11,6 +11,7 @@ use oncesink::kafka::{Ends, GroupMembers, Monitor, MonitorError, NextRecord, Rec
 
 use super::databases::Stored;
 use super::snapshot::Kind;
+use crate::start_positions::{self, Start};
 use crate::verbs::cluster;
 
 /// How many groups are described at once. Each request occupies a thread.
@@ -29,6 +30,8 @@ pub(super) struct Cluster {
     pub(super) topics: HashMap<Arc<str>, TopicState>,
     pub(super) ends: HashMap<TopicPartition, Result<Ends, String>>,
     pub(super) members: HashMap<String, Result<GroupMembers, String>>,
+    /// For each configured group, where its partitions without a stored offset are going to start.
+    pub(super) starts: HashMap<String, Result<BTreeMap<TopicPartition, Start>, String>>,
     pub(super) next_records: HashMap<Position, NextRecord>,
 }
 
@@ -172,6 +175,19 @@ async fn describe(monitor: &Monitor, groups: &[Stored]) -> Result<Cluster, Monit
     let ends = monitor.ends(&places).await?;
     found.ends = places.into_iter().zip(ends).collect();
     found.members.extend(members(monitor, groups).await);
+    for stored in groups {
+        let (Some(section), Some(rows)) = (&stored.section, &stored.rows) else { continue };
+        let with_rows = BTreeSet::from_iter(rows.iter().map(|row| &row.place));
+        let topics = found.subscriptions.get(&stored.group).into_iter().flatten();
+        let new = Vec::from_iter(
+            topics.flat_map(|topic| found.partitions(topic)).filter(|place| !with_rows.contains(place)),
+        );
+        // Not every store records its topics.
+        let mut recorded = BTreeSet::from_iter(stored.recorded.keys().cloned());
+        recorded.extend(rows.iter().map(|row| row.place.topic.to_string()));
+        let starts = start_positions::predict(monitor, section, &recorded, new).await;
+        found.starts.insert(stored.group.clone(), starts.map_err(|error| error.to_string()));
+    }
     Ok(found)
 }
 

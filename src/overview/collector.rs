@@ -16,8 +16,8 @@ use super::board::Board;
 use super::brokers::Brokers;
 use super::databases::{Source, Stored};
 use super::history::Reading;
-use super::now_ms;
 use super::snapshot::{Connection, Kind, Side, Snapshot};
+use crate::output::now_ms;
 use crate::verbs::Context;
 
 /// Collecting may take this long when servers answer slowly or not at all.

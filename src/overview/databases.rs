@@ -7,6 +7,7 @@ use oncesink::config::SinkSection;
 use oncesink::offsets::Survey;
 use oncesink::relay::{Backlog, LEDGER_PREFIX};
 use oncesink::store::operator_rules::{StatusRow, VerbError};
+use oncesink::store::pauses::Pauses;
 use oncesink::{Failure, TopicPartition};
 
 use super::collector::Scope;
@@ -31,6 +32,11 @@ pub(super) struct Stored {
     pub(super) target: String,
     /// `None` if the offsets could not be read.
     pub(super) rows: Option<Vec<StatusRow>>,
+    /// The number of rows that each topic was given. Patterns are also recorded.
+    pub(super) recorded: BTreeMap<String, i32>,
+    pub(super) pauses: Pauses,
+    /// Whether it is known to be the only sink in its configuration file.
+    pub(super) is_only_sink: bool,
     pub(super) outbox: Option<Result<Backlog, String>>,
 }
 
@@ -87,15 +93,18 @@ impl Source {
         let error = answer.as_ref().err().cloned();
         let connection = Connection { side, target: first.target.shown(), up: error.is_none(), error };
         let (mut dead_letters, mut events) = (Vec::new(), Vec::new());
+        let (mut recorded, mut pauses) = (BTreeMap::new(), BTreeMap::new());
         let mut groups = match answer {
-            Ok(survey) => {
+            Ok(mut survey) => {
+                (recorded, pauses) =
+                    (std::mem::take(&mut survey.recorded), std::mem::take(&mut survey.pauses));
                 dead_letters.extend(survey.dead_letters.iter().map(|found| DeadLetters {
                     group: found.group.clone(),
                     topic: found.topic.clone(),
                     reason: found.reason.clone(),
                     count: found.count,
                 }));
-                events.extend(survey.events.iter().map(event));
+                events.extend(super::events::combined(&survey.events));
                 self.groups_of(survey, scope)
             }
             Err(_) => {
@@ -106,6 +115,7 @@ impl Source {
         for sink in self.sinks.iter().filter(|sink| scope.configures(sink)) {
             let stored = groups.entry(sink.group.clone()).or_default();
             (stored.name, stored.section) = (Some(sink.name.clone()), Some(sink.clone()));
+            stored.is_only_sink = context.config.sinks.len() == 1;
             if connection.up {
                 stored.rows.get_or_insert_default();
             }
@@ -128,8 +138,13 @@ impl Source {
         };
         self.known = groups.iter().map(remember).collect();
         let target = &connection.target;
-        let groups =
-            groups.into_iter().map(|(group, stored)| Stored { group, target: target.clone(), ..stored });
+        let groups = groups.into_iter().map(|(group, stored)| Stored {
+            recorded: recorded.remove(&group).unwrap_or_default(),
+            pauses: pauses.remove(&group).unwrap_or_default(),
+            group,
+            target: target.clone(),
+            ..stored
+        });
         Contents { groups: groups.collect(), connection, dead_letters, events }
     }
 
@@ -218,23 +233,5 @@ pub(super) fn bare_row(group: String, place: TopicPartition, offset: i64, state:
         record_timestamp: None,
         updated_at: 0,
         new_dead_letters: 0,
-    }
-}
-
-fn event(event: &oncesink::store::controls::Event) -> Event {
-    let place = match (&event.topic, event.partition) {
-        (Some(topic), Some(partition)) => format!("{topic}/{partition}"),
-        (Some(topic), None) => topic.clone(),
-        (None, _) => event.group.clone(),
-    };
-    Event {
-        at_ms: event.at_ms,
-        group: event.group.clone(),
-        place,
-        kind: event.kind.clone(),
-        old_offset: event.old_offset,
-        new_offset: event.new_offset,
-        who: event.who.clone(),
-        reason: event.reason.clone(),
     }
 }

@@ -11,6 +11,7 @@ mod board;
 mod brokers;
 mod collector;
 mod databases;
+mod events;
 pub(crate) mod history;
 pub(crate) mod observer;
 mod problems;
@@ -19,9 +20,3 @@ pub(crate) mod wording;
 
 pub(crate) use self::board::Board;
 pub(crate) use self::collector::{Collector, Scope};
-
-/// Returns the milliseconds since the epoch.
-pub(crate) fn now_ms() -> i64 {
-    let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(now.as_millis()).unwrap_or(i64::MAX)
-}

@@ -10,7 +10,12 @@ use super::brokers::Cluster;
 use super::databases::Stored;
 use super::snapshot::{Connection, Level, Partition, Problem, Side, Sink, Trend};
 use super::wording::{counted, grouped};
+use crate::diagnosis::pauses::WidePause;
 use crate::diagnosis::{Advice, State};
+
+/// How many partitions are listed one by one before a shorter form is used.
+const LISTED: usize = 3;
+const PLACES_IN_A_COMMAND: usize = 12;
 
 pub(super) fn of_connections(connections: &[Connection]) -> Vec<Problem> {
     let problem = |connection: &Connection| Problem {
@@ -30,11 +35,12 @@ pub(super) fn of_sink(
     stalls: Option<&Stalls>,
 ) -> Vec<Problem> {
     let mut problems = of_states(sink, cluster);
+    problems.extend(of_pauses(sink));
     if let Some(cluster) = cluster {
         problems.extend(of_unknown_lag(sink, cluster));
     }
     if let Some(Err(error)) = &stored.outbox {
-        problems.push(warning("The outbox cannot be read".to_owned(), error, Vec::new()));
+        problems.push(obstacle("The outbox cannot be read".to_owned(), error, Vec::new()));
     }
     match (stalls, cluster) {
         (Some(stalls), _) => problems.extend(of_stalls(stalls, &problems)),
@@ -60,6 +66,28 @@ fn warning(title: String, reason: &str, partitions: Vec<String>) -> Problem {
         partitions,
         ..Problem::default()
     }
+}
+
+fn obstacle(title: String, reason: &str, partitions: Vec<String>) -> Problem {
+    Problem { is_obstacle: true, ..warning(title, reason, partitions) }
+}
+
+/// Returns the pauses that no partition shows, because they only apply to partitions that appear later.
+fn of_pauses(sink: &Sink) -> Vec<Problem> {
+    let is_shown = |pause: &WidePause| {
+        sink.partitions.iter().any(|partition| pause.is_ended_by(partition.advice.as_ref()))
+    };
+    let problems = sink.pauses.iter().filter(|pause| !is_shown(pause)).map(|pause| Problem {
+        level: Level::Notice,
+        title: match &pause.topic {
+            Some(topic) => format!("Topic {topic} is paused for new partitions"),
+            None => "The sink is paused for new partitions".to_owned(),
+        },
+        reason: Some(pause.reason.clone()),
+        fixes: vec![pause.advice("To end the pause")],
+        ..Problem::default()
+    });
+    problems.collect()
 }
 
 /// Returns the name of a single partition, or the number of several.
@@ -99,7 +127,8 @@ fn of_states(sink: &Sink, cluster: Option<&Cluster>) -> Vec<Problem> {
             sink: None,
             title: sentence(&subject(&partitions), partitions.len(), state),
             reason: reason.cloned(),
-            fixes: fixes(sink, state, &affected),
+            fixes: fixes(sink, &affected),
+            is_obstacle: false,
             partitions,
         }
     };
@@ -107,32 +136,54 @@ fn of_states(sink: &Sink, cluster: Option<&Cluster>) -> Vec<Problem> {
 }
 
 /// Returns the commands for partitions that have the same problem, without listing one for each of many.
-fn fixes(sink: &Sink, state: State, affected: &[&Partition]) -> Vec<Advice> {
-    const LISTED: usize = 3;
+fn fixes(sink: &Sink, affected: &[&Partition]) -> Vec<Advice> {
     let Some(first) = affected.first() else { return Vec::new() };
     if affected.iter().all(|partition| partition.advice == first.advice) {
         return first.advice.iter().chain(&first.alternatives).cloned().collect();
     }
-    if state == State::Paused && affected.len() == sink.partitions.len() {
-        let command = command_hints::command(format_args!("resume {}", sink.name));
-        return vec![Advice { purpose: "To continue".to_owned(), command }];
+    let places = places(sink, affected);
+    let shared = |partition: &Partition| {
+        let all = partition.advice.iter().chain(&partition.alternatives);
+        Vec::from_iter(all.filter_map(|advice| advice.for_places(&places)))
+    };
+    if places.len() <= PLACES_IN_A_COMMAND {
+        let together = shared(first);
+        if !together.is_empty() && affected.iter().all(|partition| shared(partition) == together) {
+            return together;
+        }
     }
     let mut fixes: Vec<Advice> = affected.iter().filter_map(|partition| partition.advice.clone()).collect();
     fixes.dedup();
     if fixes.len() > LISTED {
         fixes.truncate(1);
-        let purpose = "To list the commands for the others".to_owned();
-        fixes.push(Advice { purpose, command: command_hints::command("status") });
+        fixes.push(Advice::new("To list the commands for the others", command_hints::command("status")));
     }
     fixes
+}
+
+/// Names the partitions for `resume`. A topic stands for many of its partitions, unless resuming the topic
+/// would also end another stop or pause.
+fn places(sink: &Sink, affected: &[&Partition]) -> Vec<String> {
+    let mut topics: BTreeMap<&String, Vec<String>> = BTreeMap::new();
+    for partition in affected {
+        topics.entry(&partition.topic).or_default().push(partition.name());
+    }
+    let places = topics.into_iter().flat_map(|(topic, names)| {
+        let of_topic = sink.partitions.iter().filter(|partition| partition.topic == *topic);
+        let halted = of_topic.filter(|partition| matches!(partition.state, State::Stopped | State::Paused));
+        let is_all = halted.count() == names.len() && sink.pauses.is_empty();
+        if is_all && names.len() > LISTED { vec![topic.clone()] } else { names }
+    });
+    places.collect()
 }
 
 fn of_unknown_lag(sink: &Sink, cluster: &Cluster) -> Vec<Problem> {
     let mut by_reason: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for partition in sink.partitions.iter().filter(|partition| partition.lag_records.is_none()) {
         let place = TopicPartition::new(partition.topic.as_str(), partition.partition);
-        if let (Some(TopicState::Error(reason)), _) | (_, Some(Err(reason))) =
-            (cluster.topics.get(&place.topic), cluster.ends.get(&place))
+        let starts = cluster.starts.get(&sink.group).filter(|_| partition.stored_offset.is_none());
+        if let (Some(TopicState::Error(reason)), ..) | (_, Some(Err(reason)), _) | (.., Some(Err(reason))) =
+            (cluster.topics.get(&place.topic), cluster.ends.get(&place), starts)
         {
             by_reason.entry(reason).or_default().push(partition.name());
         }
@@ -152,7 +203,7 @@ fn of_missing_topics(sink: &Sink, cluster: &Cluster) -> Vec<Problem> {
             Some(TopicState::Error(reason)) => reason.as_str(),
             _ => "it does not exist",
         };
-        warning(format!("Topic {topic} cannot be read"), reason, Vec::new())
+        obstacle(format!("Topic {topic} cannot be read"), reason, Vec::new())
     });
     problems.collect()
 }
@@ -172,7 +223,7 @@ fn of_stalls(stalls: &Stalls, known: &[Problem]) -> Vec<Problem> {
             0 => "This process is blocked".to_owned(),
             count => format!("{} in this process", sentence(&subject(&partitions), count, State::Blocked)),
         };
-        warning(title, reason, partitions)
+        obstacle(title, reason, partitions)
     };
     by_reason.into_iter().map(problem).collect()
 }
@@ -187,15 +238,18 @@ pub(super) fn summary(
     let is_down = |side| connections.iter().any(|connection| connection.side == side && !connection.up);
     let level = problems.first().map_or(Level::Ok, |problem| problem.level);
     let partitions = || sinks.iter().flat_map(|sink| &sink.partitions);
-    let worst =
-        partitions().filter(|partition| partition.level == level).map(|partition| partition.state).min();
+    let mut counts: BTreeMap<State, usize> = BTreeMap::new();
+    for partition in partitions().filter(|partition| partition.level == level) {
+        *counts.entry(partition.state).or_default() += 1;
+    }
+    // Of equally severe states, the headline names the one that affects the most partitions.
+    let worst = counts.into_iter().rev().max_by_key(|(_, count)| *count);
     let (level, headline) = match (is_down(Side::Kafka), is_down(Side::Database), problems.first()) {
         (true, true, _) => (level, "Kafka and the database are unavailable"),
         (true, false, _) => (level, "Kafka is unavailable"),
         (false, true, _) => (level, "The database is unavailable"),
         (false, false, Some(first)) => {
-            let Some(state) = worst else { return (level, first.title.clone()) };
-            let count = partitions().filter(|partition| partition.state == state).count();
+            let Some((state, count)) = worst else { return (level, first.title.clone()) };
             return (level, sentence(&counted(count as i64, "partition"), count, state));
         }
         _ if partitions().next().is_none() => (Level::Notice, "No offset is stored yet"),

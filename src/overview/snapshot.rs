@@ -4,6 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::diagnosis::pauses::WidePause;
 use crate::diagnosis::{Advice, State};
 use crate::verbs::cluster::TopicNow;
 
@@ -98,6 +99,8 @@ pub(crate) struct Problem {
     /// The affected partitions, as `TOPIC/PARTITION`.
     pub(crate) partitions: Vec<String>,
     pub(crate) fixes: Vec<Advice>,
+    /// Whether it keeps a sink from working although the state of no partition shows it.
+    pub(crate) is_obstacle: bool,
 }
 
 /// Where the lag is heading. The total of several sinks is the greatest of their trends.
@@ -159,6 +162,7 @@ pub(crate) struct Sink {
     pub(crate) members: Option<usize>,
     pub(crate) flow: Flow,
     pub(crate) outbox: Option<Outbox>,
+    pub(crate) pauses: Vec<WidePause>,
     /// The partitions that need attention come first.
     pub(crate) partitions: Vec<Partition>,
 }
@@ -178,6 +182,9 @@ pub(crate) struct Partition {
     pub(crate) level: Level,
     pub(crate) state: State,
     pub(crate) state_reason: Option<String>,
+    /// The state in the offsets table. A process that dies cannot update it.
+    pub(crate) stored_state: Option<String>,
+    pub(crate) stored_state_reason: Option<String>,
     pub(crate) advice: Option<Advice>,
     pub(crate) alternatives: Vec<Advice>,
     pub(crate) topic_now: TopicNow,
@@ -214,6 +221,8 @@ pub(crate) struct Event {
     pub(crate) group: String,
     /// `TOPIC/PARTITION`, `TOPIC`, or the consumer group if the event applies to a whole sink.
     pub(crate) place: String,
+    /// Whether it stands for the events of several partitions of `place`.
+    pub(crate) is_combined: bool,
     pub(crate) kind: String,
     pub(crate) old_offset: Option<i64>,
     pub(crate) new_offset: Option<i64>,

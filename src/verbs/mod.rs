@@ -152,6 +152,8 @@ pub(crate) fn moved_line(moved: &Moved) -> String {
 /// Who acts, for the events that verbs write.
 fn who() -> String {
     let user = ["USER", "LOGNAME"].into_iter().find_map(|name| std::env::var(name).ok());
+    // Containers and services often run without these variables.
+    let user = user.or_else(|| Some(nix::unistd::User::from_uid(nix::unistd::geteuid()).ok()??.name));
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
     let host = host.as_deref().map_or("unknown", str::trim);
     format!("{}@{host}", user.as_deref().unwrap_or("unknown"))

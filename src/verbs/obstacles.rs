@@ -8,7 +8,7 @@ use std::sync::Arc;
 use oncesink::config::{KafkaSection, SinkSection};
 use oncesink::kafka::{Monitor, TopicState};
 use oncesink::store::operator_rules::StatusRow;
-use oncesink::{SinkError, TopicPartition, Topics, command_hints};
+use oncesink::{SinkError, TopicPartition, Topics};
 
 use super::{Context, cluster, who};
 use crate::exit::Failed;
@@ -32,12 +32,12 @@ pub(crate) async fn of(context: &Context, sink: &SinkSection, silent: Option<Str
     found
 }
 
-/// Partitions whose row somebody has deleted, which therefore stand in no list of rows; each with what mends it.
+/// Returns the partitions whose rows were deleted from the offsets table.
 pub(crate) async fn without_rows(
     context: &Context,
     sink: &SinkSection,
     rows: &[StatusRow],
-) -> Option<Vec<(TopicPartition, String)>> {
+) -> Option<BTreeSet<TopicPartition>> {
     // A cluster keeps no count of what was claimed.
     let store = context.store(sink).ok().filter(|_| sink.target.cluster().is_none())?;
     let mut topics = Topics::parse(&sink.topics).ok()?.names().to_vec();
@@ -55,18 +55,7 @@ pub(crate) async fn without_rows(
             places.remove(&row.place);
         }
     }
-    let told = places.into_iter().map(|place| {
-        let reset =
-            command_hints::command(format_args!("reset {} {place} --to OFFSET --reason \"...\"", sink.name));
-        (
-            place,
-            format!(
-                "its row was deleted from the offsets table, but the rows that it wrote are still in \
-                 the target table. To continue after them, run: {reset}"
-            ),
-        )
-    });
-    Some(told.collect())
+    Some(places)
 }
 
 async fn in_kafka(

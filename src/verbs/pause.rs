@@ -10,11 +10,12 @@ use oncesink::config::{Config, SinkSection};
 use oncesink::store::halts::HaltKind;
 use oncesink::store::operator_rules::{Moved, VerbError};
 use oncesink::store::pauses::Scope;
-use oncesink::{Failure, TopicPartition, Topics, command_hints};
+use oncesink::{Failure, TopicPartition, Topics};
 use serde_json::json;
 
 use super::{Context, MovedRow, answer, at, cluster, label, with_sink};
 use crate::arguments::filled;
+use crate::diagnosis::pauses;
 use crate::exit::{Exit, Failed};
 use crate::output::counted;
 use crate::place::{self, Place};
@@ -148,18 +149,7 @@ fn describe(sink: &SinkSection, scope: &Scope, paused: &[Moved]) -> String {
 
 /// Returns the command that resumes these scopes.
 pub(crate) fn resume_command(config: &Config, sink: &SinkSection, scopes: &[Scope]) -> String {
-    // With one sink, its name alone could be read as the topic of the same name.
-    let name = (config.sinks.len() > 1).then(|| sink.name.clone());
-    let places = Vec::from_iter(scopes.iter().filter_map(|scope| match scope {
-        Scope::Sink => None,
-        Scope::Topic(topic) => Some(topic.to_string()),
-        Scope::Partition(place) => Some(place.to_string()),
-    }));
-    // A first word that equals the sink's name is taken for the sink if other words follow.
-    let name = name.or((places.len() > 1 && places.first() == Some(&sink.name)).then(|| sink.name.clone()));
-    command_hints::command(
-        Vec::from_iter(["resume".to_owned()].into_iter().chain(name).chain(places)).join(" "),
-    )
+    pauses::resume_command(&sink.name, config.sinks.len() == 1, scopes)
 }
 
 /// Returns a line for each topic with partitions that are still paused after a reset has moved them.

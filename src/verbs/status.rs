@@ -1,16 +1,18 @@
 //! `status`: shows the stored offset, the lag and the state of every partition, and the commands that help.
 
+mod remote;
 mod report;
 mod text;
 
 use std::io::{IsTerminal, Write};
 use std::time::Duration;
 
+use self::remote::Endpoint;
 use self::report::Report;
 use super::Context;
 use crate::exit::{Exit, Failed};
-use crate::output::{now_ms, timestamp};
-use crate::terminal::Terminal;
+use crate::output::{Output, now_ms, timestamp};
+use crate::terminal::{Terminal, escaped};
 
 /// The time between two reports of `--watch`.
 const WATCH_INTERVAL: Duration = Duration::from_secs(2);
@@ -26,36 +28,57 @@ pub(crate) struct Status {
     /// Exit with code 1 unless every partition is running
     #[arg(long, conflicts_with = "watch")]
     pub(crate) check: bool,
+
+    /// Ask a running `oncesink run` or `oncesink monitor`, such as http://localhost:9719. With this flag, no
+    /// configuration file is read
+    #[arg(long, value_name = "URL")]
+    pub(crate) url: Option<String>,
 }
 
 pub(crate) async fn run(context: &Context, status: &Status) -> Result<Exit, Failed> {
+    show(async || Report::collect(context).await, status, context.output).await
+}
+
+/// Runs `status --url`, which needs no configuration.
+pub(crate) fn run_remote(status: &Status, output: Output) -> Result<Exit, Failed> {
+    let endpoint = Endpoint::parse(status.url.as_deref().unwrap_or_default())?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = runtime.map_err(|error| Failed::preflight(format!("cannot start threads: {error}")))?;
+    runtime.block_on(show(async || endpoint.report().await, status, output))
+}
+
+async fn show(
+    collect: impl AsyncFn() -> Result<Report, Failed>,
+    status: &Status,
+    output: Output,
+) -> Result<Exit, Failed> {
     if status.watch {
-        return watch(context).await;
+        return watch(collect, output).await;
     }
-    let report = Report::collect(context).await.map_err(|failed| match failed.exit {
+    let report = collect().await.map_err(|failed| match failed.exit {
         Exit::Preflight if status.check => Failed::refused(failed.message),
         _ => failed,
     })?;
-    let mut text = text::render(&report, now_ms(), Terminal::stdout());
+    let mut text = text::render(&report, Terminal::stdout());
     let exit = match report.problem().filter(|_| status.check) {
         Some(problem) => {
-            text += &format!("\ncheck failed: {problem}");
+            text += &format!("\ncheck failed: {}", escaped(&problem));
             Exit::Refused
         }
         None => report.exit,
     };
-    context.output.print(&report.elements(), &text)?;
+    output.print(&report.elements(), &text)?;
     Ok(exit)
 }
 
 /// Prints a report again and again. An outage is shown in place of the report, and does not end the command.
-async fn watch(context: &Context) -> Result<Exit, Failed> {
+async fn watch(collect: impl AsyncFn() -> Result<Report, Failed>, output: Output) -> Result<Exit, Failed> {
     loop {
-        let text = match (Report::collect(context).await, context.output.json) {
+        let text = match (collect().await, output.json) {
             (Err(failed), _) if failed.exit != Exit::Preflight => return Err(failed),
             (Ok(report), true) => serde_json::json!(report.elements()).to_string(),
             (Err(failed), true) => failed.to_json().to_string(),
-            (Ok(report), false) => frame(&text::render(&report, now_ms(), Terminal::stdout())),
+            (Ok(report), false) => frame(&text::render(&report, Terminal::stdout())),
             (Err(failed), false) => frame(&Terminal::stdout().wrap(&format!("error: {failed}"))),
         };
         match writeln!(std::io::stdout(), "{text}") {

@@ -80,8 +80,12 @@ class Chromium:
         )
         self.devtools("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
 
-    def screenshot(self, path: Path) -> None:
+    def screenshot(self, path: Path, down_to: str | None = None) -> None:
+        """Saves the whole page, or its top down to the end of the first element that matches a selector."""
         page = self.devtools("Page.getLayoutMetrics")["cssContentSize"]
+        if down_to:
+            bottom = "document.querySelector(arguments[0]).getBoundingClientRect().bottom + scrollY"
+            page["height"] = round(self.evaluate(bottom, down_to)) + 11
         image = self.devtools("Page.captureScreenshot", captureBeyondViewport=True, clip={**page, "scale": 1})
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(base64.b64decode(image["data"]))

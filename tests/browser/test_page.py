@@ -73,14 +73,24 @@ class StatusPage(unittest.TestCase):
         shop.database.execute("DROP TRIGGER slow ON orders")
         self.shows("h1", "Everything is flowing")
 
+        shop.command("pause", "payments", "shop.payments", "--reason", "adding an index")
+        self.shows("h1", "2 partitions are paused")
+        self.shows("#problems", "adding an index")
+        self.inspect("paused")
+        shop.command(*self.browser.text(".fix code").split()[1:], "--reason", "the index is built")
+        self.shows("h1", "Everything is flowing")
+
         shop.send("payments", 0, *[CONTENT] * 12, *[f'{{"id": 1, "amount": "{CONTENT}"}}'] * 5)
         shop.send("orders", 2, f'{{"id": 1, "amount": "{CONTENT}"}}')
         shop.fill("orders", 8_000)
         self.shows("h1", "1 partition is stopped")
         self.shows("#dead-letters", "invalid_json")
         self.shows("#problems", "oncesink resume orders shop.orders/2")
+        self.shows("#events", "resumed shop.payments")
         self.wait_for_updates(2)
         self.inspect("stopped")
+        # This is the picture in docs/images.
+        self.browser.screenshot(Path(os.environ["ONCESINK_TEST_SCREENSHOTS"], "status-page.png"), down_to=".sink")
 
         # The suggested command works as it is shown, and the operator's reason stays text.
         self.tab_to("button.copy")
@@ -135,7 +145,7 @@ class StatusPage(unittest.TestCase):
 
         for sink in sinks:
             sink.kill()
-        self.shows("#problems", "997 partitions have no process")
+        self.shows("h1", "997 partitions have no process")
         shop.fill("clicks", 3_000)
         self.shows("#lag", "3,003")
         self.wait_for_updates(2)

@@ -53,7 +53,7 @@ impl Chart {
 fn round_up(value: f64) -> f64 {
     let value = value.max(10.0);
     let unit = 10_f64.powf(value.log10().floor());
-    [1.0, 2.0, 4.0, 6.0, 8.0]
+    [1.0, 1.2, 1.6, 2.0, 3.0, 4.0, 6.0, 8.0]
         .map(|step| step * unit)
         .into_iter()
         .find(|top| *top >= value)

@@ -35,6 +35,7 @@ fn observation(name: &str, partitions: i32, end: i64, at_ms: i64) -> Observation
         ends: places().map(|place| (place, Ok(ends))).collect(),
         members: HashMap::from([(name.to_owned(), Ok(members))]),
         next_records: places().map(|place| ((place, 10), NextRecord::At(0))).collect(),
+        starts: HashMap::new(),
     };
     Observation {
         at_ms,
@@ -64,6 +65,7 @@ pub(crate) fn troubled(text: &str) -> Snapshot {
         at_ms: 0,
         group,
         place,
+        is_combined: false,
         kind,
         old_offset: Some(1),
         new_offset: Some(2),
@@ -166,4 +168,17 @@ fn what_only_the_process_knows_is_shown_once() {
     let reasons: Vec<Option<&str>> =
         snapshot.problems.iter().map(|problem| problem.reason.as_deref()).collect();
     assert_eq!(reasons, [None, Some("topic u: no table")]);
+}
+
+#[test]
+fn partitions_that_stopped_for_one_reason_share_commands_that_leave_a_pause_alone() {
+    for (last_state, places) in [("running", "t"), ("paused", "t/0 t/1 t/2 t/3")] {
+        let mut seen = observation("s", 5, 15, 0);
+        rows(&mut seen).iter_mut().for_each(|row| row.state = Some("stopped".to_owned()));
+        rows(&mut seen)[4].state = Some(last_state.to_owned());
+        let snapshot = assessor().assess(seen);
+        let fixes = snapshot.problems[0].fixes.iter().map(|fix| fix.command.split_once(' ').unwrap().1);
+        let expected = [format!("resume s {places}"), format!("resume s {places} --dead-letter")];
+        assert_eq!(Vec::from_iter(fixes), expected);
+    }
 }

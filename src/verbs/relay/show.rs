@@ -12,11 +12,11 @@ use crate::verbs::{Context, at};
 
 #[derive(Debug, Serialize)]
 pub(crate) struct Waiting {
-    relay: String,
-    outbox: String,
-    waiting_events: i64,
-    oldest_event_seconds: Option<i64>,
-    dead_events: i64,
+    pub(crate) relay: String,
+    pub(crate) outbox: String,
+    pub(crate) waiting_events: i64,
+    pub(crate) oldest_event_seconds: Option<i64>,
+    pub(crate) dead_events: i64,
 }
 
 impl Waiting {

@@ -9,18 +9,19 @@ use std::time::{Duration, Instant};
 
 use oncesink::config::SinkSection;
 use oncesink::kafka::{Ends, GroupMembers, Monitor, MonitorError, TopicState};
-use oncesink::position::StartPolicy;
 use oncesink::store::operator_rules::{StatusRow, VerbError};
-use oncesink::store::pauses::{Pauses, Scope};
+use oncesink::store::pauses::Pauses;
 use oncesink::{TopicPartition, Topics};
 use serde::Serialize;
 
+use crate::diagnosis::pauses::WidePause;
 use crate::diagnosis::{Advice, Facts, State, diagnose};
 use crate::exit::{Exit, Failed};
-use crate::output::counted;
+use crate::output::{counted, now_ms};
 use crate::registry::AnyStore;
+use crate::start_positions::{self, Start};
 use crate::verbs::cluster::{self, TopicNow};
-use crate::verbs::{Context, answer, at, obstacles, pause, relay};
+use crate::verbs::{Context, answer, at, obstacles, relay};
 
 /// A process that commits nothing for this long while records are waiting is shown as stalled. The sink's
 /// `batch.linger` is added to it.
@@ -35,24 +36,24 @@ pub(super) struct Line {
     pub(super) topic: String,
     pub(super) partition: i32,
     pub(super) stored_offset: Option<i64>,
-    topic_now: TopicNow,
+    pub(super) topic_now: TopicNow,
     pub(super) high_watermark_offset: Option<i64>,
     pub(super) lag_records: Option<i64>,
     /// The state as it is stored. A process that dies cannot update it.
-    state: Option<String>,
-    state_reason: Option<String>,
+    pub(super) state: Option<String>,
+    pub(super) state_reason: Option<String>,
     pub(super) owner: Option<String>,
-    owner_epoch: Option<i64>,
+    pub(super) owner_epoch: Option<i64>,
     pub(super) updated_at_ms: Option<i64>,
     pub(super) new_dead_letters: i64,
     pub(super) effective_state: State,
     pub(super) effective_reason: Option<String>,
-    flowing: bool,
+    pub(super) flowing: bool,
     pub(super) advice: Option<Advice>,
     pub(super) alternatives: Vec<Advice>,
     /// False for the remaining offsets of a topic that the sink is not expected to read any more.
     #[serde(skip)]
-    is_wanted: bool,
+    pub(super) is_wanted: bool,
 }
 
 impl Line {
@@ -78,7 +79,7 @@ impl Line {
             flowing: diagnosis.state.is_flowing(),
             advice: diagnosis.advice,
             alternatives: diagnosis.alternatives,
-            is_wanted: true,
+            is_wanted: diagnosis.is_wanted,
         }
     }
 
@@ -101,10 +102,10 @@ pub(super) struct Obstacle {
 }
 
 impl Obstacle {
-    fn of(sink: &SinkSection, state_reason: String) -> Self {
+    pub(super) fn new(sink: &str, group: &str, state_reason: String) -> Self {
         Self {
-            sink: sink.name.clone(),
-            group: sink.group.clone(),
+            sink: sink.to_owned(),
+            group: group.to_owned(),
             topic: None,
             partition: None,
             state: "blocked",
@@ -114,20 +115,17 @@ impl Obstacle {
         }
     }
 
-    fn without_row(sink: &SinkSection, place: &TopicPartition, reason: String) -> Self {
-        let (topic, partition) = (Some(place.topic.to_string()), Some(place.partition));
-        Self { topic, partition, state: "stuck", effective_state: State::Stopped, ..Self::of(sink, reason) }
+    fn of(sink: &SinkSection, state_reason: String) -> Self {
+        Self::new(&sink.name, &sink.group, state_reason)
     }
-}
 
-/// A pause of a whole topic or sink.
-#[derive(Debug)]
-pub(super) struct WidePause {
-    pub(super) sink: String,
-    pub(super) scope: Scope,
-    pub(super) reason: String,
-    /// The command that ends it.
-    pub(super) command: String,
+    fn without_row(sink: &SinkSection, place: &TopicPartition) -> Self {
+        let found = diagnose(&Facts { sink: Some(&sink.name), is_row_deleted: true, ..Facts::new(place) });
+        let advice = found.advice.map(|advice| format!(". {advice}")).unwrap_or_default();
+        let reason = found.reason.unwrap_or_default() + &advice;
+        let (topic, partition) = (Some(place.topic.to_string()), Some(place.partition));
+        Self { topic, partition, state: "stuck", effective_state: found.state, ..Self::of(sink, reason) }
+    }
 }
 
 /// One element of the JSON array.
@@ -142,20 +140,24 @@ pub(super) enum Element<'e> {
 /// The status of all sinks.
 #[derive(Debug)]
 pub(super) struct Report {
+    /// When the status was read.
+    pub(super) at_ms: i64,
     pub(super) lines: Vec<Line>,
     pub(super) obstacles: Vec<Obstacle>,
     pub(super) outboxes: Vec<relay::Waiting>,
-    pub(super) pauses: Vec<WidePause>,
+    /// Each pause comes with the name of its sink.
+    pub(super) pauses: Vec<(String, WidePause)>,
     /// The sinks whose consumer groups have no member.
     pub(super) without_process: Vec<String>,
     /// The sinks whose stores did not return a status.
-    unread: Vec<String>,
+    pub(super) unread: Vec<String>,
     pub(super) exit: Exit,
 }
 
 impl Report {
     pub(super) fn new() -> Self {
         Self {
+            at_ms: 0,
             lines: Vec::new(),
             obstacles: Vec::new(),
             outboxes: Vec::new(),
@@ -184,6 +186,7 @@ impl Report {
             Some(failed) => report.exit = failed.exit,
             None => {}
         }
+        report.at_ms = now_ms();
         Ok(report)
     }
 
@@ -228,49 +231,42 @@ impl Report {
             let asked = kafka.ask(&monitor, sink, &topics, &*store, &mut places).await;
             unanswered = asked.err().map(|error| cluster::at(&context.config.kafka, &error).message);
         }
-        places.retain(|place, _| deleted.iter().all(|(other, _)| other != place));
+        places.retain(|place, _| !deleted.contains(place));
+        let wide_pauses = WidePause::all(&pauses, &sink.name, context.config.sinks.len() == 1);
         let can_dead_letter = controls.is_some() && sink.relay().is_none();
-        let mut facts = Vec::from_iter(places.iter().map(|(place, row)| Facts {
-            sink: Some(&sink.name),
-            row: *row,
-            start: kafka.starts.get(place).copied(),
-            pause: pauses.reason(&Scope::Partition(place.clone())),
-            topic: kafka.topics.get(&place.topic),
-            ends: kafka.ends.get(place),
-            group: kafka.group.as_ref(),
-            can_dead_letter,
-            ..Facts::new(place)
-        }));
+        let mut facts =
+            Vec::from_iter(
+                places.iter().map(|(place, row)| Facts {
+                    sink: Some(&sink.name),
+                    row: *row,
+                    start: kafka
+                        .starts
+                        .get(place)
+                        .zip(kafka.ends.get(place))
+                        .map(|(start, ends)| start.offset(ends)),
+                    pauses: Some(&pauses),
+                    wide_pauses: &wide_pauses,
+                    configured: Some(&topics),
+                    topic: kafka.topics.get(&place.topic),
+                    ends: kafka.ends.get(place),
+                    group: kafka.group.as_ref(),
+                    can_dead_letter,
+                    ..Facts::new(place)
+                }),
+            );
         find_stalls(&*store, sink, &mut facts).await;
-        self.lines.extend(facts.iter().map(|facts| line_of(sink, &topics, facts)));
+        self.lines.extend(facts.iter().map(|facts| Line::new(&sink.group, facts)));
 
         let found = obstacles::of(context, sink, unanswered).await;
         self.obstacles.extend(found.into_iter().map(|reason| Obstacle::of(sink, reason)));
-        self.obstacles
-            .extend(deleted.into_iter().map(|(place, why)| Obstacle::without_row(sink, &place, why)));
+        self.obstacles.extend(deleted.iter().map(|place| Obstacle::without_row(sink, place)));
         self.outboxes.extend(relay::waiting(context, sink).await);
-        for (scope, reason) in pauses.iter().filter(|(scope, _)| !matches!(scope, Scope::Partition(_))) {
-            let command = pause::resume_command(&context.config, sink, std::slice::from_ref(scope));
-            let (sink, scope, reason) = (sink.name.clone(), scope.clone(), reason.to_owned());
-            self.pauses.push(WidePause { sink, scope, reason, command });
-        }
+        self.pauses.extend(wide_pauses.iter().map(|pause| (sink.name.clone(), pause.clone())));
         if kafka.group.as_ref().is_some_and(|group| group.members.is_empty()) {
             self.without_process.push(sink.name.clone());
         }
         Ok(())
     }
-}
-
-fn line_of(sink: &SinkSection, topics: &Topics, facts: &Facts<'_>) -> Line {
-    let mut line = Line::new(&sink.group, facts);
-    if !topics.select(&line.topic) {
-        line.effective_reason = Some("the sink is not configured to read this topic".to_owned());
-        (line.advice, line.alternatives, line.is_wanted) = (None, Vec::new(), false);
-    } else if line.topic_now == TopicNow::Absent {
-        // A topic that only matched a pattern may be deleted.
-        line.is_wanted = topics.is_named(&line.topic);
-    }
-    line
 }
 
 /// What Kafka says about the topics and the consumer group of a sink.
@@ -279,7 +275,7 @@ struct KafkaView {
     topics: HashMap<Arc<str>, TopicState>,
     ends: HashMap<TopicPartition, Ends>,
     /// Where the partitions without a stored offset are going to start.
-    starts: BTreeMap<TopicPartition, i64>,
+    starts: BTreeMap<TopicPartition, Start>,
     group: Option<GroupMembers>,
 }
 
@@ -325,8 +321,6 @@ impl KafkaView {
         Ok(())
     }
 
-    /// Resolves the option `start` as the first claim would. It applies to a named topic at its first claim.
-    /// Every other partition starts at its beginning.
     async fn find_starts(
         &mut self,
         monitor: &Monitor,
@@ -341,38 +335,10 @@ impl KafkaView {
         let mut names = Vec::from_iter(BTreeSet::from_iter(new.iter().map(|place| Arc::clone(&place.topic))));
         names.extend(topics.patterns().iter().map(|pattern| Arc::clone(pattern.text())));
         let counts = store.recorded(&names).await?;
-        let recorded =
-            BTreeSet::from_iter(names.iter().zip(counts).filter_map(|(name, count)| count.map(|_| &**name)));
-        let is_first_claim = |topic: &str| {
-            // The topics that match a pattern at its first start are recorded together with it.
-            let pattern = topics.pattern_of(topic).filter(|_| !topics.is_named(topic));
-            !recorded.contains(topic) && pattern.is_none_or(|pattern| !recorded.contains(&**pattern.text()))
-        };
-        let (first, later): (Vec<_>, Vec<_>) =
-            new.into_iter().partition(|place| is_first_claim(&place.topic));
-        let mut set = |place: &TopicPartition, start: &dyn Fn(&Ends) -> i64| {
-            self.starts.extend(self.ends.get(place).map(|ends| (place.clone(), start(ends))));
-        };
-        later.iter().for_each(|place| set(place, &|ends| ends.log_start));
-        match (&sink.start_group, sink.start) {
-            (Some(group), _) => {
-                let committed = monitor.group_offsets(group, &first).await?;
-                for place in &first {
-                    set(place, &|ends| committed.get(place).copied().unwrap_or(ends.log_start));
-                }
-            }
-            (None, StartPolicy::Earliest) => {
-                first.iter().for_each(|place| set(place, &|ends| ends.log_start))
-            }
-            (None, StartPolicy::Latest) => {
-                first.iter().for_each(|place| set(place, &|ends| ends.last_stable))
-            }
-            (None, StartPolicy::Timestamp(time)) => {
-                for (place, found) in first.iter().zip(monitor.at_time(&first, time).await?) {
-                    set(place, &|ends| found.unwrap_or(ends.high_watermark));
-                }
-            }
-        }
+        let recorded = BTreeSet::from_iter(
+            names.iter().zip(counts).filter_map(|(name, count)| count.map(|_| name.to_string())),
+        );
+        self.starts = start_positions::predict(monitor, sink, &recorded, new).await?;
         Ok(())
     }
 }

@@ -3,19 +3,20 @@
 use std::collections::{BTreeMap, HashMap};
 
 use oncesink::command_hints;
-use oncesink::store::pauses::Scope;
 
-use super::report::{Line, Obstacle, Report, WidePause};
+use super::report::{Line, Obstacle, Report};
 use crate::diagnosis::State;
+use crate::diagnosis::pauses::WidePause;
 use crate::output::counted;
+use crate::overview::snapshot::Level;
 use crate::terminal::{Colour, Terminal, escaped};
 use crate::verbs::with_sink;
 
 const HEADINGS: [&str; 8] = ["SINK", "PARTITION", "STORED", "LAG", "STATE", "MOVED", "OWNER", "REASON"];
 
-pub(super) fn render(report: &Report, now: i64, terminal: Terminal) -> String {
+pub(super) fn render(report: &Report, terminal: Terminal) -> String {
     let mut rows = vec![HEADINGS.map(ToOwned::to_owned).to_vec()];
-    rows.extend(report.lines.iter().map(|line| partition_row(line, now, terminal)));
+    rows.extend(report.lines.iter().map(|line| partition_row(line, report.at_ms, terminal)));
     rows.extend(report.obstacles.iter().map(|obstacle| obstacle_row(obstacle, terminal)));
     let table = if rows.len() > 1 { terminal.table(&rows) } else { "no offset is stored yet\n".to_owned() };
     let mut notes = advice(report);
@@ -28,14 +29,15 @@ pub(super) fn render(report: &Report, now: i64, terminal: Terminal) -> String {
     }
     notes.extend(dead_letters(&report.lines));
     notes.extend(report.outboxes.iter().map(ToString::to_string));
+    let notes = Vec::from_iter(notes.iter().flat_map(|note| note.lines()).map(escaped));
     (table + &terminal.wrap(&notes.join("\n"))).trim_end().to_owned()
 }
 
 fn partition_row(line: &Line, now: i64, terminal: Terminal) -> Vec<String> {
     let or_dash = |cell: Option<String>| cell.unwrap_or_else(|| "-".to_owned());
     vec![
-        line.sink.clone(),
-        line.place().to_string(),
+        escaped(&line.sink),
+        escaped(&line.place().to_string()),
         or_dash(line.stored_offset.map(|offset| offset.to_string())),
         lag(line),
         state(line.effective_state, terminal),
@@ -49,15 +51,16 @@ fn obstacle_row(obstacle: &Obstacle, terminal: Terminal) -> Vec<String> {
     let place = obstacle.topic.as_ref().zip(obstacle.partition);
     let place = place.map_or_else(|| "-".to_owned(), |(topic, partition)| format!("{topic}/{partition}"));
     let state = state(obstacle.effective_state, terminal);
-    let cells = [&*obstacle.sink, &place, "-", "-", &state, "-", "-", &obstacle.state_reason];
+    let sink = escaped(&obstacle.sink);
+    let cells = [&*sink, &place, "-", "-", &state, "-", "-", &obstacle.state_reason];
     cells.map(ToOwned::to_owned).to_vec()
 }
 
 fn state(state: State, terminal: Terminal) -> String {
-    let colour = match state {
-        State::Running => Colour::Green,
-        State::Paused | State::Rebalancing | State::Claiming | State::Unknown => Colour::Yellow,
-        _ => Colour::Red,
+    let colour = match Level::of(state) {
+        Level::Ok => Colour::Green,
+        Level::Notice | Level::Warning => Colour::Yellow,
+        Level::Critical => Colour::Red,
     };
     terminal.paint(colour, state.word())
 }
@@ -91,23 +94,18 @@ fn advice(report: &Report) -> Vec<String> {
     groups.into_iter().map(note).collect()
 }
 
-fn is_paused_by(line: &Line, pause: &WidePause) -> bool {
-    line.effective_state == State::Paused
-        && line.sink == pause.sink
-        && line.effective_reason.as_ref() == Some(&pause.reason)
-        && pause.scope.contains(&line.place())
+fn is_paused_by(line: &Line, (sink, pause): &(String, WidePause)) -> bool {
+    line.sink == *sink && pause.is_ended_by(line.advice.as_ref())
 }
 
-fn wide_pause(pause: &WidePause, lines: &[Line]) -> String {
-    let WidePause { sink, scope, reason, command } = pause;
-    let subject = if *scope == Scope::Sink { sink.clone() } else { format!("{sink}: {scope}") };
-    if lines.iter().any(|line| is_paused_by(line, pause)) {
-        return format!("{subject} is paused.\n  To continue, run: {command}");
+fn wide_pause(entry: &(String, WidePause), lines: &[Line]) -> String {
+    let (sink, pause) = entry;
+    let subject = pause.topic.as_ref().map_or_else(|| sink.clone(), |topic| format!("{sink}: topic {topic}"));
+    if lines.iter().any(|line| is_paused_by(line, entry)) {
+        return format!("{subject} is paused.\n  {}", pause.advice("To continue"));
     }
-    format!(
-        "{subject} is paused for new partitions ({}).\n  To end the pause, run: {command}",
-        escaped(reason)
-    )
+    let (reason, advice) = (escaped(&pause.reason), pause.advice("To end the pause"));
+    format!("{subject} is paused for new partitions ({reason}).\n  {advice}")
 }
 
 /// Returns a note for each topic that has pending dead letters.
@@ -182,8 +180,8 @@ mod tests {
 
     fn rendered(lines: Vec<Line>) -> String {
         let mut report = Report::new();
-        report.lines = lines;
-        render(&report, 300_000, Terminal::default())
+        (report.lines, report.at_ms) = (lines, 300_000);
+        render(&report, Terminal::default())
     }
 
     #[test]

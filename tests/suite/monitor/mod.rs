@@ -4,6 +4,7 @@ mod lag;
 mod outages;
 mod page;
 mod permissions;
+mod remote;
 
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::process::{Launch, Process};

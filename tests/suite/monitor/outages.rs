@@ -37,7 +37,7 @@ async fn no_lag_is_served_while_a_side_does_not_answer() {
     proxy.pass();
     has_recovered().await;
 
-    network.cut("oncesink");
+    network.silence("oncesink");
     is_down("kafka", "Kafka is unavailable").await;
     network.pass("oncesink");
     has_recovered().await;

@@ -18,7 +18,8 @@ async fn select_and_describe_are_enough_on_postgres() {
     rig.schema
         .execute(&format!(
             "REVOKE ALL ON ALL TABLES IN SCHEMA {schema} FROM {role};
-             GRANT SELECT ON kafka_offsets, oncesink_events, oncesink_outbox, oncesink_dead_events TO {role};
+             GRANT SELECT ON kafka_offsets, oncesink_topics, oncesink_events TO {role};
+             GRANT SELECT ON oncesink_outbox, oncesink_dead_events TO {role};
              GRANT SELECT ({LETTER_COLUMNS}) ON oncesink_dead_letters TO {role};
              ALTER ROLE {role} SET default_transaction_read_only = on"
         ))
@@ -60,7 +61,9 @@ async fn select_is_enough_on_mysql() {
     let ((url, account), name) = (database.stranger().await, database.name());
     database
         .execute_as_root(&format!(
-            "GRANT SELECT ON {name}.kafka_offsets TO {account}; GRANT SELECT ON {name}.oncesink_events TO {account};
+            "GRANT SELECT ON {name}.kafka_offsets TO {account};
+             GRANT SELECT ON {name}.oncesink_topics TO {account};
+             GRANT SELECT ON {name}.oncesink_events TO {account};
              GRANT SELECT ({LETTER_COLUMNS}) ON {name}.oncesink_dead_letters TO {account}"
         ))
         .await;

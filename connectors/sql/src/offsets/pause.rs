@@ -176,19 +176,30 @@ pub(super) async fn pauses<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
 ) -> Result<Pauses, Failure> {
+    Ok(pauses_by_group(transaction, Some(store.group())).await?.into_values().next().unwrap_or_default())
+}
+
+/// Reads the pauses of one consumer group, or of all groups.
+pub(super) async fn pauses_by_group(
+    transaction: &mut impl SqlTransaction,
+    group: Option<&str>,
+) -> Result<BTreeMap<String, Pauses>, Failure> {
     // A pause with an offset is that of a single row, and is stored in the row.
     let statement = format!(
-        "SELECT topic, partition_id, kind, who, reason
+        "SELECT topic, partition_id, kind, who, reason, consumer_group
          FROM @events@
-         WHERE consumer_group = $1 AND (kind = '{RESUMED}' OR kind = '{PAUSED}' AND old_offset IS NULL)
-         ORDER BY id"
+         WHERE {} (kind = '{RESUMED}' OR kind = '{PAUSED}' AND old_offset IS NULL)
+         ORDER BY id",
+        if group.is_some() { "consumer_group = $1 AND" } else { "" }
     );
-    let mut pauses = Pauses::default();
-    for row in transaction.fetch(&statement, &[store.group().into()]).await? {
+    let values: Vec<Value<'_>> = group.into_iter().map(Value::from).collect();
+    let mut groups: BTreeMap<String, Pauses> = BTreeMap::new();
+    for row in transaction.fetch(&statement, &values).await? {
         let reason = stored_reason(&row.text(3)?, &row.text(4)?);
+        let pauses = groups.entry(row.text(5)?).or_default();
         pauses.set(&Scope::from_stored(row.partition(0)?), (row.text(2)? == PAUSED).then_some(reason));
     }
-    Ok(pauses)
+    Ok(groups)
 }
 
 /// Groups new rows, given as partition and offset, by the reason of the pause that applies to them.

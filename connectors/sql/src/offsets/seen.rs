@@ -28,7 +28,7 @@ pub const PRIVILEGES: &[&str] = &["SELECT", "INSERT", "DELETE"];
 const ASKED_MAX: usize = 999;
 
 /// The kind of the rows in `oncesink_events` whose reason is the list of `dedupe` paths, as JSON.
-const PATHS: &str = "dedupe_paths";
+pub(super) const PATHS: &str = "dedupe_paths";
 /// The number of ids that `forget-ids` deletes in one transaction.
 const DELETED_MAX: i64 = 10_000;
 /// The start of the year 3000 in milliseconds. Every stored id is older.

@@ -2,14 +2,20 @@
 //!
 //! Only SELECT statements are used, and none of them reads the content of a dead letter.
 
+use std::collections::BTreeMap;
+
 use oncesink_engine::store::controls::{Event, EventFilter};
 use oncesink_engine::store::operator_rules::StatusRow;
+use oncesink_engine::store::pauses::Pauses;
 use oncesink_engine::{Failure, TopicPartition};
 
+use super::pause::pauses_by_group;
 use super::{Row, SqlStore, SqlTransaction, Value, recent_events, status};
 
-/// How many of the latest events are read.
-const EVENTS: usize = 10;
+/// How many of the latest events are read. One command may write an event for each partition.
+const EVENTS: usize = 200;
+/// The kinds of events that only record facts for oncesink itself.
+const BOOKKEEPING: [&str; 2] = [super::table_owners::FILLED, super::seen::PATHS];
 
 /// The contents of an offsets table and of the tables next to it.
 #[derive(Clone, Debug, Default)]
@@ -23,8 +29,12 @@ pub struct Survey {
     pub plain_rows: Vec<PlainRow>,
     /// The pending dead letters.
     pub dead_letters: Vec<DeadLetterCount>,
-    /// The latest events, the newest first.
+    /// The latest events that concern an operator, the newest first.
     pub events: Vec<Event>,
+    /// The pauses of each consumer group that apply to partitions without a row.
+    pub pauses: BTreeMap<String, Pauses>,
+    /// For each consumer group, its recorded topics and patterns with their numbers of partitions.
+    pub recorded: BTreeMap<String, BTreeMap<String, i32>>,
 }
 
 /// A row of a plain table `(topic, partition_id, last_offset)`.
@@ -70,9 +80,13 @@ pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Surve
     }
     if has("owner_token") {
         survey.dead_letters = dead_letters(&mut transaction, group).await?;
+        survey.pauses = pauses_by_group(&mut transaction, group).await?;
+        // The rows are read afterwards, so that a first claim in between does not look like a deleted row.
+        survey.recorded = recorded(&mut transaction, group).await?;
         store.finish(transaction).await?;
         survey.rows = status(store, group).await?;
         survey.events = recent_events(store, &EventFilter::of_group(group), EVENTS).await?;
+        survey.events.retain(|event| !BOOKKEEPING.contains(&event.kind.as_str()));
     } else {
         survey.plain_rows = plain_rows(&mut transaction, has("consumer_group")).await?;
         store.finish(transaction).await?;
@@ -93,6 +107,20 @@ async fn plain_rows<T: SqlTransaction>(
         Ok(PlainRow { group, place: row.partition(0)?, offset: row.int(2)? })
     };
     transaction.fetch(&query, &[]).await?.iter().map(plain_row).collect()
+}
+
+async fn recorded(
+    transaction: &mut impl SqlTransaction,
+    group: Option<&str>,
+) -> Result<BTreeMap<String, BTreeMap<String, i32>>, Failure> {
+    let condition = if group.is_some() { "WHERE consumer_group = $1" } else { "" };
+    let query = format!("SELECT consumer_group, topic, partition_count FROM @topics@ {condition}");
+    let values: Vec<Value<'_>> = group.into_iter().map(Value::from).collect();
+    let mut groups: BTreeMap<String, BTreeMap<String, i32>> = BTreeMap::new();
+    for row in transaction.fetch(&query, &values).await? {
+        groups.entry(row.text(0)?).or_default().insert(row.text(1)?, row.small(2)?);
+    }
+    Ok(groups)
 }
 
 async fn dead_letters<T: SqlTransaction>(

@@ -9,7 +9,7 @@ use super::managed::Alters;
 use super::{SqlStore, SqlTransaction};
 
 /// The kind of the events. Their reason has the form `TABLE (id ID)`, which is a stored format.
-const FILLED: &str = "table_filled";
+pub(super) const FILLED: &str = "table_filled";
 const ID_PREFIX: &str = " (id ";
 
 /// The stored offset of one group in one partition.
