@@ -233,6 +233,10 @@ fn check_url(url: &str, kind: &Kind, kinds: &[Kind]) -> Result<(), String> {
     let example = kind.example;
     match url.split_once(':') {
         Some((scheme, _)) if kind.schemes.contains(&scheme) => (kind.check_url)(url),
+        Some(("jdbc", _)) => Err(format!(
+            "this is a JDBC URL. Write it without \"jdbc:\" and without the parameters of the Java driver, \
+             for instance {example:?}"
+        )),
         // What is no scheme may be a part of a password.
         Some((scheme, rest))
             if kinds.iter().any(|kind| kind.schemes.contains(&scheme))

@@ -357,6 +357,11 @@ fn mistakes_are_named_with_place_key_and_remedy() {
             "oncesink.toml:7: sinks.o.target.url: the URL scheme \"mysql\" does not match kind = \"ledger\", which needs a URL like \"postgres://app@localhost/shop\"",
         ),
         (
+            target("").replace("postgres://h/d", "jdbc:postgresql://h/d?user=u"),
+            &[],
+            "oncesink.toml:7: sinks.o.target.url: this is a JDBC URL. Write it without \"jdbc:\"",
+        ),
+        (
             target("").replace("postgres://h/d", "/var/run"),
             &[],
             "oncesink.toml:7: sinks.o.target.url: this is not a valid URL",
