@@ -151,3 +151,15 @@ async fn a_change_event_is_shown_without_its_schema() {
     assert_eq!([&last["value"], &last["decoded_value"]], [envelope(event).as_str(), event]);
     assert!(plain.get("decoded_value").is_none(), "{plain}");
 }
+
+#[tokio::test]
+async fn decimals_and_dates_are_shown_as_their_schema_defines_them() {
+    let bench = Bench::new("logical").await;
+    let value = r#"{"schema":{"type":"struct","fields":[
+        {"field":"price","type":"bytes","name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"2"}},
+        {"field":"day","type":"int32","name":"org.apache.kafka.connect.data.Date"}]},
+        "payload":{"price":"EJo=","day":20787}}"#;
+    bench.kafka.produce(&bench.topic, [Record::to(1).value(value)]).await;
+    let shown = bench.run("preview --limit 100").await.done();
+    assert!(shown.contains(r#"{"price":42.50,"day":"2026-11-30"}"#), "{shown}");
+}

@@ -3,12 +3,14 @@
 use oncesink_engine::Record;
 
 use crate::format::arena::Arena;
-use crate::format::document::Envelopes;
+use crate::format::document::{Envelopes, Node};
 use crate::format::key::Key;
+use crate::plan::in_document;
 
 /// The JSON that a mapping reads from Avro, Protobuf, JSON Schema or a Kafka Connect envelope.
 ///
-/// A part is `None` if it is absent, needs no decoding, or cannot be decoded.
+/// Decimals and times have the form that they would have in a JSON column. A part is `None` if it is absent,
+/// needs no decoding, or cannot be decoded.
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct Decoded {
@@ -25,12 +27,16 @@ impl Decoded {
         let mut envelopes = Envelopes::new(true, &arena);
         let key = Key::of(record, &mut envelopes).ok().and_then(|key| key.at(&[]));
         let value = envelopes.value_of(record).and_then(Result::ok).map(|document| document.node);
-        let if_different = |json: &str, bytes: Option<&[u8]>| {
-            (Some(json.as_bytes()) != bytes.map(<[u8]>::trim_ascii)).then(|| json.to_owned())
-        };
         Self {
-            key: key.and_then(|key| if_different(key.raw, record.key())),
-            value: value.and_then(|value| if_different(value.raw, record.value())),
+            key: key.and_then(|key| readable(&key, record.key())),
+            value: value.and_then(|value| readable(&value, record.value())),
         }
     }
+}
+
+/// Returns the JSON of a key or value, unless that is the text which the record has already.
+fn readable(node: &Node<'_>, bytes: Option<&[u8]>) -> Option<String> {
+    // A value that does not match its schema is shown as it is. The mapping reports the error.
+    let json = in_document(node.raw, node.schema.as_deref()).unwrap_or(node.raw.into());
+    (Some(json.as_bytes()) != bytes.map(<[u8]>::trim_ascii)).then(|| json.into_owned())
 }
