@@ -91,13 +91,13 @@ pub(super) async fn mapping(context: &Context, sink: &SinkSection, topic: &str) 
     let bad: Vec<&BadRecord> =
         previewed.becomes.iter().filter_map(|becomes| becomes.as_ref().err()).collect();
     let sampled = previewed.becomes.len();
+    let takeover = sink.start_group.as_ref().map(|_| previewed.account.takeover_warnings.clone());
+    let takeover = takeover.unwrap_or_default();
+    let has_warnings = !takeover.is_empty() || !previewed.account.misread.is_empty();
     let records = match sampled {
         0 => {
-            return Some(Finding::new(
-                "mapping",
-                place,
-                Ok(format!("no records to sample yet; {}", outlook.way)),
-            ));
+            let said = [takeover, vec!["no records to sample yet".to_owned(), outlook.way]].concat();
+            return Some(Finding::new("mapping", place, Ok(said.join("; "))).warning_if(has_warnings));
         }
         some => sample::counted(some),
     };
@@ -140,10 +140,10 @@ pub(super) async fn mapping(context: &Context, sink: &SinkSection, topic: &str) 
         || previewed.account.places.iter().any(Met::is_missing);
     let is_doubtful = !bad.is_empty() || at_the_end.is_some();
     let further = stops.into_iter().chain(at_the_end).collect();
-    let said = [remarks, schemas, vec![said], further, statements].concat().join("; ");
+    let said = [takeover, remarks, schemas, vec![said], further, statements].concat().join("; ");
     Some(
         Finding::new("mapping", place, if is_wrong { Err(said) } else { Ok(said) })
-            .warning_if(is_doubtful || !previewed.account.misread.is_empty()),
+            .warning_if(is_doubtful || has_warnings),
     )
 }
 

@@ -222,6 +222,7 @@ mod tests {
             wires: columns.iter().map(|(_, kind)| Wire::of(kind)).collect(),
             kinds: columns.iter().map(|(_, kind)| Some(kind.clone())).collect(),
             numbered: None,
+            server_zone: None,
             definition: String::new(),
             readable: true,
             unique: Vec::<Unique>::new(),

@@ -26,6 +26,8 @@ pub struct Account {
     pub has_ambiguous_columns: bool,
     /// The columns whose sampled values are probably misread, each with a warning that gives the fix.
     pub misread: Vec<(String, String)>,
+    /// Warnings that apply only if the sink continues the tables of another program.
+    pub takeover_warnings: Vec<String>,
 }
 
 /// In how many records a place is there.

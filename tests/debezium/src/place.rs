@@ -53,10 +53,7 @@ impl Servers {
                 let schema = self.postgres.schema(stem).await;
                 Place { kind, name: schema.name().to_owned(), url: schema.url().to_owned() }
             }
-            Kind::Mysql => {
-                let database = self.mysql.database(stem).await;
-                Place { kind, name: database.name().to_owned(), url: database.root_url() }
-            }
+            Kind::Mysql => Place::on_mysql(&self.mysql, stem).await,
         }
     }
 }
@@ -68,6 +65,11 @@ pub(crate) struct Place {
 }
 
 impl Place {
+    pub(crate) async fn on_mysql(server: &MysqlServer, stem: &str) -> Self {
+        let database = server.database(stem).await;
+        Self { kind: Kind::Mysql, name: database.name().to_owned(), url: database.root_url() }
+    }
+
     /// One in which both databases read and print values as alike as they can.
     pub(crate) async fn session(&self) -> Session {
         let mut session = Session::open(&self.url).await.expect("a session");

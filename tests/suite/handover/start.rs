@@ -4,7 +4,7 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
 
 use super::{RUN, ends, member, with_file, written_by};
-use crate::harness::{Home, PATIENCE, Rig, on_all};
+use crate::harness::{Home, Mysql, PATIENCE, Rig, on_all};
 
 on_all!(it_goes_on_where_the_group_stopped_and_only_once);
 
@@ -102,6 +102,24 @@ async fn partitions_and_matches_that_come_later_begin_at_their_beginning() {
     rig.kafka.produce(&later, [record(0)]).await;
     ends(with_file(&file, RUN), 0, &[]).await;
     assert_eq!(rig.schema.count(topic).await, 13);
+}
+
+/// The default time zone of the MySQL test server is +05:00.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_takeover_warns_if_the_mysql_server_is_not_in_utc() {
+    const FIX: &str = "set zone = \"+05:00\"";
+    let (mut rig, old) = moving::<Mysql>(1).await;
+    rig.schema.execute(&format!("ALTER TABLE \"{}\" ADD built timestamp NULL", rig.topic)).await;
+    let start = format!("start = 'group:{old}'");
+    rig.sink_lines = format!("{start}\ntable.zone = 'UTC'");
+    ends(rig.command(&["check"]), 0, &["WARN", ".built: times without an offset", FIX]).await;
+    ends(rig.command(RUN), 0, &[FIX]).await;
+
+    for lines in [format!("{start}\ntable.zone = '+05:00'"), "table.zone = 'UTC'".to_owned()] {
+        rig.sink_lines = lines;
+        let (code, output) = rig.command(&["check"]).run(PATIENCE).await;
+        assert!(code == 0 && output.iter().all(|line| !line.text.contains("set zone")), "{}", rig.sink_lines);
+    }
 }
 
 /// A sink with `create = true`, whose table for the topic `TOPIC` is `copy_TOPIC`, and two records in the

@@ -60,6 +60,8 @@ pub struct Table {
     pub(crate) unique: Vec<Unique>,
     /// Deleting a row may reach other rows of the table, by foreign keys that lead back to it.
     pub(crate) cascades: bool,
+    /// The default time zone of the server's sessions, unless it is UTC.
+    pub(crate) server_zone: Option<String>,
     /// Where it is no table, but stands for a statement of the file.
     pub(crate) statement: Option<Statement>,
 }
@@ -135,6 +137,10 @@ impl plan::Table for Table {
             kind => detail.is_single = matches!(kind, Some(Kind::Float { .. })),
         }
         detail
+    }
+
+    fn server_zone(&self) -> Option<&str> {
+        self.server_zone.as_deref()
     }
 
     fn primary_key(&self) -> Vec<String> {

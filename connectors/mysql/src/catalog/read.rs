@@ -17,7 +17,11 @@ use crate::value::Wire;
 /// Where we are, how the server takes names, and whether 0 is a number of an AUTO_INCREMENT column.
 const SESSION: &str = "
     SELECT DATABASE() AS here, CAST(@@lower_case_table_names AS SIGNED) AS folds, CURRENT_USER() AS account,
-           CAST(FIND_IN_SET('NO_AUTO_VALUE_ON_ZERO', @@sql_mode) > 0 AS SIGNED) AS zero";
+           CAST(FIND_IN_SET('NO_AUTO_VALUE_ON_ZERO', @@sql_mode) > 0 AS SIGNED) AS zero,
+           IF(@@global.time_zone = 'SYSTEM', @@system_time_zone, @@global.time_zone) AS zone";
+
+/// The names of UTC. `GMT` is not among them, because a server in London also reports it in winter.
+const UTC: [&str; 4] = ["UTC", "Etc/UTC", "+00:00", "Coordinated Universal Time"];
 
 /// The relation of a name; the server compares it in its own way, so it is compared again.
 const RELATION: &str = "
@@ -102,6 +106,8 @@ struct Here {
     zero: bool,
     /// Instants reach until 2106, as on MariaDB from 11.5 on.
     late: bool,
+    /// The default time zone of the server's sessions, unless it is UTC.
+    zone: Option<String>,
 }
 
 /// Reads a table. `section` is the part of the file that named it.
@@ -129,6 +135,7 @@ pub(crate) async fn read(
     let mut table = Table {
         schema: text(&relation, "db")?.unwrap_or(schema),
         name: text(&relation, "name")?.unwrap_or_default(),
+        server_zone: here.zone.clone(),
         ..Table::default()
     };
     refuse_unfit(&table, &relation)?;
@@ -223,6 +230,7 @@ async fn here(tx: &mut Tx) -> Result<Here, sqlx::Error> {
         account: text(&row, "account")?.unwrap_or_default(),
         zero: row.try_get::<i64, _>("zero")? != 0,
         late,
+        zone: text(&row, "zone")?.filter(|zone| !UTC.contains(&zone.as_str())),
     })
 }
 

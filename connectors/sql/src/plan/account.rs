@@ -104,6 +104,7 @@ impl<T: Table> Mappings<T> {
         account.has_ambiguous_columns =
             topic.mappings().any(|mapping| ambiguous::columns(mapping).next().is_some());
         account.misread = misread;
+        account.takeover_warnings = topic.mappings().filter_map(ambiguous::zone_warning).collect();
         account.unmet = unmet.collect();
         account.without_schema = topic.without_schema(records);
         Some(account)

@@ -20,7 +20,7 @@ use crate::format::json;
 use crate::format::key::Key;
 use crate::format::markers::{self, UNITS, YEAR, YEAR_1, YEAR_10000};
 use crate::format::schema::{Kind, Type};
-use crate::value::{self, DAY, Reading, Unit};
+use crate::value::{self, DAY, Reading, Unit, Zone};
 
 /// Another way to read a value.
 #[derive(Clone, Copy, PartialEq)]
@@ -44,6 +44,30 @@ pub(super) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (u
             && (matches!(converter.class, Class::Bytes | Class::Decimal)
                 || (converter.is_time() && converter.times.is_some()))
     })
+}
+
+/// Warns if the mapping reads times without an offset as UTC, while other clients of the server read them in
+/// another zone. A sink that continues the table of such a client would shift the new rows against the old.
+pub(super) fn zone_warning<T: Table>(mapping: &Mapping<T>) -> Option<String> {
+    let server = mapping.table.server_zone()?;
+    let is_affected = |column: &usize| {
+        let converter = &mapping.converters[*column];
+        converter.class == Class::Instant
+            && mapping.sources[*column].is_some()
+            && converter.form.zone.as_ref().is_some_and(|zone| zone.fixed_offset() == Some(0))
+    };
+    let column = (0..mapping.converters.len()).find(is_affected)?;
+    let fix = match Zone::find(server) {
+        Ok(_) => format!("set zone = {server:?}"),
+        Err(_) => "set zone to the IANA name of the server's zone".to_owned(),
+    };
+    Some(format!(
+        "column {}.{}: times without an offset are read as UTC, but the server's default time zone is \
+         {server}. Kafka Connect writes them in the server's zone, so new rows would be shifted against its \
+         rows. To continue as it did, {fix}",
+        mapping.table.display(),
+        mapping.table.columns()[column].name
+    ))
 }
 
 impl Readings {

@@ -169,6 +169,12 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
         Detail::default()
     }
 
+    /// Returns the server's default time zone, if other clients write instants in it and it is not UTC.
+    #[doc(hidden)]
+    fn server_zone(&self) -> Option<&str> {
+        None
+    }
+
     /// Such a value in the connector's own form; none where the column does not hold it.
     fn non_finite(&self, column: usize, value: NonFinite) -> Option<Vec<u8>> {
         let _ = (column, value);

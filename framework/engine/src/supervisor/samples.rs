@@ -40,9 +40,12 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
     // One lost reply must not skip the check. More retries would delay the start during an outage.
     let mut may_retry = true;
     for (topic, count) in partitions {
-        let names_places = sink.account(topic, &[]).is_some_and(|account| {
-            !account.places.is_empty() || account.has_conditions || account.has_ambiguous_columns
-        });
+        let account = sink.account(topic, &[]).unwrap_or_default();
+        if options.start_group.is_some() {
+            account.takeover_warnings.iter().for_each(|text| tracing::warn!(%topic, "{topic}: {text}"));
+        }
+        let names_places =
+            !account.places.is_empty() || account.has_conditions || account.has_ambiguous_columns;
         if !names_places && settings.on_bad_record == OnBadRecord::Stop && sink.managed(topic).is_empty() {
             continue;
         }

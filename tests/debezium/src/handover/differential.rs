@@ -2,7 +2,7 @@
 //!
 //! Each case has two databases. Kafka Connect writes all records into the first. Into the second, it writes
 //! the first half, and the imported oncesink writes the rest. Both must end up with the same tables, column
-//! names and types, primary keys and rows.
+//! names and types, primary keys and rows. On MySQL, new text and timestamp columns get oncesink's own types.
 
 mod cases;
 mod records;
@@ -13,18 +13,21 @@ use std::time::{Duration, Instant};
 
 use futures_util::{StreamExt, stream};
 use oncesink_test_support::kafka::{Connect, Kafka, Record};
+use oncesink_test_support::mysql::MysqlServer;
 use oncesink_test_support::process::{Launch, Process, program};
 
 pub(crate) use self::cases::CASES;
 use self::cases::Case;
 use self::records::Half;
 use self::target::{Contents, Target};
-use crate::place::Servers;
+use crate::place::{Kind, Place, Servers};
 
 /// How long a worker may take to start all connectors and write their records.
 const WORKER_PATIENCE: Duration = Duration::from_secs(1200);
 const COMMAND_PATIENCE: Duration = Duration::from_secs(180);
 const PARALLEL: usize = 4;
+/// The option for the default time zone of the usual MySQL test server.
+const SERVER_ZONE: &str = "zone = \"+05:00\"";
 
 /// A case while it runs.
 struct Run {
@@ -43,13 +46,18 @@ struct Run {
 
 /// Runs the named cases, or all if `only` is empty, and returns a message for each one that fails.
 pub(crate) async fn run(kafka: &Kafka, servers: &Servers, only: &[String]) -> Vec<String> {
+    let in_utc = MysqlServer::start_with(&[("default-time-zone", "+00:00")]).await;
+    let place = async |case: &Case| match case.kind {
+        Kind::Mysql if !case.has_server_zone => Place::on_mysql(&in_utc, "imported").await,
+        kind => servers.place(kind, "imported").await,
+    };
     let mut runs = Vec::new();
     let is_chosen = |case: &Case| only.is_empty() || only.iter().any(|name| name == case.name);
     for (number, case) in CASES.iter().enumerate().filter(|(_, case)| is_chosen(case)) {
         let prefix = format!("t{number:02}");
         let setup = case.setup.replace('@', &prefix);
-        let reference = Target::new(servers, case.kind, &format!("{prefix}_reference"), &setup).await;
-        let migrated = Target::new(servers, case.kind, &format!("{prefix}_migrated"), &setup).await;
+        let reference = Target::new(place(case).await, &format!("{prefix}_reference"), &setup).await;
+        let migrated = Target::new(place(case).await, &format!("{prefix}_migrated"), &setup).await;
         let (sent, file) = (BTreeMap::new(), String::new());
         runs.push(Run { case, prefix, reference, migrated, sent, file, fault: None });
     }
@@ -141,16 +149,23 @@ impl Run {
         let import = launch.args(["import", "old.properties", "--brokers", kafka.bootstrap()]).start();
         self.expect_success("import", &import).await;
         self.file = std::fs::read_to_string(import.folder().join("oncesink.toml")).unwrap_or_default();
-        for args in [&["migrate"][..], &["check"], &["run", "--until-end"]] {
-            self.command(args).await;
+        self.command(&["migrate"]).await;
+        // `import` cannot know the server's time zone, so `check` has to name it.
+        if self.command(&["check"]).await.contains(&format!("set {SERVER_ZONE}")) {
+            self.file = self.file.replace("zone = \"UTC\"", SERVER_ZONE);
         }
+        self.command(&["run", "--until-end"]).await;
     }
 
-    async fn command(&mut self, args: &[&str]) {
-        if self.fault.is_none() {
-            let launch = Launch::new(program()).file("oncesink.toml", &self.file).args(args.iter().copied());
-            self.expect_success(args[0], &launch.env("ONCESINK_HTTP__LISTEN", "127.0.0.1:0").start()).await;
+    /// Returns the output of the command.
+    async fn command(&mut self, args: &[&str]) -> String {
+        if self.fault.is_some() {
+            return String::new();
         }
+        let launch = Launch::new(program()).file("oncesink.toml", &self.file).args(args.iter().copied());
+        let process = launch.env("ONCESINK_HTTP__LISTEN", "127.0.0.1:0").start();
+        self.expect_success(args[0], &process).await;
+        process.text()
     }
 
     async fn expect_success(&mut self, command: &str, process: &Process) {
@@ -162,7 +177,10 @@ impl Run {
 
     async fn compare(&self, halfway: &Contents) -> Result<String, String> {
         self.fault.clone().map_or(Ok(()), Err)?;
-        let (expected, found) = (self.reference.contents().await, self.migrated.contents().await);
+        let (mut expected, found) = (self.reference.contents().await, self.migrated.contents().await);
+        if self.case.kind == Kind::Mysql {
+            expected.widen_new_columns(halfway);
+        }
         if expected != found {
             return Err(format!("the databases differ\nConnect:\n{expected}oncesink:\n{found}"));
         }

@@ -29,8 +29,10 @@ pub(crate) struct Case {
     pub(super) topics: &'static [&'static str],
     /// Topics that are created after the takeover, and whose tables oncesink therefore creates.
     pub(super) later_topics: &'static [&'static str],
-    /// Whether the records gain a field after the takeover.
-    pub(super) evolves: bool,
+    /// The field that the records gain after the takeover.
+    pub(super) new_field: Option<&'static str>,
+    /// Whether the MySQL server's default time zone differs from UTC.
+    pub(super) has_server_zone: bool,
     /// The SQL that prepares both databases.
     pub(super) setup: &'static str,
     pub(super) settings: &'static str,
@@ -42,12 +44,14 @@ const USUAL: Case = Case {
     shape: Shape::Events,
     topics: &["@.public.Boats"],
     later_topics: &[],
-    evolves: true,
+    new_field: Some("homePort"),
+    has_server_zone: false,
     setup: "",
     settings: "",
 };
 const PATTERN: Case = Case { later_topics: &["@.public.Late"], ..USUAL };
-const MYSQL: Case = Case { kind: Kind::Mysql, ..USUAL };
+/// Unless it quotes names, the connector itself fails on MySQL when it adds a column with a capital letter.
+const MYSQL: Case = Case { kind: Kind::Mysql, new_field: Some("home_port"), ..USUAL };
 
 pub(crate) const CASES: &[Case] = &[
     Case { topics: &["@.public.Boats", "@.public.berths"], ..USUAL },
@@ -104,7 +108,7 @@ pub(crate) const CASES: &[Case] = &[
     Case { name: "excluded_field", settings: "field.exclude.list=secret", ..USUAL },
     Case {
         name: "excluded_field_with_a_column",
-        evolves: false,
+        new_field: None,
         setup: "CREATE TABLE boats (id int PRIMARY KEY, boatname text, secret text DEFAULT 'none')",
         settings: "collection.name.format=boats
             schema.evolution=none
@@ -174,6 +178,8 @@ pub(crate) const CASES: &[Case] = &[
     },
     Case {
         name: "coordinates_as_key",
+        // With this key, the connector itself fails at a new field.
+        new_field: None,
         shape: Shape::Log,
         settings: "primary.key.mode=kafka\ndelete.enabled=false",
         ..USUAL
@@ -211,9 +217,10 @@ pub(crate) const CASES: &[Case] = &[
             transforms.flatten.delimiter=_",
         ..USUAL
     },
-    Case { name: "mysql_pattern", settings: "topics.regex=@.*", kind: Kind::Mysql, ..PATTERN },
+    Case { name: "mysql_pattern", settings: "topics.regex=@.*", later_topics: PATTERN.later_topics, ..MYSQL },
     Case {
         name: "mysql_quoted_and_routed",
+        new_field: USUAL.new_field,
         settings: r"quote.identifiers=true
             transforms=route
             transforms.route.regex=.*\.(.*)
@@ -222,6 +229,7 @@ pub(crate) const CASES: &[Case] = &[
     },
     Case {
         name: "mysql_rewritten",
+        new_field: None,
         shape: Shape::Capitals,
         settings: "transforms=unwrap
             transforms.unwrap.delete.tombstone.handling.mode=rewrite
@@ -229,4 +237,5 @@ pub(crate) const CASES: &[Case] = &[
         ..MYSQL
     },
     Case { name: "mysql_marked_by_the_source", shape: Shape::Marked, ..MYSQL },
+    Case { name: "mysql_outside_utc", has_server_zone: true, ..MYSQL },
 ];

@@ -139,8 +139,8 @@ impl Change<'_> {
             price,
         ];
         // The source table gains a column after the takeover.
-        if self.case.evolves && step > FIRST.len() as i64 {
-            fields.push(field("homePort", "string", format!("port {step}")));
+        if let Some(name) = self.case.new_field.filter(|_| step > FIRST.len() as i64) {
+            fields.push(field(name, "string", format!("port {step}")));
         }
         let finish = |(name, schema, value): Field| {
             (self.name(&name), schema, if self.op == "d" { Value::Null } else { value })
