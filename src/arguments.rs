@@ -610,7 +610,7 @@ mod tests {
             "oncesink demo --kills 4",
             "oncesink demo query",
             "oncesink preview --limit 0",
-            "oncesink preview a b",
+            "oncesink preview a t/0@1 c",
             "oncesink skip orders/3 --reason x",
             "oncesink skip orders/3 --expect 1",
             "oncesink skip --expect 1 --reason x",

@@ -156,7 +156,7 @@ async fn skip_resume_and_reset_work_on_a_sqlite_file_beside_a_running_sink() {
     assert_eq!(stage.run("reset t --to earliest --reason x").await.unwrap(), Exit::Done);
     assert_eq!(stage.offsets().await, [0, 0]);
     let events: Vec<String> = stage.file.column("SELECT kind FROM oncesink_events ORDER BY id").await;
-    assert_eq!(events, ["resumed", "skipped", "reset", "reset", "reset"]);
+    assert_eq!(events, ["started", "started", "resumed", "skipped", "reset", "reset", "reset"]);
     let here: Vec<String> = stage.file.column("SELECT DISTINCT topic_id FROM kafka_offsets").await;
     assert_ne!(here, ["before"], "a reset takes over the identity");
 }

@@ -73,7 +73,8 @@ async fn c141_no_secret_is_told_by_a_sink_that_runs_and_the_verbs_beside_it<P: P
     ] {
         let (code, lines) = launch(&file, verb).run(PATIENCE).await;
         let text: Vec<String> = lines.into_iter().map(|line| line.text).collect();
-        assert_eq!(code, 0, "{verb:?}: {text:?}");
+        // `check` finds the bad record.
+        assert_eq!(code, if verb[0] == "check" { 3 } else { 0 }, "{verb:?}: {text:?}");
         without_secrets(&format!("{verb:?}"), &text.join("\n"));
     }
     process.terminate();

@@ -30,6 +30,11 @@ oncesink refuses to start with an unsupported mode or option. All
 <!-- This page is generated: ONCESINK_WRITE_MANUAL=1 scripts/test capabilities::manual -->
 "#;
 
+const OTHER_MODES: &str = "
+A mapping that has `newer` or a sum can omit `delete`. The modes
+[`replace` and `skip`](../guides/filtering-and-routing.md) work on every database.
+";
+
 const COLUMN_TYPES: &str = "
 ## Column types
 
@@ -136,6 +141,7 @@ fn modes(text: &mut String) {
             [requirement(rules.key), requirement(rules.delete), yes_or_no(rules.tombstone != Goes::Not)];
         let _ = writeln!(text, "| `{}` | {} |", mode.name(), cells.join(" | "));
     }
+    text.push_str(OTHER_MODES);
 }
 
 fn options(text: &mut String) {

@@ -58,7 +58,8 @@ async fn no_trigger_fires_and_no_sequence_advances() {
     assert_eq!((rig.schema.texts(sequences).await, rig.schema.dump("t").await), before);
 }
 
-async fn held_in_the_replay<P: Place>() {
+/// Runs `statement` and writes two records while `verify` is replaying. Returns its exit code and output.
+async fn held_in_the_replay<P: Place>(statement: &str) -> (i32, String) {
     let mut rig = rig::<P>(2, "CREATE TABLE t (id integer PRIMARY KEY, n integer DEFAULT 0)", UPSERT).await;
     load(&rig, (0..5).map(|id| numbered(0, id, id))).await;
     let proxy = Proxy::start(&rig.url);
@@ -68,16 +69,25 @@ async fn held_in_the_replay<P: Place>() {
     rig.url = url;
     proxy.wait_for(|seen| seen.held > 0).await;
 
-    rig.schema.execute("ALTER TABLE t ADD COLUMN added integer").await;
+    rig.schema.execute(statement).await;
     load(&rig, [numbered(0, 1, 9), numbered(1, 7, 7)]).await;
     proxy.release();
-    assert_eq!(verification.wait_exit(PATIENCE).await, 0, "{}", verification.text());
-    assert!(verification.text().contains("equal (5 records replayed)"), "{}", verification.text());
+    (verification.wait_exit(PATIENCE).await, verification.text())
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_table_can_be_altered_and_written_during_the_replay() {
-    tokio::join!(held_in_the_replay::<Schema>(), held_in_the_replay::<Mysql>());
+    let alter = "ALTER TABLE t ADD COLUMN added integer";
+    let (postgres, mysql, rebuilt) = tokio::join!(
+        held_in_the_replay::<Schema>(alter),
+        held_in_the_replay::<Mysql>("UPDATE t SET n = 8"),
+        held_in_the_replay::<Mysql>("ALTER TABLE t ADD COLUMN added integer, FORCE"),
+    );
+    for (code, text) in [postgres, mysql] {
+        assert!(code == 0 && text.contains("equal (5 records replayed)"), "{code}: {text}");
+    }
+    // MySQL cannot read an altered table in an older snapshot.
+    assert!(rebuilt.0 == 3 && rebuilt.1.contains("Table definition has changed"), "{rebuilt:?}");
 }
 
 async fn with_locked_rows<P: Place>() {

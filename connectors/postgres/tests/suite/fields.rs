@@ -127,7 +127,7 @@ async fn columns_that_take_no_field_stop_only_records_that_carry_one() {
     .await;
     fixture.put("{}", &[r#"{"a":1,"z":"x"}"#]).await.unwrap();
     assert_eq!(fixture.rows("TABLE t").await, [r#"{"id":1,"a":1,"s":2,"raw":null,"z":"x"}"#]);
-    let bad = fixture.bad("{}", &[r#"{"id":1}"#, r#"{"raw":"00"}"#, r#"{"gone":""}"#]).await;
+    let bad = fixture.bad("{}", &[r#"{"id":1}"#, r#"{"raw":{"a":1}}"#, r#"{"gone":""}"#]).await;
     let found: Vec<_> = bad.iter().map(|bad| (bad.offset, bad.reason, bad.column.as_deref())).collect();
     assert_eq!(found, [(1, Reason::WrongType, Some("raw")), (2, Reason::UnknownField, Some("gone"))]);
     assert!(bad[0].message.contains("raw pg_lsn"), "{}", bad[0].message);

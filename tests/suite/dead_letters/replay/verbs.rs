@@ -102,7 +102,11 @@ async fn the_session_of_the_manual_is_what_is_printed() {
         };
         let process = start(&rig, &line.replace("orders", "T"));
         assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
-        let printed = process.text().replace(&rig.topic, "orders").replace("ledger", "orders");
+        // Without a terminal, the progress is logged. The manual shows only the result.
+        let text = process.text();
+        let result: Vec<&str> =
+            text.lines().filter(|line| !line.contains("oncesink_cli::progress")).collect();
+        let printed = result.join("\n").replace(&rig.topic, "orders").replace("ledger", "orders");
         assert_eq!(words(&printed), words(expected), "{line}");
     }
 }

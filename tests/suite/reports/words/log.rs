@@ -44,15 +44,9 @@ async fn the_last_lines_are_written() {
     let room = Room::new("log_last", 10).await;
     let ended = room.verb("run --until-end").await;
     assert!(ended.err.contains("the end is reached"), "{}", ended.err);
-    assert!(
-        ended
-            .err
-            .lines()
-            .last()
-            .is_some_and(|line| line.contains("s: stopped; the offsets of all written records")),
-        "{}",
-        ended.err
-    );
+    let last: Vec<&str> = ended.err.lines().rev().take(2).collect();
+    assert!(last[1].contains("s: stopped; the offsets of all written records"), "{}", ended.err);
+    assert!(last[0].contains("10 records in total"), "{}", ended.err);
 }
 
 #[tokio::test(flavor = "multi_thread")]
