@@ -133,7 +133,13 @@ pub(crate) enum CliCommand {
     ///
     /// Works whether or not a sink is running. For a partition that needs an operator, it prints the command
     /// that helps.
-    #[command(after_help = examples(&["status", "status --watch", "status --check", "status --json"]))]
+    #[command(after_help = examples(&[
+        "status",
+        "status --watch",
+        "status --check",
+        "status --json",
+        "status --url http://localhost:9719",
+    ]))]
     Status(crate::commands::status::Status),
 
     /// List who paused, resumed, skipped or reset what, and why

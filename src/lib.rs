@@ -34,6 +34,7 @@ mod progress;
 mod registry;
 mod relays;
 mod signals;
+mod start_positions;
 mod systemd;
 mod terminal;
 
@@ -138,6 +139,9 @@ impl Command {
             CliCommand::Init(init) => return commands::init::run(init, &path, &known, Output { json }),
             CliCommand::Test(test) => {
                 return commands::test::run(test, &path, &environment, &known, Output { json });
+            }
+            CliCommand::Status(status) if status.url.is_some() => {
+                return commands::status::run_remote(status, Output { json });
             }
             _ => {}
         }

@@ -16,9 +16,9 @@ use super::board::Board;
 use super::brokers::Brokers;
 use super::databases::{Source, Stored};
 use super::history::Reading;
-use super::now_ms;
 use super::snapshot::{Connection, Kind, Side, Snapshot};
 use crate::commands::Context;
+use crate::output::now_ms;
 
 /// Collecting may take this long when servers answer slowly or not at all.
 const SLOWEST_COLLECTION: Duration = Duration::from_secs(30);

@@ -13,11 +13,11 @@ use crate::exit::Failed;
 /// The number and the age of the events that are waiting in a relay's outbox.
 #[derive(Debug, Serialize)]
 pub(crate) struct OutboxBacklog {
-    relay: String,
-    outbox: String,
-    waiting_events: i64,
-    oldest_event_seconds: Option<i64>,
-    dead_events: i64,
+    pub(crate) relay: String,
+    pub(crate) outbox: String,
+    pub(crate) waiting_events: i64,
+    pub(crate) oldest_event_seconds: Option<i64>,
+    pub(crate) dead_events: i64,
 }
 
 impl OutboxBacklog {

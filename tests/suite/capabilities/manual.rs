@@ -30,12 +30,17 @@ oncesink refuses to start with an unsupported mode or option. All
 <!-- This page is generated: ONCESINK_WRITE_MANUAL=1 scripts/test capabilities::manual -->
 "#;
 
+const OTHER_MODES: &str = "
+A mapping that has `newer` or a sum can omit `delete`. The modes
+[`replace` and `skip`](../guides/filtering-and-routing.md) work on every database.
+";
+
 const COLUMN_TYPES: &str = "
 ## Column types
 
-A table can have columns of an unsupported type, as long as no record has a value for them. The
-column \"As key\" shows whether a type can be used in the `key` option. The table always needs a
-unique index on exactly the key columns.
+A target table can have columns of an unsupported type, as long as no record has a value for them.
+In the lists below, \"As key\" shows whether a column of that type can be named in the `key` option.
+The target table always needs a unique index on exactly the key columns.
 
 The pages for [Postgres](../../connectors/postgres/README.md),
 [MySQL and MariaDB](../../connectors/mysql/README.md) and
@@ -136,6 +141,7 @@ fn modes(text: &mut String) {
             [requirement(rules.key), requirement(rules.delete), yes_or_no(rules.tombstone != Goes::Not)];
         let _ = writeln!(text, "| `{}` | {} |", mode.name(), cells.join(" | "));
     }
+    text.push_str(OTHER_MODES);
 }
 
 fn options(text: &mut String) {

@@ -63,6 +63,8 @@ pub struct Table {
     pub(crate) unique: Vec<Unique>,
     /// Whether deleting a row can affect other rows of this table through foreign keys.
     pub(crate) cascades: bool,
+    /// The default time zone of the server's sessions, unless it is UTC.
+    pub(crate) server_zone: Option<String>,
     /// Set if this describes a custom statement from the configuration instead of a table.
     pub(crate) statement: Option<Statement>,
 }
@@ -138,6 +140,10 @@ impl plan::Table for Table {
             kind => detail.is_single = matches!(kind, Some(Kind::Float { .. })),
         }
         detail
+    }
+
+    fn server_zone(&self) -> Option<&str> {
+        self.server_zone.as_deref()
     }
 
     fn primary_key(&self) -> Vec<String> {

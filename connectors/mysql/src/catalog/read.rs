@@ -20,7 +20,11 @@ use crate::value::Wire;
 /// valid AUTO_INCREMENT value.
 const SESSION: &str = "
     SELECT DATABASE() AS here, CAST(@@lower_case_table_names AS SIGNED) AS folds, CURRENT_USER() AS account,
-           CAST(FIND_IN_SET('NO_AUTO_VALUE_ON_ZERO', @@sql_mode) > 0 AS SIGNED) AS zero";
+           CAST(FIND_IN_SET('NO_AUTO_VALUE_ON_ZERO', @@sql_mode) > 0 AS SIGNED) AS zero,
+           IF(@@global.time_zone = 'SYSTEM', @@system_time_zone, @@global.time_zone) AS zone";
+
+/// The names of UTC. `GMT` is not among them, because a server in London also reports it in winter.
+const UTC: [&str; 4] = ["UTC", "Etc/UTC", "+00:00", "Coordinated Universal Time"];
 
 /// Finds a table by name. The server may ignore case here, so the caller compares the names again.
 const RELATION: &str = "
@@ -105,6 +109,8 @@ struct Here {
     zero: bool,
     /// Whether the TIMESTAMP range ends in 2106, as it does since MariaDB 11.5.
     late: bool,
+    /// The default time zone of the server's sessions, unless it is UTC.
+    zone: Option<String>,
 }
 
 /// Reads a table from the catalog. `section` names the configuration section for error messages.
@@ -132,6 +138,7 @@ pub(crate) async fn read(
     let mut table = Table {
         schema: text(&relation, "db")?.unwrap_or(schema),
         name: text(&relation, "name")?.unwrap_or_default(),
+        server_zone: here.zone.clone(),
         ..Table::default()
     };
     refuse_unfit(&table, &relation)?;
@@ -229,6 +236,7 @@ async fn here(tx: &mut Tx) -> Result<Here, sqlx::Error> {
         account: text(&row, "account")?.unwrap_or_default(),
         zero: row.try_get::<i64, _>("zero")? != 0,
         late,
+        zone: text(&row, "zone")?.filter(|zone| !UTC.contains(&zone.as_str())),
     })
 }
 

@@ -178,6 +178,12 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
         Detail::default()
     }
 
+    /// Returns the server's default time zone, if other clients write instants in it and it is not UTC.
+    #[doc(hidden)]
+    fn server_zone(&self) -> Option<&str> {
+        None
+    }
+
     /// Returns the connector's encoding of an infinity or NaN, or `None` if the column cannot hold it.
     fn non_finite(&self, column: usize, value: NonFinite) -> Option<Vec<u8>> {
         let _ = (column, value);
