@@ -7,7 +7,8 @@ use std::sync::atomic::AtomicU64;
 
 use async_trait::async_trait;
 use oncesink::config::{Config, ConfigError, Environment, KafkaSection, Kind, SinkSection};
-use oncesink::inbox::{self, Dedupe, SeenIds, StoredIds};
+use oncesink::id_paths::{self, StoredIds};
+use oncesink::inbox::{self, Dedupe, SeenIds};
 use oncesink::kafka::Monitor;
 use oncesink::letters::{self, Letters, Permissions, Reading, Report, Selection};
 use oncesink::offsets::SqlStore;
@@ -485,7 +486,7 @@ impl<S: Operated> AnyStore for StoreAdapter<S> {
         stored: StoredIds,
         reason: &str,
     ) -> Result<u64, VerbError> {
-        inbox::change_paths(&self.0, monitor, group, dedupe, stored, reason).await
+        id_paths::change_paths(&self.0, monitor, group, dedupe, stored, reason).await
     }
 
     fn letters(&self) -> Result<Box<dyn Letters + '_>, VerbError> {

@@ -1,6 +1,6 @@
 //! The `dedupe` command, which decides what happens to the stored event ids when the `dedupe` option changes.
 
-use oncesink::inbox::StoredIds;
+use oncesink::id_paths::StoredIds;
 use serde_json::json;
 
 use super::{Context, answer, cluster};

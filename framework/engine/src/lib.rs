@@ -1,73 +1,66 @@
-//! The engine of `oncesink`: records from Kafka, and one transaction for their rows and the offset. It knows no database; authors use the crate `oncesink`.
-//!
-//! The modules stand in the order in which data flows: the consumer reads, a writer gathers records into slices, one transaction writes rows and
-//! offset together, and the supervisor moves partitions between claimed, running and stopped.
+//! The engine of `oncesink`. It reads records from Kafka, and writes their rows and their offsets in one
+//! transaction. It knows no particular database. Connector authors use the crate `oncesink` instead.
+
+// The layers, from the lowest to the highest. A module imports only from its own layer and from those that
+// are declared before it. `layer_check` reads the order from these lines.
+mod util;
+
+mod model;
+
+mod clients;
 
 pub mod config;
-pub mod kafka;
-pub mod metrics;
-mod partition_log;
-mod plural;
-pub mod position;
 
-#[doc(hidden)]
-pub mod names;
-#[doc(hidden)]
-pub mod path;
-mod topics;
-pub use topics::{Pattern, Topics};
-mod back_off;
-pub mod command_hints;
-mod record;
-#[doc(hidden)]
-pub use command_hints as remedy;
-pub use record::{Headers, Record, TopicPartition};
-mod batch;
-pub use batch::{Batch, Encoded, Part, Records, Slice, SliceBuilder, SliceEnd};
-mod error;
-#[doc(hidden)]
-pub use error::FailureCause;
-pub use error::{BadRecord, Class, CommitFailure, DataError, Failure, Reason, SinkError};
-mod suspicion;
-#[doc(hidden)]
-pub use suspicion::Suspicion;
-mod dead_letter;
-pub use dead_letter::DeadLetter;
-mod answers;
-pub use answers::{Account, Met, Origin, Outlook, Preview, Touches};
-mod sink;
-pub use sink::{Sink, Statements};
-mod accounting;
-pub use accounting::{Counts, Written};
+mod runtime;
 
-#[doc(hidden)]
-pub mod diagnose;
-pub mod inbox;
-pub mod letters;
-pub mod relay;
-pub mod schemas;
-pub mod store;
-pub mod tables;
-#[doc(hidden)]
-pub mod verify;
+mod services;
 
-mod writer;
-pub use writer::{BatchLimits, ConfigSource};
-/// What a writer runs, for the conformance kit.
-#[doc(hidden)]
-pub mod attempt {
-    pub use crate::writer::{Attempt, Connection, EndedAttempt, Gate, Inbox, Outcome, Took, open_on};
-}
-mod supervisor;
-#[doc(hidden)]
-pub use supervisor::rehearse;
-pub use supervisor::{Checked, Ended, LiveSink, Promise, SinkSettings, SinkTask, TopicIds, check, run};
-
-/// By this name the twin of the stores is a module of the Postgres connector's tests as well.
-#[cfg(test)]
-extern crate self as oncesink_engine;
 #[cfg(test)]
 mod model_check;
 
-/// In the interface of stores.
+#[cfg(test)]
+mod layer_check;
+
+// The public paths do not name the layers, so an item can move to another layer without breaking anybody.
+#[doc(hidden)]
+pub use clients::diagnose;
+pub use clients::{kafka, schemas};
+pub use model::accounting::{Counts, Written};
+pub use model::answers::{Account, Met, Origin, Outlook, Preview, Touches};
+pub use model::batch::{Batch, Encoded, Part, Records, Slice, SliceBuilder, SliceEnd};
+pub use model::dead_letter::DeadLetter;
+#[doc(hidden)]
+pub use model::error::FailureCause;
+pub use model::error::{BadRecord, Class, CommitFailure, DataError, Failure, Reason, SinkError};
+pub use model::record::{Headers, Record, TopicPartition};
+pub use model::settings::{BatchLimits, SinkSettings};
+pub use model::sink::{Sink, Statements};
+#[doc(hidden)]
+pub use model::suspicion::Suspicion;
+pub use model::topics::{Pattern, Topics};
+pub use model::{inbox, position, store, tables};
+pub use runtime::metrics;
+#[doc(hidden)]
+pub use runtime::supervisor::rehearse;
+pub use runtime::supervisor::{Checked, Ended, LiveSink, Promise, SinkTask, TopicIds, check, run};
+pub use runtime::writer::ConfigSource;
+#[doc(hidden)]
+pub use services::{id_paths, verify};
+pub use services::{letters, relay};
+pub use util::command_hints;
+#[doc(hidden)]
+pub use util::{command_hints as remedy, names, path};
+/// The UUID type that the interface of stores uses.
 pub use uuid::Uuid;
+
+/// The parts of a writer that the conformance kit runs.
+#[doc(hidden)]
+pub mod attempt {
+    pub use crate::runtime::writer::{
+        Attempt, Connection, EndedAttempt, Gate, Inbox, Outcome, Took, open_on,
+    };
+}
+
+// The model check's store is also a module of the Postgres connector's tests, so it uses this name.
+#[cfg(test)]
+extern crate self as oncesink_engine;

@@ -38,14 +38,14 @@ fn every_reason_code_is_listed() {
 
 #[test]
 fn every_partition_state_is_listed() {
-    let mut states = returned_by("framework/engine/src/supervisor/state.rs", "fn state(&self)");
-    states.extend(returned_by("framework/engine/src/supervisor/state/words.rs", "fn noted(&self)"));
+    let mut states = returned_by("framework/engine/src/runtime/supervisor/state.rs", "fn state(&self)");
+    states.extend(returned_by("framework/engine/src/runtime/supervisor/state/words.rs", "fn noted(&self)"));
     states.extend(returned_by("src/diagnosis.rs", "fn word(self)"));
     // The remaining states are written by SQL statements, or are a constant.
     for (file, before) in [
         ("connectors/sql/src/offsets/notes.rs", "state = '"),
         ("connectors/sql/src/offsets/operator.rs", "state = '"),
-        ("framework/engine/src/supervisor/live.rs", "ESTRANGED: &str = \""),
+        ("framework/engine/src/runtime/supervisor/live.rs", "ESTRANGED: &str = \""),
     ] {
         let text = source(file);
         let found = text.split(before).skip(1).filter_map(|rest| rest.split(['\'', '"']).next());
@@ -56,7 +56,7 @@ fn every_partition_state_is_listed() {
 
 #[test]
 fn every_stall_cause_is_listed() {
-    let causes = returned_by("framework/engine/src/supervisor/standstill.rs", "fn label(self)");
+    let causes = returned_by("framework/engine/src/runtime/supervisor/standstill.rs", "fn label(self)");
     assert_eq!(documented(PAGE, "## Stall causes"), causes);
 }
 
@@ -70,6 +70,6 @@ fn every_exit_code_is_listed() {
 
 #[test]
 fn every_replay_code_is_listed() {
-    let codes = returned_by("framework/engine/src/letters/report.rs", "fn code(&self)");
+    let codes = returned_by("framework/engine/src/services/letters/report.rs", "fn code(&self)");
     assert_eq!(documented("docs/operations/bad-records.md", "### When a dead letter is not replayed"), codes);
 }

@@ -70,8 +70,11 @@ fn text(lines: &[Line]) -> String {
 
 /// Runs a command and returns its exit code and its output, which must not quote a record.
 pub(super) async fn command<P: Home>(rig: &Rig<P>, arguments: &[&str]) -> (i32, String) {
-    let (code, lines) =
-        rig.command(arguments).env("RUST_LOG", "info,oncesink_engine::writer=debug").run(PATIENCE).await;
+    let (code, lines) = rig
+        .command(arguments)
+        .env("RUST_LOG", "info,oncesink_engine::runtime::writer=debug")
+        .run(PATIENCE)
+        .await;
     let text = text(&lines);
     assert!(!text.contains("SECRET"), "{text}");
     (code, text)

@@ -11,10 +11,9 @@ use serde::de::{
 };
 
 use super::error::{ConfigError, Place, hint};
-use super::located;
-use super::section;
 use super::tree::{Node, Value};
 use super::with_topics::Root;
+use super::{located, section};
 
 pub(crate) fn from_node<C: DeserializeOwned>(node: Node, topics: &[String]) -> Result<C, ConfigError> {
     C::deserialize(Root { node: node.clone(), topics }).map_err(|failed| {

@@ -3,54 +3,30 @@
 //! Invariants: a value stays a string (a password `00123` is no number), and a variable wins over the file. Only names with `__` are keys: `ONCESINK_LOG`
 //! and `ONCESINK_TEST_...` are none, nor are the `ONCESINK_SERVICE_HOST` and `ONCESINK_PORT` that Kubernetes makes for a service of our name.
 
-use std::collections::BTreeMap;
-
 use figment::Figment;
 use figment::value::{Dict, Value};
 
 use super::error::{Place, Problems};
 use super::layers::{self, Layer};
-use super::secret::Secret;
+use crate::util::environment::Environment;
+use crate::util::secret::Secret;
 
 const PREFIX: &str = "ONCESINK_";
 const TESTS: &str = "ONCESINK_TEST_";
 /// Far below any key, and below what a stack holds of sections in sections.
 const DEPTH_MAX: usize = 32;
 
-/// A snapshot of the environment.
-#[derive(Clone, Default)]
-pub struct Environment(BTreeMap<String, String>);
-
-impl Environment {
-    /// The environment of this process; what is no UTF-8 is left out.
-    pub fn process() -> Self {
-        std::env::vars_os()
-            .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
-            .collect()
-    }
-
-    /// The value of a variable.
-    pub fn get(&self, name: &str) -> Option<&str> {
-        self.0.get(name).map(String::as_str)
-    }
-
-    fn keys(&self) -> impl Iterator<Item = (&str, &str, &str)> {
-        self.0.iter().filter_map(|(name, value)| {
-            let path = name.strip_prefix(PREFIX)?;
-            (!name.starts_with(TESTS) && path.contains("__")).then_some((name.as_str(), path, value.as_str()))
-        })
-    }
-}
-
-impl FromIterator<(String, String)> for Environment {
-    fn from_iter<I: IntoIterator<Item = (String, String)>>(variables: I) -> Self {
-        Self(variables.into_iter().collect())
-    }
+/// Returns the name, the path of the option, and the value of each variable that sets an option.
+fn keys(environment: &Environment) -> impl Iterator<Item = (&str, &str, &str)> {
+    environment.variables().filter_map(|(name, value)| {
+        let path = name.strip_prefix(PREFIX)?;
+        (!name.starts_with(TESTS) && path.contains("__")).then_some((name, path, value))
+    })
 }
 
 /// Lays the variables over what the file says, each as a layer of its own.
 pub(super) fn overlay(mut layers: Figment, environment: &Environment, problems: &mut Problems) -> Figment {
-    for (name, path, value) in environment.keys() {
+    for (name, path, value) in keys(environment) {
         let segments: Vec<String> = path.split("__").map(str::to_ascii_lowercase).collect();
         let root = layers::keys(&layers);
         let path = if segments.iter().any(String::is_empty) {

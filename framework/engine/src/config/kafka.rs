@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use super::error::{Place, hint};
-use super::secret::Secret;
 use super::section::Section;
 use super::tree::{Node, Table, Value};
-use crate::kafka::GroupProtocol;
-use crate::kafka::login::{self, Login};
+use crate::clients::kafka::GroupProtocol;
+use crate::clients::kafka::login::{self, Login};
+use crate::util::secret::Secret;
 
 /// What librdkafka knows about its properties; given from outside, so that reading a file needs no client.
 pub trait KafkaProperties: Sync {

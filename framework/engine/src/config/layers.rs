@@ -9,11 +9,11 @@ use figment::value::{Dict, Map, Num, Tag, Value};
 use figment::{Error, Figment, Metadata, Profile, Provider};
 use toml::de::{DeTable, DeValue};
 
-use super::environment::{self, Environment};
 use super::error::{ConfigError, Place, Problems};
-use super::secret::Secret;
-use super::text;
 use super::tree::{self, Node, Table};
+use super::{environment, text};
+use crate::util::environment::Environment;
+use crate::util::secret::Secret;
 
 /// The layer below all others.
 pub(crate) const DEFAULT: &str = "default";

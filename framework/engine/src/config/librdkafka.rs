@@ -1,7 +1,7 @@
 //! librdkafka as the judge of its own properties.
 
 use super::kafka::{KafkaProperties, RefusedProperty};
-use crate::kafka::{PropertyError, check_property, known_properties};
+use crate::clients::kafka::{PropertyError, check_property, known_properties};
 
 /// The librdkafka that this program is linked with.
 #[derive(Clone, Copy, Debug, Default)]

@@ -7,10 +7,11 @@ use std::collections::{HashSet, VecDeque};
 
 use super::error::Problems;
 use super::section;
-use super::sink::{OnBadRecord, SinkSection};
-use crate::kafka::{Kafka, TopicSink, dead_letter_topic};
-use crate::sink::Sink;
-use crate::topics::{Topics, check_name};
+use super::sink::SinkSection;
+use crate::clients::kafka::{Kafka, TopicSink, dead_letter_topic};
+use crate::model::settings::OnBadRecord;
+use crate::model::sink::Sink;
+use crate::model::topics::{Topics, check_name};
 
 /// Patterns combined with `${topic}` can produce new names without end, so the search is bounded.
 const TOPICS_MAX: usize = 10_000;

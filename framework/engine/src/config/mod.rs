@@ -11,6 +11,7 @@ mod choice;
 mod de;
 mod environment;
 mod error;
+mod handover;
 mod http;
 mod kafka;
 mod later;
@@ -23,47 +24,38 @@ mod registry;
 mod relay;
 mod resolved;
 mod rules;
-mod secret;
 mod section;
+mod settings;
 mod sink;
 mod target;
 #[cfg(test)]
 mod tests;
 mod text;
 mod tree;
-mod units;
 mod with_topics;
 
 use std::path::Path;
 
-pub use crate::kafka::GroupProtocol;
 pub use choice::{Choice, ONE_WRITER};
-pub use environment::Environment;
 pub use error::ConfigError;
-#[doc(hidden)]
-pub use error::nearest;
+pub(crate) use handover::handover_conflict;
 pub use http::HttpSection;
 pub use kafka::{KafkaProperties, KafkaSection, RefusedProperty};
 pub use librdkafka::Librdkafka;
 pub use located::Located;
 pub use relay::{RELAY_REFERENCE, RelaySection};
 pub use resolved::{Resolved, ResolvedKey};
-pub use secret::Secret;
-pub(crate) use sink::payload_limit;
-pub use sink::{BadRecordsMax, BatchSection, OnBadRecord, OnExpired, SinkSection, parse_policy};
+pub(crate) use settings::Options;
+pub use sink::{BatchSection, SinkSection, parse_policy};
 pub use target::{Durability, Kind, TargetSection};
 #[doc(hidden)]
 pub use with_topics::WithTopics;
 
-/// The defaults of a sink, for those who have no file.
-pub(crate) mod defaults {
-    pub(crate) use super::sink::{
-        BAD_RECORDS_MAX, BATCH_BYTES, BATCH_LINGER, BATCH_ROWS, DRAIN, FOREIGN_KEY_WAIT, MEMORY, TIMEOUT,
-        WRITERS,
-    };
-}
-
-pub(crate) use units::show_duration;
+pub use crate::model::settings::{BadRecordsMax, GroupProtocol, OnBadRecord, OnExpired};
+pub use crate::util::environment::Environment;
+pub use crate::util::secret::Secret;
+#[doc(hidden)]
+pub use crate::util::spelling::nearest;
 
 use error::{Place, Problems};
 use layers::Layers;

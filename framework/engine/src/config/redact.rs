@@ -1,8 +1,8 @@
 //! What of the configuration may be shown: references as they stand in the file, addresses without their passwords, and nothing of a key that names a secret.
 
 use super::address;
-use super::secret::Secret;
 use super::target::Kind;
+use crate::util::secret::Secret;
 
 /// Stands for a secret.
 const STARS: &str = "***";

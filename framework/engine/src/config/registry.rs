@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::Secret;
 use super::section::{self, Section};
 use super::tree::{Node, Value};
-use crate::schemas::{RegistrySettings, Schemas};
+use crate::clients::schemas::{RegistrySettings, Schemas};
 
 const LOGIN: [&str; 3] = ["username", "password", "token"];
 const FILES: [&str; 3] = ["ca", "certificate", "key"];

@@ -7,10 +7,11 @@ use std::time::Duration;
 use super::Secret;
 use super::error::{Problems, hint};
 use super::section::{self, Section};
-use super::sink::{self, BatchSection, OnBadRecord, SinkSection};
+use super::sink::{self, BatchSection, SinkSection};
 use super::target::{self, Kind};
 use super::tree::{Node, Table, Value};
-use crate::relay::{Columns, LEDGER_PREFIX, OUTBOX, OutboxKeys, OwnDeletes, TopicRule};
+use crate::model::outbox::{Columns, LEDGER_PREFIX, OUTBOX, OutboxKeys, OwnDeletes, TopicRule};
+use crate::model::settings::OnBadRecord;
 
 /// Every key of a relay with its default.
 pub const RELAY_REFERENCE: &str = include_str!("relay.toml");

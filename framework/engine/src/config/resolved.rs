@@ -11,13 +11,13 @@ use figment::value::Dict;
 use super::error::{ConfigError, Place, Problems};
 use super::layers::{self, DEFAULT, Layers};
 use super::redact::redacted;
-use super::section;
 use super::tree::{Node, Table, Value};
-use super::units::show_bytes;
-use super::{Config, Environment, Kind, Known, REFERENCE, RELAY_REFERENCE, SinkSection, kafka};
-use crate::config::secret::Secret;
+use super::{Config, Environment, Kind, Known, REFERENCE, RELAY_REFERENCE, SinkSection, kafka, section};
+use crate::util::secret::Secret;
+use crate::util::units::{show_bytes, show_duration};
 
 /// A key of the effective configuration.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq)]
 pub struct ResolvedKey {
     /// Sections, then the key: `["sinks", "orders", "batch", "rows"]`.
@@ -32,6 +32,7 @@ pub struct ResolvedKey {
 }
 
 /// The effective configuration.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq)]
 pub struct Resolved {
     keys: Vec<ResolvedKey>,
@@ -137,7 +138,7 @@ fn table_in<'t>(root: &'t Table, path: &[&str]) -> &'t Table {
 fn defaults(mut reference: Dict, config: &Config) -> Dict {
     reference.remove("kafka");
     if let Some(wait) = config.sinks.iter().find_map(|sink| sink.schemas.unknown_schema_wait()) {
-        let keys = Dict::from([("unknown_schema_wait".to_owned(), super::show_duration(wait).into())]);
+        let keys = Dict::from([("unknown_schema_wait".to_owned(), show_duration(wait).into())]);
         reference.insert("schema_registry".to_owned(), keys.into());
     }
     let sinks = reference.remove("sinks").and_then(figment::value::Value::into_dict).unwrap_or_default();
@@ -147,12 +148,12 @@ fn defaults(mut reference: Dict, config: &Config) -> Dict {
         keys.retain(|key, _| !["topics", "table", "tables"].contains(&key.as_str()));
         keys.insert("group".to_owned(), sink.group.as_str().into());
         if let Some(dedupe) = &sink.dedupe {
-            keys.insert("dedupe_for".to_owned(), super::show_duration(dedupe.window).into());
+            keys.insert("dedupe_for".to_owned(), show_duration(dedupe.window).into());
         }
         keys.insert("writers".to_owned(), i64::try_from(sink.writers).unwrap_or(i64::MAX).into());
         if let Some(figment::value::Value::Dict(_, batch)) = keys.get_mut("batch") {
             batch.insert("bytes".to_owned(), show_bytes(sink.batch.bytes).into());
-            batch.insert("linger".to_owned(), super::show_duration(sink.batch.linger).into());
+            batch.insert("linger".to_owned(), show_duration(sink.batch.linger).into());
         }
         if sink.target.cluster().is_some() {
             keys.remove("target");

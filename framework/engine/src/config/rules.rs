@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::error::Problems;
-use super::sink::{self, SinkSection};
-use super::units::show_bytes;
+use super::sink::SinkSection;
+use crate::model::settings::payload_limit;
+use crate::util::units::show_bytes;
 
 /// A writer must be able to hold one record of Kafka's default limit.
 const LEAST_PAYLOAD: u64 = 1 << 20;
@@ -28,7 +29,7 @@ pub(crate) fn check(sinks: &[SinkSection], problems: &mut Problems) {
 
 fn memory(sink: &SinkSection, problems: &mut Problems) {
     let writers = i64::try_from(sink.writers).unwrap_or(i64::MAX);
-    let limit = sink::payload_limit(sink.memory, writers);
+    let limit = payload_limit(sink.memory, writers);
     let needed = |payload: u64| show_bytes(payload * 3 * sink.writers as u64);
     let name = &sink.name;
     let plural = if writers == 1 { "" } else { "s" };

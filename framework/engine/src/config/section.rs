@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use super::error::{Place, Problems, hint};
 use super::later;
-use super::secret::Secret;
 use super::tree::{Node, Table, Value};
-use super::units;
+use crate::util::secret::Secret;
+use crate::util::units;
 
 /// A table being read.
 pub(crate) struct Section<'p> {

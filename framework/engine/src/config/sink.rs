@@ -7,27 +7,22 @@ use serde::de::DeserializeOwned;
 use super::choice::ONE_WRITER;
 use super::de;
 use super::error::{ConfigError, Place, Problems, hint};
+use super::handover::handover_conflict;
 use super::relay::RelaySection;
 use super::section::{self, Section};
 use super::target::{self, Kind, TargetSection};
 use super::tree::{Node, Table, Value};
-use crate::inbox::Dedupe;
-use crate::position::StartPolicy;
-use crate::schemas::Schemas;
-use crate::supervisor::handover;
-use crate::topics::Topics;
+use crate::clients::schemas::Schemas;
+use crate::model::inbox::Dedupe;
+use crate::model::position::StartPolicy;
+use crate::model::settings::defaults::{
+    BAD_RECORDS_MAX, BATCH_BYTES, BATCH_LINGER, BATCH_ROWS, DRAIN, FOREIGN_KEY_WAIT, MEMORY, TIMEOUT, WRITERS,
+};
+use crate::model::settings::{BadRecordsMax, OnBadRecord, OnExpired, payload_limit};
+use crate::model::topics::Topics;
 
-pub(crate) const WRITERS: i64 = 2;
-pub(crate) const BATCH_ROWS: i64 = 10_000;
-pub(crate) const BATCH_BYTES: u64 = 4 << 20;
-pub(crate) const BATCH_LINGER: Duration = Duration::from_millis(5);
 /// A commit costs the brokers the same whatever is in it.
 const KAFKA_LINGER: Duration = Duration::from_millis(100);
-pub(crate) const MEMORY: u64 = 64 << 20;
-pub(crate) const DRAIN: Duration = Duration::from_secs(20);
-pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
-pub(crate) const FOREIGN_KEY_WAIT: Duration = Duration::from_secs(5);
-pub(crate) const BAD_RECORDS_MAX: BadRecordsMax = BadRecordsMax { number: 10_000, share: 100 };
 
 const SECOND: Duration = Duration::from_secs(1);
 const HOUR: Duration = Duration::from_secs(3600);
@@ -88,51 +83,6 @@ pub struct BatchSection {
     pub bytes: u64,
     /// How long a batch that is not full waits for more.
     pub linger: Duration,
-}
-
-/// What to do when a stored offset has expired.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub enum OnExpired {
-    /// The partition stops; the lost range is named.
-    #[default]
-    Stop,
-    /// Goes on from there; the lost range is named and counted.
-    Continue(StartPolicy),
-}
-
-/// What to do with a record that cannot become a row.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub enum OnBadRecord {
-    /// The partition stops before it.
-    #[default]
-    Stop,
-    /// It is kept among the dead letters, in the transaction of the records around it.
-    DeadLetter,
-    /// It is passed over, counted and told in the log.
-    Skip,
-}
-
-impl OnBadRecord {
-    const WORDS: [&str; 3] = ["stop", "dead-letter", "skip"];
-
-    /// The word in the file.
-    pub const fn word(self) -> &'static str {
-        let [stop, dead_letter, skip] = Self::WORDS;
-        match self {
-            Self::Stop => stop,
-            Self::DeadLetter => dead_letter,
-            Self::Skip => skip,
-        }
-    }
-}
-
-/// From when on the bad records of a partition are an outage and no data: it stops, instead of setting all of them aside.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct BadRecordsMax {
-    /// So many of them, for one reason.
-    pub number: u64,
-    /// Percent of the records from the first of them on; 100: one behind the other, with no good one between.
-    pub share: u64,
 }
 
 /// Where the keys stand that rules over several sections speak of. All places are equal: two files that say the same are the same.
@@ -246,10 +196,10 @@ pub(crate) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
     let linger = if to_kafka { KAFKA_LINGER } else { BATCH_LINGER };
     let batch = read_batch(batch_node, limit, linger, &path, &sink_at, problems);
     if to_kafka && start != StartPolicy::Earliest {
-        problems.add(&start_at, format!("{path}.start: {}", crate::kafka::ONLY_EARLIEST));
+        problems.add(&start_at, format!("{path}.start: {}", crate::clients::kafka::ONLY_EARLIEST));
     }
     let group = group.unwrap_or_else(|| format!("oncesink-{name}"));
-    if let Some((key, why)) = handover::conflict(start_group.as_deref(), mirror_offsets, &group, to_kafka) {
+    if let Some((key, why)) = handover_conflict(start_group.as_deref(), mirror_offsets, &group, to_kafka) {
         problems.add(if key == "start" { &start_at } else { &mirror_at }, format!("{path}.{key}: {why}"));
     }
     let target = target?;
@@ -277,11 +227,6 @@ pub(crate) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
         relay: None,
         schemas: Schemas::default(),
     })
-}
-
-/// Resident memory is about three times the payload held.
-pub(crate) fn payload_limit(memory: u64, writers: i64) -> u64 {
-    memory / u64::try_from(writers).unwrap_or(1).max(1) / 3
 }
 
 fn bytes_place(batch: &Node) -> Option<Place> {

@@ -2,14 +2,13 @@
 
 use std::fmt;
 
-use super::address;
 use super::choice::Choice;
 use super::error::Place;
 use super::kafka::KafkaSection;
-use super::later;
-use super::secret::Secret;
 use super::section::{self, Section};
 use super::tree::Table;
+use super::{address, later};
+use crate::util::secret::Secret;
 
 /// The connection's keys; a sink may have further ones.
 pub(crate) const KEYS: [&str; 6] = ["kind", "url", "password", "offsets", "durability", "pooler"];
@@ -211,7 +210,7 @@ fn to_kafka(mut section: Section<'_>, kind: &Kind) -> TargetSection {
         kind: kind.name.to_owned(),
         url: Secret::literal(""),
         password: None,
-        offsets: crate::kafka::GROUP_OFFSETS.to_owned(),
+        offsets: crate::clients::kafka::GROUP_OFFSETS.to_owned(),
         durability: Durability::default(),
         pooler: false,
         known: Some(*kind),

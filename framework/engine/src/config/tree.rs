@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use super::error::Place;
-use super::secret::Secret;
+use crate::util::secret::Secret;
 
 pub(crate) type Table = BTreeMap<String, Node>;
 

@@ -7,7 +7,7 @@ use serde::de::{Deserialize, Deserializer, Error, SeqAccess, Visitor};
 
 use super::de::{Failed, Items};
 use super::tree::{Node, Value};
-use crate::topics::Topics;
+use crate::model::topics::Topics;
 
 /// The name of the newtype by which [`Root`] recognizes a request for the topics.
 const NAME: &str = "oncesink::WithTopics";

@@ -1,7 +1,7 @@
 //! What can happen: a step of somebody's, or a fault.
 
 use super::consumer::Line;
-use crate::error::Class;
+use crate::model::error::Class;
 
 /// What can happen next. Processes, partitions and the like by number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

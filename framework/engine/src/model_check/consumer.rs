@@ -4,10 +4,10 @@ use std::collections::VecDeque;
 
 use super::owner::{Owner, WriterMessage, at};
 use super::{Errors, Places, place};
-use crate::kafka::{ClaimNumber, Tenure};
-use crate::record::TopicPartition;
-use crate::supervisor::state as partitions;
-use crate::writer::state as writing;
+use crate::clients::kafka::{ClaimNumber, Tenure};
+use crate::model::record::TopicPartition;
+use crate::runtime::supervisor::state as partitions;
+use crate::runtime::writer::state as writing;
 
 /// What the consumer's thread holds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]

@@ -7,11 +7,11 @@ use super::store::Transaction;
 use super::transactions::{OURS, bad, records};
 use super::world::{Open, TOPICS, World, end, what};
 use super::{OWNERS, PARTITIONS, place};
-use crate::error::Class;
-use crate::position::after;
-use crate::store::{Claim, Step};
-use crate::supervisor::state::{self as partitions, Halt};
-use crate::writer::state as writing;
+use crate::model::error::Class;
+use crate::model::position::after;
+use crate::model::store::{Claim, Step};
+use crate::runtime::supervisor::state::{self as partitions, Halt};
+use crate::runtime::writer::state as writing;
 
 impl World {
     pub(super) fn may_suffer(&self, fault: Fault) -> bool {

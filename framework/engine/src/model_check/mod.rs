@@ -19,12 +19,10 @@ mod store;
 mod transactions;
 mod world;
 
-pub(crate) use numbers::Number;
-
 use std::io::Write as _;
 use std::sync::OnceLock;
 
-use crate::record::TopicPartition;
+use crate::model::record::TopicPartition;
 
 /// How many partitions there are.
 const PARTITIONS: usize = 2;

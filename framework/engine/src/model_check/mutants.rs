@@ -97,7 +97,7 @@ const MUTANTS: &[Mutant] = &[
     Mutant {
         name: "commit-resent",
         scene: Scene {
-            faults: &[Kind::Refused(crate::error::Class::Transient)],
+            faults: &[Kind::Refused(crate::model::error::Class::Transient)],
             budget: 1,
             errors: Errors { commit_resent: true, ..ERRORS },
             ..PLAIN

@@ -9,22 +9,11 @@ use super::consumer::Order;
 use super::owner::{Owner, at};
 use super::world::World;
 use super::{OWNERS, PARTITIONS, place};
-use crate::kafka::{ClaimNumber, Tenure};
-use crate::record::TopicPartition;
-use crate::store::Fence;
-use crate::supervisor::state as partitions;
-use crate::writer::state as writing;
-
-/// A number in a state, to be read or replaced.
-pub(crate) enum Number<'a> {
-    Claim(&'a mut ClaimNumber),
-    /// The highest claim number that was given.
-    LastClaim(&'a mut u64),
-    Tenure(&'a mut Tenure),
-    /// The highest tenure that was given.
-    LastTenure(&'a mut u64),
-    Fence(&'a TopicPartition, &'a mut Fence),
-}
+use crate::model::record::TopicPartition;
+use crate::model::store::Fence;
+use crate::runtime::growing_numbers::Number;
+use crate::runtime::supervisor::state as partitions;
+use crate::runtime::writer::state as writing;
 
 /// The numbers that are there, each list sorted before it is used.
 #[derive(Default)]

@@ -9,14 +9,14 @@ use uuid::Uuid;
 
 use super::consumer::{Consumer, Line, Lines, Order};
 use super::{Errors, Places, place};
-use crate::batch::{Part, SliceBuilder};
-use crate::config::OnBadRecord;
-use crate::kafka::ClaimNumber;
-use crate::record::TopicPartition;
-use crate::store::{Fence, Step};
-use crate::supervisor::state::{self as partitions, Found, Halt, Partitions, Start};
-use crate::writer::Gone;
-use crate::writer::state::{self as writing, Report, Taken, Verdict, WriterState};
+use crate::clients::kafka::ClaimNumber;
+use crate::model::batch::{Part, SliceBuilder};
+use crate::model::record::TopicPartition;
+use crate::model::settings::OnBadRecord;
+use crate::model::store::{Fence, Step};
+use crate::runtime::supervisor::state::{self as partitions, Found, Halt, Partitions, Start};
+use crate::runtime::writer::Gone;
+use crate::runtime::writer::state::{self as writing, Report, Taken, Verdict, WriterState};
 
 /// A process that is running.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -120,7 +120,7 @@ impl Owner {
     pub(super) fn read(&mut self, partition: usize, offset: i64, is_record: bool) {
         let place = place(partition);
         self.consumer.fetching[partition] =
-            Some(if is_record { crate::position::after(offset) } else { offset });
+            Some(if is_record { crate::model::position::after(offset) } else { offset });
         let taken =
             if is_record { self.writer.take(&place, offset) } else { self.writer.pass(&place, offset) };
         let Taken::From(from) = taken else { return };
@@ -128,7 +128,7 @@ impl Owner {
             self.gathering[partition].get_or_insert_with(|| Gathered { from, to: from, records: Vec::new() });
         if is_record {
             gathered.records.push(offset);
-            gathered.to = crate::position::after(offset);
+            gathered.to = crate::model::position::after(offset);
         } else {
             gathered.to = gathered.to.max(offset);
         }

@@ -1,11 +1,10 @@
 //! Which faults are tried together. One search over all of them would not end; each of these does, with its whole budget.
 
 use super::action::Fault;
-use super::say;
 use super::search::search;
 use super::store::Flaws;
-use super::{Effort, Errors, OWNERS, PARTITIONS, Places};
-use crate::error::Class;
+use super::{Effort, Errors, OWNERS, PARTITIONS, Places, say};
+use crate::model::error::Class;
 
 /// What is searched through.
 #[derive(Clone, Copy, Debug)]

@@ -5,9 +5,9 @@ use super::owner::{Late, WriterMessage, at};
 use super::scenarios::Scene;
 use super::world::{Open, World, end, identity, wanted, what};
 use super::{PARTITIONS, place};
-use crate::store::Claim;
-use crate::supervisor::state::{self as partitions, Found, Halt};
-use crate::writer::state::{self as writing, Break, Verdict};
+use crate::model::store::Claim;
+use crate::runtime::supervisor::state::{self as partitions, Found, Halt};
+use crate::runtime::writer::state::{self as writing, Break, Verdict};
 
 impl World {
     pub(super) fn step(&mut self, scene: &Scene, step: Action) -> Option<()> {

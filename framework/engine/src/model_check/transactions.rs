@@ -5,10 +5,10 @@ use super::place;
 use super::scenarios::Scene;
 use super::store::{Transaction, Waits};
 use super::world::{Open, World, what};
-use crate::batch::Part;
-use crate::error::{BadRecord, Reason};
-use crate::store::Step;
-use crate::writer::state as writing;
+use crate::model::batch::Part;
+use crate::model::error::{BadRecord, Reason};
+use crate::model::store::Step;
+use crate::runtime::writer::state as writing;
 
 /// The transaction that is begun and ended within one step.
 pub(super) const OURS: Transaction = 0;
@@ -117,7 +117,7 @@ impl World {
         self.stored.applied[owner] |= is_doubted;
     }
 
-    pub(super) fn settle(&mut self, owner: usize) -> Option<Vec<crate::store::Settled>> {
+    pub(super) fn settle(&mut self, owner: usize) -> Option<Vec<crate::model::store::Settled>> {
         let token = self.owners[owner].token?;
         let steps = self.owners[owner].settle.take()?;
         self.stored.twin.settle(&steps, token).ok()

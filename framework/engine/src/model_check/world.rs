@@ -10,7 +10,7 @@ use super::owner::Owner;
 use super::scenarios::{Kind, Scene};
 use super::store::{Transaction, Twin};
 use super::{OWNERS, PARTITIONS, Places, place};
-use crate::store::{Identity, Step, TopicIdentity, Wanted};
+use crate::model::store::{Identity, Step, TopicIdentity, Wanted};
 
 /// What the database has stored.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

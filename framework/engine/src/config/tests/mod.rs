@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::*;
-use crate::position::StartPolicy;
+use crate::model::position::StartPolicy;
 
 mod mistakes;
 mod resolved;

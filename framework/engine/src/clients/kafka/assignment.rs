@@ -1,0 +1,188 @@
+//! The calls that change the client's assignment.
+//!
+//! Invariants: an unassign names only assigned partitions, because one unknown partition makes librdkafka
+//! reject the whole list and blocks the group. A start has an absolute offset, and its partition is forwarded
+//! to its writer both before and after the assign. A partition whose start failed is not assigned.
+//!
+//! A list from `assignment()` holds references to its partitions, so it is dropped at once. If it outlived
+//! the client, closing would hang.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rdkafka::consumer::Consumer;
+use rdkafka::error::KafkaResult;
+use rdkafka::{Offset, TopicPartitionList};
+
+use super::context::places;
+use super::events::{Event, Start};
+use super::ffi::{SharedClient, SharedQueue, set_leader_epoch, wake_leaders};
+use crate::model::record::TopicPartition;
+
+/// The timeout of a seek. A seek only involves librdkafka's own thread, and takes about a millisecond.
+const SEEK: Duration = Duration::from_millis(500);
+
+/// Returns the partitions that are currently assigned.
+pub(super) fn assigned(client: &SharedClient) -> Vec<TopicPartition> {
+    client.assignment().map(|list| places(&list)).unwrap_or_default()
+}
+
+fn list_of<'a>(wanted: impl IntoIterator<Item = &'a TopicPartition>) -> TopicPartitionList {
+    let mut list = TopicPartitionList::new();
+    for place in wanted {
+        list.add_partition(&place.topic, place.partition);
+    }
+    list
+}
+
+fn intersection(client: &SharedClient, wanted: &[TopicPartition]) -> Vec<TopicPartition> {
+    let wanted: BTreeSet<&TopicPartition> = wanted.iter().collect();
+    assigned(client).into_iter().filter(|place| wanted.contains(place)).collect()
+}
+
+/// Answers an assignment with an empty list. The partitions are assigned later, once they are claimed.
+pub(super) fn answer_assign(client: &SharedClient) {
+    answer_assign_with_nothing(client);
+    wake_brokers(client, &assigned(client));
+}
+
+/// Answers a revocation by unassigning those of its partitions that are assigned, even if that is none.
+pub(super) fn answer_revoke(client: &SharedClient, revoked: &[TopicPartition]) {
+    let ours = intersection(client, revoked);
+    if let Err(error) = client.incremental_unassign(&list_of(&ours)) {
+        tracing::warn!(%error, "a partition revocation failed; retrying with an empty partition list");
+        // Without any answer, the whole group would wait for us forever.
+        answer_revoke_with_nothing(client);
+    }
+    wake_brokers(client, &assigned(client));
+}
+
+/// Answers a revocation with an empty list. A closing client must make no other call. This answer may end
+/// librdkafka's group handler, and a later query of the assignment would wait forever.
+pub(super) fn answer_revoke_with_nothing(client: &SharedClient) {
+    if let Err(error) = client.incremental_unassign(&TopicPartitionList::new()) {
+        tracing::warn!(%error, "a partition revocation could not be acknowledged");
+    }
+}
+
+/// Answers an assignment with an empty list and makes no other call, as a closing client requires.
+pub(super) fn answer_assign_with_nothing(client: &SharedClient) {
+    if let Err(error) = client.incremental_assign(&TopicPartitionList::new()) {
+        tracing::warn!(%error, "a partition assignment could not be acknowledged");
+    }
+}
+
+/// Unassigns those of the partitions that are assigned, outside a rebalance.
+pub(super) fn unassign(client: &SharedClient, wanted: &[TopicPartition]) {
+    let ours = intersection(client, wanted);
+    if ours.is_empty() {
+        return;
+    }
+    if let Err(error) = client.incremental_unassign(&list_of(&ours)) {
+        tracing::warn!(%error, "partitions could not be unassigned");
+    }
+}
+
+/// Assigns partitions at their start offsets, and returns one event per start, in order.
+pub(super) fn assign(client: &SharedClient, queues: &[Arc<SharedQueue>], starts: Vec<Start>) -> Vec<Event> {
+    let assigned: BTreeSet<TopicPartition> = assigned(client).into_iter().collect();
+    let mut outcomes: Vec<Result<(), String>> =
+        starts.iter().map(|start| prepare(queues, &assigned, start)).collect();
+
+    let ready: Vec<usize> = (0..starts.len()).filter(|&i| outcomes[i].is_ok()).collect();
+    if incremental_assign(client, ready.iter().map(|&i| &starts[i])).is_err() {
+        // librdkafka rejects the whole list, so retry one by one to keep a bad element from blocking the
+        // others.
+        for &i in &ready {
+            outcomes[i] = incremental_assign(client, [&starts[i]]).map_err(|error| error.to_string());
+        }
+    }
+    for (start, outcome) in starts.iter().zip(&mut outcomes) {
+        if outcome.is_ok() {
+            *outcome = follow_up(client, queues, start);
+        }
+    }
+    let begun = starts.iter().zip(&outcomes).filter(|(_, outcome)| outcome.is_ok());
+    let begun: Vec<TopicPartition> = begun.map(|(start, _)| start.place.clone()).collect();
+    wake_brokers(client, &begun);
+    starts.into_iter().zip(outcomes).map(|(start, outcome)| answer(start, outcome)).collect()
+}
+
+/// Rejects a start that librdkafka would misinterpret, and forwards the partition to its writer's queue.
+fn prepare(
+    queues: &[Arc<SharedQueue>],
+    assigned: &BTreeSet<TopicPartition>,
+    start: &Start,
+) -> Result<(), String> {
+    if start.offset < 0 {
+        return Err(format!("{} is not an absolute offset", start.offset));
+    }
+    if assigned.contains(&start.place) {
+        return Err("it is assigned already; it must be unassigned first".into());
+    }
+    forward(queues, start)
+}
+
+fn forward(queues: &[Arc<SharedQueue>], start: &Start) -> Result<(), String> {
+    let queue = queues.get(start.writer).ok_or_else(|| format!("there is no writer {}", start.writer))?;
+    queue.forward(&start.place).then_some(()).ok_or_else(|| "librdkafka has no queue for it".into())
+}
+
+fn incremental_assign<'a>(
+    client: &SharedClient,
+    starts: impl IntoIterator<Item = &'a Start>,
+) -> KafkaResult<()> {
+    let mut list = TopicPartitionList::new();
+    for start in starts {
+        list.add_partition_offset(&start.place.topic, start.place.partition, Offset::Offset(start.offset))?;
+    }
+    if list.count() == 0 {
+        return Ok(());
+    }
+    client.incremental_assign(&list)?;
+    list.elements().iter().try_for_each(|element| element.error())
+}
+
+/// Forwards the partition again and starts the check of its leader epoch. An earlier unassign that has only
+/// just completed may have removed the first forward.
+fn follow_up(client: &SharedClient, queues: &[Arc<SharedQueue>], start: &Start) -> Result<(), String> {
+    let done = forward(queues, start).and_then(|()| match start.leader_epoch {
+        Some(epoch) => seek(client, start, epoch),
+        None => Ok(()),
+    });
+    if done.is_err() {
+        unassign(client, std::slice::from_ref(&start.place));
+    }
+    done
+}
+
+/// Seeks to the offset at which the partition starts anyway. Only a seek with a leader epoch makes librdkafka
+/// ask the leader whether the log was truncated. The result arrives through the writer's queue.
+fn seek(client: &SharedClient, start: &Start, epoch: i32) -> Result<(), String> {
+    let mut list = TopicPartitionList::new();
+    let place = &start.place;
+    list.add_partition_offset(&place.topic, place.partition, Offset::Offset(start.offset))
+        .map_err(|error| error.to_string())?;
+    set_leader_epoch(&mut list, 0, epoch);
+    let list = client.seek_partitions(list, SEEK).map_err(|error| error.to_string())?;
+    list.elements()
+        .iter()
+        .try_for_each(|element| element.error())
+        .map_err(|error| format!("its leader epoch cannot be checked: {error}"))
+}
+
+fn answer(start: Start, outcome: Result<(), String>) -> Event {
+    match outcome {
+        Ok(()) => Event::Positioned { place: start.place, claim: start.claim },
+        Err(reason) => Event::Refused { place: start.place, claim: start.claim, reason },
+    }
+}
+
+/// Wakes librdkafka's broker threads by sending a request. They sleep for up to a second, and neither an
+/// assign nor the end of a rebalance wakes them.
+pub(super) fn wake_brokers(client: &SharedClient, wanted: &[TopicPartition]) {
+    if !wanted.is_empty() {
+        wake_leaders(client, wanted);
+    }
+}

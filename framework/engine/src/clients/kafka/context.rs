@@ -1,0 +1,169 @@
+//! librdkafka's callbacks on the consumer thread. They only record what happened.
+//!
+//! Invariant: a callback never answers a rebalance. All answers come from the thread's loop, which runs
+//! directly afterwards. Whether an assignment was lost can be queried only here, at the start of the
+//! callback.
+
+use std::collections::{HashMap, VecDeque};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use rdkafka::client::ClientContext;
+use rdkafka::config::RDKafkaLogLevel;
+use rdkafka::consumer::{BaseConsumer, Consumer, ConsumerContext};
+use rdkafka::error::{KafkaError, KafkaResult};
+use rdkafka::types::{RDKafkaErrorCode, RDKafkaRespErr};
+use rdkafka::{Statistics, TopicPartitionList};
+
+use crate::clients::diagnose::brokers::plain;
+use crate::model::record::TopicPartition;
+
+/// An event that one of librdkafka's callbacks has recorded.
+#[derive(Debug)]
+pub(super) enum CallbackEvent {
+    Assigned(Vec<TopicPartition>),
+    Revoked(Vec<TopicPartition>),
+    Lost(Vec<TopicPartition>),
+    Error {
+        code: RDKafkaErrorCode,
+        reason: String,
+    },
+    /// The result of a commit of mirrored offsets.
+    Mirrored(KafkaResult<()>),
+    /// A callback panicked, so the state of the group is unknown.
+    Panicked,
+}
+
+/// The consumer's librdkafka context. It queues the events of the callbacks in order.
+#[derive(Debug, Default)]
+pub(super) struct Context {
+    notes: Mutex<VecDeque<CallbackEvent>>,
+    warned: RecentWarnings,
+}
+
+impl Context {
+    fn notes(&self) -> MutexGuard<'_, VecDeque<CallbackEvent>> {
+        self.notes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn note(&self, note: CallbackEvent) {
+        self.notes().push_back(note);
+    }
+
+    /// Removes and returns the oldest event.
+    pub(super) fn take(&self) -> Option<CallbackEvent> {
+        self.notes().pop_front()
+    }
+}
+
+impl ClientContext for Context {
+    fn log(&self, level: RDKafkaLogLevel, facility: &str, message: &str) {
+        // The monitor's client has the same configuration, and already logs the warnings about it.
+        let is_warning = (level as i32) <= RDKafkaLogLevel::Warning as i32;
+        let repeated = facility == "CONFWARN" || (is_warning && !self.warned.is_due(plain(message)));
+        if repeated {
+            tracing::debug!(target: "librdkafka", facility, "{message}");
+        } else {
+            log(level, facility, message);
+        }
+    }
+
+    fn stats(&self, _statistics: Statistics) {}
+
+    fn stats_raw(&self, _statistics: &[u8]) {}
+
+    fn error(&self, error: KafkaError, reason: &str) {
+        // This is also called at the end of each partition, which is not an error.
+        let code = error.rdkafka_error_code();
+        if let Some(code) = code.filter(|code| *code != RDKafkaErrorCode::PartitionEOF) {
+            self.note(CallbackEvent::Error { code, reason: reason.to_owned() });
+        }
+    }
+}
+
+impl ConsumerContext for Context {
+    fn commit_callback(&self, result: KafkaResult<()>, list: &TopicPartitionList) {
+        let of_each = |()| list.elements().iter().try_for_each(|element| element.error());
+        self.note(CallbackEvent::Mirrored(result.and_then(of_each)));
+    }
+
+    /// Records a rebalance. The default implementation would assign the partitions without our stored
+    /// offsets.
+    fn rebalance(&self, consumer: &BaseConsumer<Self>, code: RDKafkaRespErr, list: &mut TopicPartitionList) {
+        let noted = catch_unwind(AssertUnwindSafe(|| {
+            let places = places(list);
+            match code {
+                RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS => CallbackEvent::Assigned(places),
+                _ if consumer.assignment_lost() => CallbackEvent::Lost(places),
+                _ => CallbackEvent::Revoked(places),
+            }
+        }));
+        self.note(noted.unwrap_or(CallbackEvent::Panicked));
+    }
+}
+
+/// Returns the partitions in a librdkafka list.
+pub(super) fn places(list: &TopicPartitionList) -> Vec<TopicPartition> {
+    list.elements().iter().map(|e| TopicPartition::new(e.topic(), e.partition())).collect()
+}
+
+/// Returns whether librdkafka uses this log facility for connections that have failed or are about to.
+pub(super) fn is_connection(facility: &str) -> bool {
+    matches!(facility, "FAIL" | "SSL")
+}
+
+/// The minimum time between two warnings about the same problem with the same broker.
+const REPEAT: Duration = Duration::from_secs(300);
+
+/// The warnings that were logged recently. librdkafka retries forever, and repeats its warning every 30 s for
+/// each broker.
+#[derive(Debug, Default)]
+struct RecentWarnings(Mutex<HashMap<String, Instant>>);
+
+impl RecentWarnings {
+    /// Returns whether this warning is new, or has not been logged for [`REPEAT`].
+    fn is_due(&self, words: &str) -> bool {
+        let mut warned = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let now = Instant::now();
+        warned.retain(|_, at| now.duration_since(*at) < REPEAT);
+        let due = !warned.contains_key(words);
+        if due {
+            warned.insert(words.to_owned(), now);
+        }
+        due
+    }
+}
+
+/// Forwards a librdkafka log line to `tracing`. Its errors become warnings, because it recovers from them by
+/// itself.
+pub(super) fn log(level: RDKafkaLogLevel, facility: &str, message: &str) {
+    match level {
+        RDKafkaLogLevel::Emerg | RDKafkaLogLevel::Alert | RDKafkaLogLevel::Critical => {
+            tracing::error!(target: "librdkafka", facility, "{message}");
+        }
+        RDKafkaLogLevel::Error | RDKafkaLogLevel::Warning => {
+            tracing::warn!(target: "librdkafka", facility, "{message}");
+        }
+        RDKafkaLogLevel::Notice | RDKafkaLogLevel::Info => {
+            tracing::info!(target: "librdkafka", facility, "{message}");
+        }
+        RDKafkaLogLevel::Debug => tracing::debug!(target: "librdkafka", facility, "{message}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_same_trouble_is_told_once_in_a_while() {
+        let warned = RecentWarnings::default();
+        let line = |ms: u32| {
+            format!("[thrd:b:1/1]: b:1/1: Connect failed: Connection refused (after {ms}ms in state CONNECT)")
+        };
+        assert!(warned.is_due(plain(&line(1))));
+        assert!(!warned.is_due(plain(&line(2))), "only the time differs");
+        assert!(warned.is_due("b:2/2: Connect failed: Connection refused"), "another broker");
+    }
+}

@@ -1,0 +1,240 @@
+//! Wrappers for librdkafka's queues: one for each writer, and the consumer's own.
+//!
+//! Invariants: a writer's queue is destroyed before the client is dropped, or the client is leaked, because a
+//! surviving queue makes the drop hang. A queue is destroyed only when no assigned partition is forwarded to
+//! it, because fetched records would otherwise be lost.
+
+use std::ffi::CString;
+use std::fmt;
+use std::mem::ManuallyDrop;
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd, RawFd};
+use std::ptr::{self, NonNull};
+use std::sync::Arc;
+
+use rdkafka::TopicPartitionList;
+use rdkafka::bindings as native;
+use rdkafka::consumer::{BaseConsumer, Consumer};
+use rdkafka::error::{IsError, KafkaError, KafkaResult};
+use tokio::io::Interest;
+use tokio::io::unix::AsyncFd;
+
+use super::eventfd::{EventFd, ONE};
+use super::record::{Item, NativeEvent};
+use crate::clients::kafka::context::Context;
+use crate::clients::kafka::login::AuthenticatedClient;
+use crate::model::record::TopicPartition;
+
+/// The consumer client, shared with its queues. It cannot be dropped by accident: either the consumer thread
+/// closes it explicitly, or it is leaked.
+pub(in crate::clients::kafka) type SharedClient =
+    Arc<ManuallyDrop<AuthenticatedClient<BaseConsumer<Context>>>>;
+
+/// A queue handle that is destroyed with this value, before its client.
+struct QueueHandle {
+    queue: NonNull<native::rd_kafka_queue_t>,
+    wake: Arc<EventFd>,
+    client: SharedClient,
+}
+
+// SAFETY: librdkafka's queues have their own locks and are not bound to a thread.
+unsafe impl Send for QueueHandle {}
+// SAFETY: the queues have their own locks, and all functions used here may be called concurrently.
+unsafe impl Sync for QueueHandle {}
+
+impl QueueHandle {
+    /// Takes ownership of a librdkafka queue, and makes it write to `wake` when it becomes non-empty.
+    fn adopt(
+        queue: *mut native::rd_kafka_queue_t,
+        wake: Arc<EventFd>,
+        client: &SharedClient,
+    ) -> Option<Self> {
+        let queue = NonNull::new(queue)?;
+        let fd = wake.as_fd().as_raw_fd();
+        // SAFETY: the queue is valid and the payload is copied. This value keeps the descriptor open, and
+        // disables the events before it is dropped.
+        unsafe { native::rd_kafka_queue_io_event_enable(queue.as_ptr(), fd, ONE.as_ptr().cast(), ONE.len()) };
+        Some(Self { queue, wake, client: Arc::clone(client) })
+    }
+}
+
+impl Drop for QueueHandle {
+    fn drop(&mut self) {
+        // SAFETY: the queue is valid and is destroyed once. The client still exists, because this value holds
+        // it.
+        unsafe {
+            native::rd_kafka_queue_io_event_enable(self.queue.as_ptr(), -1, ptr::null(), 0);
+            native::rd_kafka_queue_destroy(self.queue.as_ptr());
+        }
+    }
+}
+
+impl fmt::Debug for QueueHandle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Handle").field("queue", &self.queue).finish_non_exhaustive()
+    }
+}
+
+/// A writer's queue, held by the consumer thread for forwarding and by the writer for draining.
+#[derive(Debug)]
+pub(in crate::clients::kafka) struct SharedQueue(QueueHandle);
+
+impl SharedQueue {
+    /// Creates a queue for this client.
+    pub(in crate::clients::kafka) fn new(client: &SharedClient) -> std::io::Result<Self> {
+        let wake = Arc::new(EventFd::new()?);
+        // SAFETY: the client is valid, and we own the returned queue.
+        let queue = unsafe { native::rd_kafka_queue_new(client.client().native_ptr()) };
+        let handle = QueueHandle::adopt(queue, wake, client);
+        handle.map(Self).ok_or_else(|| std::io::Error::other("librdkafka returned no queue"))
+    }
+
+    /// Forwards a partition's records to this queue. Each unassign removes the forward, but only some time
+    /// after the call has returned. So call this before an assign, or the first records reach the consumer's
+    /// queue, and call it again afterwards.
+    pub(in crate::clients::kafka) fn forward(&self, place: &TopicPartition) -> bool {
+        let Ok(topic) = CString::new(&*place.topic) else { return false };
+        let client = self.0.client.client().native_ptr();
+        // SAFETY: the client and name are valid during the call. The returned handle may be destroyed
+        // directly after the forward.
+        unsafe {
+            let source = native::rd_kafka_queue_get_partition(client, topic.as_ptr(), place.partition);
+            if source.is_null() {
+                return false;
+            }
+            native::rd_kafka_queue_forward(source, self.0.queue.as_ptr());
+            native::rd_kafka_queue_destroy(source);
+        }
+        true
+    }
+}
+
+/// The consumer's own queue, which carries rebalances, errors and log lines, and no records.
+#[derive(Debug)]
+pub(in crate::clients::kafka) struct ConsumerQueue(QueueHandle);
+
+impl ConsumerQueue {
+    /// Returns the client's consumer queue, which writes to `wake` when an event arrives.
+    pub(in crate::clients::kafka) fn of(client: &SharedClient, wake: Arc<EventFd>) -> Option<Self> {
+        // SAFETY: the client is valid. We own the returned handle, which refers to the client's queue.
+        let queue = unsafe { native::rd_kafka_queue_get_consumer(client.client().native_ptr()) };
+        QueueHandle::adopt(queue, wake, client).map(Self)
+    }
+
+    /// Commits offsets asynchronously, and delivers the result to this queue. The safe binding's commit would
+    /// discard the result.
+    pub(in crate::clients::kafka) fn commit(&self, offsets: &TopicPartitionList) -> KafkaResult<()> {
+        let (client, queue) = (self.0.client.client().native_ptr(), self.0.queue.as_ptr());
+        // SAFETY: the client, queue and list are valid, and the list is copied. Without a callback, the
+        // result is delivered as an event.
+        let code =
+            unsafe { native::rd_kafka_commit_queue(client, offsets.ptr(), queue, None, ptr::null_mut()) };
+        if code.is_error() { Err(KafkaError::ConsumerCommit(code.into())) } else { Ok(()) }
+    }
+
+    /// Returns whether the queue has no events.
+    pub(in crate::clients::kafka) fn is_empty(&self) -> bool {
+        // SAFETY: the queue is valid.
+        unsafe { native::rd_kafka_queue_length(self.0.queue.as_ptr()) == 0 }
+    }
+}
+
+/// The reading end of a writer's queue, owned by the writer's thread. Dropping it notifies the consumer
+/// thread, which closes its client only after all these queues are gone.
+#[derive(Debug)]
+pub struct DrainQueue {
+    // The drop order matters: first the event, then the queue, and the consumer thread is notified last.
+    current: Option<NativeEvent>,
+    queue: Arc<SharedQueue>,
+    _gone: NotifyOnDrop,
+}
+
+#[derive(Debug)]
+struct NotifyOnDrop(Arc<EventFd>);
+
+impl Drop for NotifyOnDrop {
+    fn drop(&mut self) {
+        self.0.notify();
+    }
+}
+
+impl DrainQueue {
+    /// Creates the reading end of a queue. It writes to `gone` when it is dropped.
+    pub(in crate::clients::kafka) fn new(queue: Arc<SharedQueue>, gone: Arc<EventFd>) -> Self {
+        Self { current: None, queue, _gone: NotifyOnDrop(gone) }
+    }
+
+    /// Returns a descriptor that becomes readable **only** when the queue changes from empty to non-empty, or
+    /// when a [`WriterWake`] is used. After a wake-up, call [`clear_wake`](Self::clear_wake) and then
+    /// [`poll`](Self::poll) until it returns `None`. If you stop earlier, poll again without waiting for a
+    /// wake-up.
+    pub fn wake_fd(&self) -> BorrowedFd<'_> {
+        self.queue.0.wake.as_fd()
+    }
+
+    /// Registers a duplicate of [`wake_fd`](Self::wake_fd) with the current tokio runtime.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the descriptor cannot be duplicated or registered.
+    pub fn readiness(&self) -> std::io::Result<AsyncFd<OwnedFd>> {
+        let fd = self.wake_fd().try_clone_to_owned()?;
+        // SAFETY: the descriptor is a duplicate that the `AsyncFd` owns: it stays open, and refers to the
+        // same eventfd, until that is dropped.
+        Ok(unsafe { AsyncFd::register_with_interest(fd, Interest::READABLE) }?)
+    }
+
+    /// Resets the wake-up descriptor. Call this before polling.
+    pub fn clear_wake(&self) {
+        self.queue.0.wake.clear();
+    }
+
+    /// Blocks until the wake-up descriptor is readable or the timeout expires. This is for writers without an
+    /// async runtime.
+    pub fn wait(&self, timeout: std::time::Duration) {
+        self.queue.0.wake.wait(timeout);
+    }
+
+    /// Returns a handle with which other threads can wake this writer.
+    pub fn waker(&self) -> WriterWake {
+        WriterWake(Arc::clone(&self.queue.0.wake))
+    }
+
+    /// Returns the number of queued items, including stale ones from earlier assignments.
+    pub fn waiting(&self) -> usize {
+        // SAFETY: the queue is valid.
+        unsafe { native::rd_kafka_queue_length(self.queue.0.queue.as_ptr()) }
+    }
+
+    /// Returns the next item without waiting. The item is valid until the next call.
+    pub fn poll(&mut self) -> Option<Item<'_>> {
+        self.current = None;
+        // SAFETY: the queue is valid, and we own the returned event.
+        let event = unsafe { native::rd_kafka_queue_poll(self.queue.0.queue.as_ptr(), 0) };
+        let event = self.current.insert(NativeEvent::adopt(event)?);
+        Some(event.item())
+    }
+}
+
+/// Wakes the writer that owns a [`DrainQueue`]. It keeps the descriptor open, so that the descriptor stays
+/// valid while it is registered with a reactor.
+#[derive(Clone, Debug)]
+pub struct WriterWake(Arc<EventFd>);
+
+impl WriterWake {
+    /// Makes the queue's descriptor readable.
+    pub fn wake(&self) {
+        self.0.notify();
+    }
+}
+
+impl AsFd for WriterWake {
+    fn as_fd(&self) -> BorrowedFd<'_> {
+        self.0.as_fd()
+    }
+}
+
+impl AsRawFd for WriterWake {
+    fn as_raw_fd(&self) -> RawFd {
+        self.0.as_fd().as_raw_fd()
+    }
+}

@@ -1,0 +1,81 @@
+//! Fetches the credentials of a role from the AWS Security Token Service.
+//!
+//! An error may quote only the code of a rejection, because its message can repeat a session token.
+
+use jiff::Timestamp;
+use ureq::http::Method;
+
+use super::credentials::Credentials;
+use super::signature::Request;
+use super::{MskLogin, variable};
+use crate::clients::kafka::login::http::{self, HttpRequest};
+use crate::clients::kafka::login::method::ROLE;
+use crate::clients::kafka::login::token::{self, TokenError};
+
+pub(super) const WEB_IDENTITY: &str = "AWS_WEB_IDENTITY_TOKEN_FILE";
+const VERSION: (&str, &str) = ("Version", "2011-06-15");
+
+/// Exchanges the token of a Kubernetes service account for credentials.
+pub(super) fn by_web_identity(msk: &MskLogin, file: &str) -> Result<Credentials, TokenError> {
+    let role = variable("AWS_ROLE_ARN");
+    let role =
+        role.ok_or_else(|| TokenError::refused(format!("{WEB_IDENTITY} is set without AWS_ROLE_ARN")))?;
+    let form = [
+        ("Action", "AssumeRoleWithWebIdentity"),
+        ("RoleArn", &role),
+        ("RoleSessionName", &session_name()),
+        ("WebIdentityToken", &token::read(WEB_IDENTITY, file)?),
+        VERSION,
+    ];
+    ask(&HttpRequest {
+        method: Method::POST,
+        url: &endpoint(msk),
+        header: None,
+        form: &form,
+        ca: msk.ca.as_deref(),
+    })
+    .map_err(|error| error.with_hint("AWS_ROLE_ARN and the trust policy of that role"))
+}
+
+pub(super) fn assume(msk: &MskLogin, role: &str, own: &Credentials) -> Result<Credentials, TokenError> {
+    let endpoint = endpoint(msk);
+    let host = endpoint.split('/').nth(2).unwrap_or_default();
+    let query = [("Action", "AssumeRole"), ("RoleArn", role), ("RoleSessionName", &session_name()), VERSION];
+    let request = Request { host, region: &msk.region, service: "sts", query: &query };
+    let url = format!("{}/?{}", endpoint.trim_end_matches('/'), request.signed(own, Timestamp::now())?);
+    ask(&HttpRequest { url: &url, ca: msk.ca.as_deref(), ..HttpRequest::default() })
+        .map_err(|error| error.with_hint(&format!("{ROLE} and the trust policy of that role")))
+}
+
+/// Returns the role session name. It is constant because it is part of the principal, which must not change
+/// when a connection authenticates again.
+fn session_name() -> String {
+    variable("AWS_ROLE_SESSION_NAME").unwrap_or_else(|| "oncesink".to_owned())
+}
+
+fn endpoint(msk: &MskLogin) -> String {
+    variable("AWS_ENDPOINT_URL_STS").or_else(|| variable("AWS_ENDPOINT_URL")).unwrap_or_else(|| {
+        let china = if msk.region.starts_with("cn-") { ".cn" } else { "" };
+        format!("https://sts.{}.amazonaws.com{china}/", msk.region)
+    })
+}
+
+fn ask(call: &HttpRequest<'_>) -> Result<Credentials, TokenError> {
+    let mut code = None;
+    let answer = call.send(|body| {
+        code = element(body, "Code");
+        code.clone()
+    });
+    let answer = answer.map_err(|error| match code.as_deref() {
+        // These errors are temporary, although they come with the HTTP status of a refusal.
+        Some("Throttling" | "IDPCommunicationError") => TokenError::transient(error.why),
+        _ => error,
+    })?;
+    Credentials::temporary(|name| element(&answer, name), "SessionToken", http::place(call.url))
+}
+
+/// Returns the text of an XML element. The elements that we read hold only words, times and base64, so
+/// nothing needs unescaping.
+fn element(xml: &str, name: &str) -> Option<String> {
+    Some(xml.split_once(&format!("<{name}>"))?.1.split_once('<')?.0.trim().to_owned())
+}

@@ -1,0 +1,239 @@
+//! The consumer's state machine for rebalances. It tracks our partitions and turns each input into actions,
+//! without any I/O.
+//!
+//! Invariants: a revocation is answered exactly once. Nothing else is assigned or unassigned while it is
+//! pending, because librdkafka would take that for the answer. A start is carried out only in the tenure in
+//! which its partition was claimed.
+//!
+//! The subscription does not change while a revocation is pending, or between a loss and the next assignment.
+//! A member without an id that rejoins then would hit an assertion in librdkafka 2.12.1, which aborts the
+//! process.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::{Duration, Instant};
+
+use super::events::{Command, Event, Start, Tenure};
+use crate::model::record::TopicPartition;
+
+/// An input to the rebalance state machine: a callback, a command or the passing of time.
+#[derive(Debug)]
+pub(super) enum Input {
+    Assigned(Vec<TopicPartition>),
+    Revoked(Vec<TopicPartition>),
+    Lost(Vec<TopicPartition>),
+    Assign(Vec<Start>),
+    Unassign {
+        places: Vec<TopicPartition>,
+        revoke: bool,
+    },
+    Subscribe(Vec<String>),
+    /// Time has passed.
+    Tick,
+}
+
+impl Input {
+    /// Converts a command into an input. A stop command does not concern the group, so its deadline is
+    /// returned as the error.
+    pub(super) fn from_command(command: Command) -> Result<Self, Duration> {
+        match command {
+            Command::Assign(starts) => Ok(Self::Assign(starts)),
+            Command::Unassign { places, revoke } => Ok(Self::Unassign { places, revoke }),
+            Command::Subscribe(topics) => Ok(Self::Subscribe(topics)),
+            Command::Stop { deadline } => Err(deadline),
+        }
+    }
+}
+
+/// An action for the consumer thread. Actions are carried out in order.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Action {
+    /// Answer an assignment with an empty incremental assign.
+    AnswerAssign,
+    /// Answer a revocation by unassigning those of the partitions that are assigned, even if that is none.
+    AnswerRevoke(Vec<TopicPartition>),
+    /// Unassign partitions outside a rebalance. Nothing is called if none of them is assigned.
+    Unassign(Vec<TopicPartition>),
+    Assign(Vec<Start>),
+    Subscribe(Vec<String>),
+    Send(Event),
+}
+
+#[derive(Debug)]
+struct PendingRevocation {
+    places: Vec<TopicPartition>,
+    deadline: Instant,
+}
+
+#[derive(Debug)]
+enum DeferredCommand {
+    Assign(Vec<Start>),
+    Unassign(Vec<TopicPartition>),
+}
+
+/// The partitions that the group has assigned to us, and the rebalance in progress.
+#[derive(Debug)]
+pub(super) struct RebalanceState {
+    revoke_deadline: Duration,
+    owned: BTreeMap<TopicPartition, Tenure>,
+    tenures: u64,
+    waiting: Option<PendingRevocation>,
+    deferred: VecDeque<DeferredCommand>,
+    /// The topics to subscribe to once that is safe. A later list includes all topics of an earlier one.
+    subscription: Option<Vec<String>>,
+    /// After a loss, the time until which subscription changes are deferred. The next assignment clears it.
+    /// The time limit is needed because an empty assignment may come without a callback.
+    rejoining_until: Option<Instant>,
+}
+
+/// How long a changed subscription waits for the assignment that follows a loss.
+const REJOIN_MAX: Duration = Duration::from_secs(30);
+
+impl RebalanceState {
+    /// Creates the state of a member without partitions. A revocation may wait for its answer for `revoke_deadline`.
+    pub(super) fn new(revoke_deadline: Duration) -> Self {
+        Self {
+            revoke_deadline,
+            owned: BTreeMap::new(),
+            tenures: 0,
+            waiting: None,
+            deferred: VecDeque::new(),
+            subscription: None,
+            rejoining_until: None,
+        }
+    }
+
+    /// Iterates over the partitions that are assigned to us and not revoked. A revocation counts even before
+    /// it is answered. librdkafka takes an unassign that coincides with a loss for its answer, and then
+    /// rejoins while we are still waiting.
+    pub(super) fn places(&self) -> impl Iterator<Item = &TopicPartition> {
+        let revoked = self.waiting.as_ref().map_or(&[][..], |waiting| &waiting.places);
+        self.owned.keys().filter(|place| !revoked.contains(place))
+    }
+
+    /// Returns when the next [`Input::Tick`] is needed.
+    pub(super) fn deadline(&self) -> Option<Instant> {
+        self.waiting.as_ref().map(|waiting| waiting.deadline)
+    }
+
+    /// Handles one input, and returns the actions to carry out.
+    pub(super) fn step(&mut self, input: Input, now: Instant) -> Vec<Action> {
+        let mut actions = self.react(input, now);
+        if self.waiting.is_none() && self.rejoining_until.is_none_or(|until| until <= now) {
+            actions.extend(self.subscription.take().map(Action::Subscribe));
+        }
+        actions
+    }
+
+    fn react(&mut self, input: Input, now: Instant) -> Vec<Action> {
+        match input {
+            Input::Assigned(places) => self.assigned(places),
+            Input::Revoked(places) => self.revoked(places, now),
+            Input::Lost(places) => {
+                self.rejoining_until = Some(now + REJOIN_MAX);
+                self.give_up(places)
+            }
+            Input::Subscribe(topics) => {
+                self.subscription = Some(topics);
+                Vec::new()
+            }
+            Input::Assign(starts) if self.waiting.is_some() => self.defer(DeferredCommand::Assign(starts)),
+            Input::Assign(starts) => self.assign(starts),
+            Input::Unassign { places, revoke: true } if self.is_answer(&places) => self.answer(places),
+            Input::Unassign { places, .. } if self.waiting.is_some() => {
+                self.defer(DeferredCommand::Unassign(places))
+            }
+            Input::Unassign { places, .. } => unassign(places),
+            Input::Tick => match &self.waiting {
+                Some(waiting) if waiting.deadline <= now => {
+                    let places = waiting.places.clone();
+                    self.give_up(places)
+                }
+                _ => Vec::new(),
+            },
+        }
+    }
+
+    fn assigned(&mut self, places: Vec<TopicPartition>) -> Vec<Action> {
+        self.rejoining_until = None;
+        if places.is_empty() {
+            return vec![Action::AnswerAssign, Action::Send(Event::Joined)];
+        }
+        self.tenures += 1;
+        let tenure = Tenure(self.tenures);
+        self.owned.extend(places.iter().map(|place| (place.clone(), tenure)));
+        vec![Action::AnswerAssign, Action::Send(Event::Assigned { places, tenure })]
+    }
+
+    fn revoked(&mut self, places: Vec<TopicPartition>, now: Instant) -> Vec<Action> {
+        if places.is_empty() {
+            return vec![Action::AnswerRevoke(places)];
+        }
+        self.waiting =
+            Some(PendingRevocation { places: places.clone(), deadline: now + self.revoke_deadline });
+        vec![Action::Send(Event::Revoked(places))]
+    }
+
+    /// Returns whether an unassign answers the pending revocation. A late answer to an earlier revocation of
+    /// other partitions must not count.
+    fn is_answer(&self, places: &[TopicPartition]) -> bool {
+        self.waiting.as_ref().is_some_and(|waiting| waiting.places.iter().all(|place| places.contains(place)))
+    }
+
+    fn answer(&mut self, places: Vec<TopicPartition>) -> Vec<Action> {
+        let mut actions = vec![Action::AnswerRevoke(places.clone())];
+        self.forget_waiting();
+        actions.push(Action::Send(Event::Unassigned { places }));
+        self.release(actions)
+    }
+
+    /// Gives up partitions that were lost, or whose revocation was not answered in time.
+    fn give_up(&mut self, places: Vec<TopicPartition>) -> Vec<Action> {
+        for place in &places {
+            self.owned.remove(place);
+        }
+        self.forget_waiting();
+        self.release(vec![Action::AnswerRevoke(places.clone()), Action::Send(Event::Lost(places))])
+    }
+
+    fn forget_waiting(&mut self) {
+        for place in self.waiting.take().map(|waiting| waiting.places).unwrap_or_default() {
+            self.owned.remove(&place);
+        }
+    }
+
+    fn defer(&mut self, deferred: DeferredCommand) -> Vec<Action> {
+        self.deferred.push_back(deferred);
+        Vec::new()
+    }
+
+    fn release(&mut self, mut actions: Vec<Action>) -> Vec<Action> {
+        while let Some(deferred) = self.deferred.pop_front() {
+            actions.extend(match deferred {
+                DeferredCommand::Assign(starts) => self.assign(starts),
+                DeferredCommand::Unassign(places) => unassign(places),
+            });
+        }
+        actions
+    }
+
+    fn assign(&self, starts: Vec<Start>) -> Vec<Action> {
+        let (ours, others): (Vec<Start>, Vec<Start>) =
+            starts.into_iter().partition(|start| self.owned.get(&start.place) == Some(&start.tenure));
+        let refusals = others.into_iter().map(|start| {
+            let reason = "the consumer group has revoked the partition since it was claimed".to_owned();
+            Action::Send(Event::Refused { place: start.place, claim: start.claim, reason })
+        });
+        let mut actions: Vec<Action> = refusals.collect();
+        if !ours.is_empty() {
+            actions.push(Action::Assign(ours));
+        }
+        actions
+    }
+}
+
+fn unassign(places: Vec<TopicPartition>) -> Vec<Action> {
+    vec![Action::Unassign(places.clone()), Action::Send(Event::Unassigned { places })]
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,209 @@
+//! The monitor's client: how it is configured, how its errors are explained, and when it is replaced.
+
+use std::collections::{BTreeMap, HashSet};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Instant;
+
+use rdkafka::ClientConfig;
+use rdkafka::client::ClientContext;
+use rdkafka::config::RDKafkaLogLevel;
+use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
+use rdkafka::error::KafkaError;
+
+use super::offsets::Unknown;
+use super::{MonitorError, PropertySource, locked};
+use crate::clients::diagnose::brokers::{self, LastWords};
+use crate::clients::kafka::consumer::ClientError;
+use crate::clients::kafka::ffi::{self, AdminError, ResponseWatch};
+use crate::clients::kafka::last_timeout::LastTimeout;
+use crate::clients::kafka::login::{self, AuthenticatedClient};
+use crate::clients::kafka::{ErrorCode, SecretsFingerprint, context, settings};
+
+/// When a connection that does not answer is given up: soon after the question that it got. Each broker in
+/// turn may be one that only we still believe in, and claims wait for the one that answers.
+const SILENT_MS: &str = "10000";
+/// Topics are asked about at the broker that the metadata call the controller. When that one dies, a client
+/// that reads no topic learns of another only by the periodic refresh, which by default comes after five
+/// minutes; until then no topic could be claimed and no re-creation be noticed.
+const METADATA_EVERY_MS: &str = "2000";
+
+/// Keeps what librdkafka says about connections, for the error of the question that then fails; not a line of
+/// it is logged before that.
+#[derive(Debug, Default)]
+pub(super) struct Listener {
+    pub(super) words: LastWords,
+    /// Whether a question was ever answered: from then on every question is worth waiting for.
+    answered: AtomicBool,
+}
+
+impl ClientContext for Listener {
+    fn log(&self, level: RDKafkaLogLevel, facility: &str, message: &str) {
+        if context::is_connection(facility) {
+            self.words.note(message);
+            tracing::debug!(target: "librdkafka", facility, "{message}");
+        } else {
+            context::log(level, facility, message);
+        }
+    }
+
+    fn error(&self, error: KafkaError, reason: &str) {
+        if error.rdkafka_error_code() != Some(ErrorCode::AllBrokersDown) {
+            self.words.note(reason);
+        }
+    }
+}
+
+impl ConsumerContext for Listener {}
+
+impl ResponseWatch for Listener {
+    fn is_hopeless(&self, asked: Instant) -> bool {
+        !self.answered.load(Ordering::Relaxed) && self.words.is_hopeless(asked)
+    }
+}
+
+pub(super) type Client = AuthenticatedClient<BaseConsumer<Listener>>;
+
+pub(super) struct Inner {
+    /// Read again when a question fails.
+    pub(super) source: Option<PropertySource>,
+    pub(super) properties: Mutex<BTreeMap<String, String>>,
+    pub(super) secrets: Mutex<SecretsFingerprint>,
+    pub(super) client: Mutex<Arc<Client>>,
+    pub(super) unknown: Mutex<Unknown>,
+    /// The topics that we were not allowed to read when their permissions were last checked.
+    pub(super) forbidden: Mutex<HashSet<String>>,
+    /// That of a store, and when it was last looked at.
+    pub(super) last_timeout: Option<(LastTimeout, Mutex<Instant>)>,
+}
+
+pub(super) fn create(properties: &BTreeMap<String, String>) -> Result<Client, ClientError> {
+    client_of(&config(properties))
+}
+
+pub(super) fn client_of(config: &ClientConfig) -> Result<Client, ClientError> {
+    // Before librdkafka looks, which names neither file nor cause.
+    if let Some(flaw) = brokers::flaw_of_files(config) {
+        return Err(ClientError(flaw));
+    }
+    login::create(config, Listener::default()).map_err(|error| ClientError::new(&error))
+}
+
+pub(super) fn config(properties: &BTreeMap<String, String>) -> ClientConfig {
+    let mut config = ClientConfig::new();
+    config.set("client.id", settings::CLIENT_ID).set("socket.timeout.ms", SILENT_MS);
+    // As the consumer has it: librdkafka's own default is more than a lowered receive.message.max.bytes may
+    // be.
+    config.set("fetch.max.bytes", settings::FETCH_MAX.to_string());
+    for (key, value) in properties {
+        config.set(key, value);
+    }
+    for key in crate::clients::kafka::FORCED_PROPERTIES {
+        config.remove(key);
+    }
+    config.set("allow.auto.create.topics", "false");
+    config.set("topic.metadata.refresh.interval.ms", METADATA_EVERY_MS);
+    // Some of what a broker's closing of a connection may mean is said at this level only.
+    config.set_log_level(RDKafkaLogLevel::Info);
+    config
+}
+
+impl Inner {
+    pub(super) fn ask<T>(
+        &self,
+        question: impl FnOnce(&Client) -> Result<T, AdminError>,
+    ) -> Result<T, MonitorError> {
+        self.heed_silence();
+        if locked(&self.secrets).is_look_due() {
+            self.renew();
+        }
+        let client = Arc::clone(&locked(&self.client));
+        let listener = client.context();
+        if !listener.answered.load(Ordering::Relaxed)
+            && let Some(lack) = client.tokens.error_after_first_attempt()
+        {
+            self.renew();
+            return Err(lack.into());
+        }
+        let began = Instant::now();
+        let answer = question(&client);
+        if let (Err(_), Some((last_timeout, _))) = (&answer, &self.last_timeout) {
+            last_timeout.failed(began);
+        }
+        ffi::serve(&client);
+        answer
+            .inspect(|_| {
+                listener.answered.store(true, Ordering::Relaxed);
+                listener.words.forget();
+            })
+            .map_err(|error| {
+                self.renew();
+                match client.tokens.error() {
+                    Some(lack) => MonitorError::Transient(lack.to_string()),
+                    None => self.explained(MonitorError::from(error), listener),
+                }
+            })
+    }
+
+    fn heed_silence(&self) {
+        let Some((last_timeout, looked)) = &self.last_timeout else { return };
+        // Held until the new client is there, or another question would get the old one.
+        let mut looked = locked(looked);
+        if last_timeout.came_after(std::mem::replace(&mut *looked, Instant::now())) {
+            self.replace_client("a request to Kafka got no response; reconnecting");
+        }
+    }
+
+    /// A question without an answer, by what was said about the connections meanwhile.
+    fn explained(&self, error: MonitorError, listener: &Listener) -> MonitorError {
+        let MonitorError::Transient(said) = &error else { return error };
+        let words = listener.words.get();
+        // While a sink runs, brokers are waited for whatever they say, and asked every second.
+        let refusal = if listener.answered.load(Ordering::Relaxed) {
+            None
+        } else {
+            brokers::refusal(words.as_deref(), &config(&locked(&self.properties)))
+        };
+        match refusal {
+            Some(refusal) => MonitorError::Authentication(refusal),
+            None => MonitorError::Transient(brokers::plain(words.as_ref().unwrap_or(said)).to_owned()),
+        }
+    }
+
+    /// Where the secrets have changed, the next question is asked with those of now.
+    fn renew(&self) {
+        let Some(Ok(now)) = self.source.as_ref().map(|source| source()) else { return };
+        let mut secrets = locked(&self.secrets);
+        if secrets.differ_from(&now) == Ok(true) {
+            *secrets = SecretsFingerprint::of(&now);
+            *locked(&self.properties) = now;
+            self.replace_client("the secrets in [kafka] have changed; replacing the monitoring client");
+        }
+    }
+
+    pub(super) fn replace_client(&self, why: &str) {
+        if self.reconnect() {
+            tracing::warn!("{why}");
+        }
+    }
+
+    /// Replaces the client, which discards its pending requests. Returns whether a new one could be created.
+    pub(super) fn reconnect(&self) -> bool {
+        let properties = locked(&self.properties).clone();
+        match create(&properties) {
+            Ok(fresh) => {
+                // Or a refusal would be taken for one at the start, which ends a sink.
+                let answered = locked(&self.client).context().answered.load(Ordering::Relaxed);
+                fresh.context().answered.store(answered, Ordering::Relaxed);
+                let old = std::mem::replace(&mut *locked(&self.client), Arc::new(fresh));
+                // Destroying a client may wait for its connections.
+                std::thread::spawn(move || drop(old));
+                true
+            }
+            Err(error) => {
+                tracing::warn!(%error, "the monitoring client could not be replaced");
+                false
+            }
+        }
+    }
+}

@@ -1,0 +1,188 @@
+//! Reads and writes the offsets of a group without joining it.
+//!
+//! Must not: ask by `ListConsumerGroupOffsets`. It finds the coordinator by the same code as `DescribeConsumerGroups`, in which librdkafka 2.12.1 ends the
+//! process when an answer is overdue.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use rdkafka::consumer::{CommitMode, Consumer};
+use rdkafka::{Offset, TopicPartitionList};
+
+use super::{Client, PropertySource, client_of, config, locked};
+use crate::clients::kafka::last_timeout::LastTimeout;
+use crate::clients::kafka::producer::{GroupOffset, Trouble};
+use crate::clients::kafka::{ErrorCode, SecretsFingerprint};
+use crate::model::record::TopicPartition;
+
+/// More than a client has to say between two questions.
+const EVENTS_MAX: usize = 32;
+
+/// A client, what it was made of, and when.
+type Made = (Arc<Client>, SecretsFingerprint, Instant);
+
+pub(crate) struct GroupClient {
+    source: PropertySource,
+    group: Arc<str>,
+    /// Under `read_committed` an offset that a transaction holds is waited for.
+    isolation: &'static str,
+    made: Mutex<Option<Made>>,
+    last_timeout: LastTimeout,
+    /// The group was refused us, and nothing was answered since.
+    is_refused: AtomicBool,
+}
+
+impl super::Monitor {
+    /// Returns the offsets that a consumer group has committed to Kafka. It does not join the group.
+    ///
+    /// # Errors
+    /// Returns a message if the brokers do not answer or refuse the request.
+    #[doc(hidden)]
+    pub async fn committed(
+        &self,
+        group: &str,
+        places: &[TopicPartition],
+    ) -> Result<Vec<(TopicPartition, i64)>, String> {
+        let properties = locked(&self.0.properties).clone();
+        let source: PropertySource = Arc::new(move || Ok(properties.clone()));
+        let offsets = GroupClient::alone(&source, &group.into()).offsets(places, super::TIMEOUT).await;
+        let offsets = offsets.map_err(|trouble| trouble.to_string())?;
+        Ok(offsets.into_iter().map(|committed| (committed.place, committed.offset)).collect())
+    }
+}
+
+impl GroupClient {
+    /// One that belongs to no store.
+    pub(crate) fn alone(source: &PropertySource, group: &Arc<str>) -> Arc<Self> {
+        Self::new(source, group, "read_committed", &LastTimeout::default())
+    }
+
+    pub(in crate::clients::kafka) fn new(
+        source: &PropertySource,
+        group: &Arc<str>,
+        isolation: &'static str,
+        last_timeout: &LastTimeout,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            source: Arc::clone(source),
+            group: Arc::clone(group),
+            isolation,
+            made: Mutex::default(),
+            last_timeout: last_timeout.clone(),
+            is_refused: AtomicBool::default(),
+        })
+    }
+
+    pub(crate) async fn offsets(
+        self: &Arc<Self>,
+        places: &[TopicPartition],
+        timeout: Duration,
+    ) -> Result<Vec<GroupOffset>, Trouble> {
+        if places.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut list = TopicPartitionList::new();
+        for place in places {
+            list.add_partition(&place.topic, place.partition);
+        }
+        self.ask(move |client| {
+            let mut found = Vec::new();
+            for element in client.committed_offsets(list, timeout)?.elements() {
+                element.error()?;
+                if let Offset::Offset(offset) = element.offset() {
+                    let place = TopicPartition::new(element.topic(), element.partition());
+                    found.push(GroupOffset { place, offset, metadata: element.metadata().to_owned() });
+                }
+            }
+            Ok(found)
+        })
+        .await
+    }
+
+    pub(crate) async fn commit(self: &Arc<Self>, offsets: Vec<GroupOffset>) -> Result<(), Trouble> {
+        self.ask(move |client| {
+            let mut list = TopicPartitionList::new();
+            for GroupOffset { place, offset, metadata } in offsets {
+                let mut element = list.add_partition(&place.topic, place.partition);
+                element.set_offset(Offset::Offset(offset))?;
+                element.set_metadata(metadata);
+            }
+            Ok(client.commit(&list, CommitMode::Sync)?)
+        })
+        .await
+    }
+
+    async fn ask<T: Send + 'static>(
+        self: &Arc<Self>,
+        question: impl FnOnce(&Client) -> Result<T, Trouble> + Send + 'static,
+    ) -> Result<T, Trouble> {
+        let this = Arc::clone(self);
+        let asked = tokio::task::spawn_blocking(move || {
+            let unmade = |reason| Trouble { reason, ..ErrorCode::InvalidArgument.into() };
+            let client = this.client().map_err(unmade)?;
+            let began = Instant::now();
+            let answer =
+                this.explained(&client, question(&client)).inspect_err(|_| this.last_timeout.failed(began));
+            // The secrets may have been rotated.
+            if answer.is_err() {
+                locked(&this.made).take_if(|(_, secrets, _)| secrets.are_outdated(&this.source));
+            }
+            answer
+        });
+        asked.await.unwrap_or_else(|_| Err(ErrorCode::Fail.into()))
+    }
+
+    /// That the group is refused, the client says once and aside; the questions only run out of time.
+    fn explained<T>(&self, client: &Client, answer: Result<T, Trouble>) -> Result<T, Trouble> {
+        let refusal = ErrorCode::GroupAuthorizationFailed;
+        let mut said =
+            (0..EVENTS_MAX).filter_map(|_| client.poll(Duration::ZERO)?.err()?.rdkafka_error_code());
+        let was_refused = said.any(|code| code == refusal) || self.is_refused.load(Ordering::Relaxed);
+        self.is_refused.store(was_refused && answer.is_err(), Ordering::Relaxed);
+        answer.map_err(|trouble| if was_refused { refusal.into() } else { trouble })
+    }
+
+    /// A new client needs up to a second to find the group. What is wrong, the first question tells.
+    pub(crate) fn prepare(&self) {
+        let _ = self.client();
+    }
+
+    fn client(&self) -> Result<Arc<Client>, String> {
+        let mut made = locked(&self.made);
+        close(made.take_if(|(_, secrets, at)| {
+            self.last_timeout.came_after(*at) || secrets.is_look_due() && secrets.are_outdated(&self.source)
+        }));
+        if let Some((client, ..)) = &*made {
+            return Ok(Arc::clone(client));
+        }
+        let properties = (self.source)()?;
+        let secrets = SecretsFingerprint::of(&properties);
+        let mut config = config(&properties);
+        config
+            .set("group.id", &*self.group)
+            .set("isolation.level", self.isolation)
+            .set("enable.auto.commit", "false");
+        // A commit lets go of its offsets within milliseconds.
+        config
+            .set("retry.backoff.ms", "1")
+            .set("retry.backoff.max.ms", "100")
+            .set("reconnect.backoff.max.ms", "1000");
+        let client = Arc::new(client_of(&config).map_err(|error| error.to_string())?);
+        *made = Some((Arc::clone(&client), secrets, Instant::now()));
+        Ok(client)
+    }
+}
+
+impl Drop for GroupClient {
+    fn drop(&mut self) {
+        close(locked(&self.made).take());
+    }
+}
+
+/// Closing a client blocks.
+fn close(made: Option<Made>) {
+    if let Some(made) = made {
+        std::thread::spawn(move || drop(made));
+    }
+}

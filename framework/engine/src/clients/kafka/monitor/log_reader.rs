@@ -1,0 +1,139 @@
+//! Every committed record of an interval of one partition, without a group.
+//!
+//! Invariant: all of the interval is given, or an error; records that did not come are never taken for records that are not there.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use rdkafka::consumer::Consumer;
+use rdkafka::error::KafkaError;
+use rdkafka::{Offset, TopicPartitionList};
+
+use super::sample::READING;
+use super::{Client, Monitor, client_of, config, locked};
+use crate::clients::kafka::ffi::RawRecord;
+use crate::clients::kafka::{ClientError, ErrorCode};
+use crate::model::batch::{Part, SliceBuilder};
+use crate::model::position::Interval;
+use crate::model::record::TopicPartition;
+
+/// How long the next record may take to come.
+const SILENCE_MAX: Duration = Duration::from_secs(30);
+/// What is held at once, about at most.
+const PIECE_BYTES: usize = 1 << 20;
+const PIECE_RECORDS: usize = 10_000;
+
+/// A client of its own for one partition.
+pub(crate) struct LogReader {
+    client: Arc<Client>,
+    place: TopicPartition,
+}
+
+impl Monitor {
+    /// The group's name is shown to brokers that check it; the group is not joined.
+    pub(crate) fn log_reader(&self, group: &str, place: &TopicPartition) -> Result<LogReader, ClientError> {
+        self.log_reader_with(group, place, &[])
+    }
+
+    /// Returns a reader of committed records that fetches further ahead, for reading whole topics.
+    pub(crate) fn bulk_log_reader(
+        &self,
+        group: &str,
+        place: &TopicPartition,
+    ) -> Result<LogReader, ClientError> {
+        // The next partition is fetched only after the broker has answered the empty fetch at the end of this one.
+        self.log_reader_with(
+            group,
+            place,
+            &[("queued.max.messages.kbytes", "8192"), ("fetch.wait.max.ms", "5")],
+        )
+    }
+
+    /// Returns a reader that also receives the records of aborted and open transactions.
+    pub(crate) fn uncommitted_log_reader(
+        &self,
+        group: &str,
+        place: &TopicPartition,
+    ) -> Result<LogReader, ClientError> {
+        self.log_reader_with(group, place, &[("isolation.level", "read_uncommitted")])
+    }
+
+    fn log_reader_with(
+        &self,
+        group: &str,
+        place: &TopicPartition,
+        overrides: &[(&str, &str)],
+    ) -> Result<LogReader, ClientError> {
+        let mut config = config(&locked(&self.0.properties));
+        // By default a queue that was full is left alone for a second.
+        config.set("group.id", group).set("fetch.queue.backoff.ms", "5");
+        for (key, value) in READING.iter().chain(overrides) {
+            config.set(*key, *value);
+        }
+        Ok(LogReader { client: Arc::new(client_of(&config)?), place: place.clone() })
+    }
+}
+
+impl LogReader {
+    /// Makes the next [`begin`](Self::begin) read another partition with the same client.
+    pub(crate) fn switch_to(&mut self, place: &TopicPartition) {
+        self.place = place.clone();
+    }
+
+    /// The partition is assigned anew each time, so that an end of it is not one from before.
+    pub(crate) fn begin(&mut self, from: i64) -> Result<(), String> {
+        let mut list = TopicPartitionList::new();
+        list.add_partition_offset(&self.place.topic, self.place.partition, Offset::Offset(from))
+            .and_then(|()| self.client.assign(&list))
+            .map_err(|error| error.to_string())
+    }
+
+    /// Takes some records from the front of what is `left`.
+    pub(crate) async fn next(&mut self, left: &mut Interval) -> Result<Option<Part>, String> {
+        if left.is_empty() {
+            return self.client.unassign().map(|()| None).map_err(|error| error.to_string());
+        }
+        let (client, place, within) = (Arc::clone(&self.client), self.place.clone(), *left);
+        let read = tokio::task::spawn_blocking(move || piece(&client, place, within));
+        let part = read.await.map_err(|error| error.to_string())??;
+        left.from = part.interval().to;
+        Ok(Some(part))
+    }
+}
+
+fn piece(client: &Client, place: TopicPartition, within: Interval) -> Result<Part, String> {
+    let (mut slice, mut heard) = (SliceBuilder::new(place, within.from), Instant::now());
+    while slice.to() < within.to && slice.len() < PIECE_RECORDS && slice.bytes() < PIECE_BYTES {
+        match client.poll(Duration::from_millis(100)) {
+            Some(Ok(message)) => {
+                let record = RawRecord::of(&message);
+                if record.offset() >= within.to {
+                    slice.pass_to(within.to);
+                } else if record.offset() >= slice.to() {
+                    slice.push(
+                        record.offset(),
+                        record.timestamp(),
+                        None,
+                        record.key(),
+                        record.value(),
+                        record.headers(),
+                    );
+                }
+                heard = Instant::now();
+            }
+            Some(Err(KafkaError::PartitionEOF(_))) => slice.pass_to(within.to),
+            // Behind any other error, as of a damaged batch, the client may go on without some records.
+            Some(Err(error)) if !is_of_a_connection(&error) => return Err(error.to_string()),
+            _ if heard.elapsed() > SILENCE_MAX => {
+                return Err(format!("no record arrived within {} s", SILENCE_MAX.as_secs()));
+            }
+            _ => {}
+        }
+    }
+    Ok(Part::whole(Arc::new(slice.build())))
+}
+
+pub(super) fn is_of_a_connection(error: &KafkaError) -> bool {
+    use ErrorCode::{AllBrokersDown, BrokerTransportFailure, Resolve};
+    matches!(error.rdkafka_error_code(), Some(AllBrokersDown | BrokerTransportFailure | Resolve))
+}

@@ -1,0 +1,82 @@
+//! The live members of a consumer group with their partitions, and the offsets that it has committed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use super::{GroupClient, Monitor, MonitorError, PropertySource, TIMEOUT, locked};
+use crate::clients::kafka::ErrorCode;
+use crate::clients::kafka::ffi::{self, AdminError};
+use crate::model::record::TopicPartition;
+
+/// A member of a consumer group. A process that was killed remains a member until its session times out.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct GroupMember {
+    /// Its `client.id`.
+    pub client_id: String,
+    /// The address that it connected from.
+    pub host: String,
+    /// The partitions that are assigned to it.
+    pub partitions: BTreeSet<TopicPartition>,
+}
+
+/// The members of a consumer group, under either group protocol.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct GroupMembers {
+    /// Empty if the group has no member or does not exist.
+    pub members: Vec<GroupMember>,
+    /// The brokers do not report assignments during a rebalance.
+    pub is_rebalancing: bool,
+}
+
+impl GroupMembers {
+    /// Returns the member that the partition is assigned to.
+    pub fn owner(&self, partition: &TopicPartition) -> Option<&GroupMember> {
+        self.members.iter().find(|member| member.partitions.contains(partition))
+    }
+}
+
+impl Monitor {
+    /// Returns the offsets that a consumer group has committed to Kafka for these partitions.
+    ///
+    /// # Errors
+    /// The group's coordinator does not answer, or we may not describe the group.
+    #[doc(hidden)]
+    pub async fn group_offsets(
+        &self,
+        group: &str,
+        places: &[TopicPartition],
+    ) -> Result<BTreeMap<TopicPartition, i64>, MonitorError> {
+        let properties = locked(&self.0.properties).clone();
+        let source: PropertySource = Arc::new(move || Ok(properties.clone()));
+        let found = GroupClient::alone(&source, &group.into()).offsets(places, TIMEOUT).await;
+        let found = found.map_err(|trouble| MonitorError::Transient(format!("group {group}: {trouble}")))?;
+        Ok(found.into_iter().map(|committed| (committed.place, committed.offset)).collect())
+    }
+
+    /// Returns the live members of a consumer group. It needs only the permission to describe the group, and
+    /// may be called periodically and for several groups at once.
+    ///
+    /// # Errors
+    /// The group's coordinator does not answer, or we may not describe the group.
+    #[doc(hidden)]
+    pub async fn group_members(&self, group: &str) -> Result<GroupMembers, MonitorError> {
+        let (group, timed_out) = (group.to_owned(), Arc::new(AtomicBool::new(false)));
+        let flag = Arc::clone(&timed_out);
+        let described = self.ask(move |client| {
+            ffi::describe_members(client, &group, TIMEOUT).map_err(|error| {
+                flag.store(error.code == ErrorCode::OperationTimedOut, Ordering::Relaxed);
+                AdminError { reason: format!("group {group}: {}", error.reason), ..error }
+            })
+        });
+        let described = described.await;
+        if timed_out.load(Ordering::Relaxed) {
+            // The request is still pending in the client, and must not be left to expire there.
+            let inner = Arc::clone(&self.0);
+            let _ = tokio::task::spawn_blocking(move || inner.reconnect()).await;
+        }
+        described.map(|found| GroupMembers { members: found.members, is_rebalancing: found.is_rebalancing })
+    }
+}

@@ -1,0 +1,151 @@
+//! Requests for the start and end offsets of partitions, and for the offset at a time.
+
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+use super::{Monitor, MonitorError, TIMEOUT, locked, missing};
+use crate::clients::kafka::ErrorCode;
+use crate::clients::kafka::ffi::{self, AdminError, ListedOffset, OffsetQuery};
+use crate::model::record::TopicPartition;
+
+/// How long a client may not know a partition before it is replaced.
+const UNKNOWN_LASTS: Duration = Duration::from_secs(10);
+
+/// The ends of a partition's log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Ends {
+    /// The first offset that is still there.
+    pub log_start: i64,
+    /// The offset that the next record gets, records of open transactions counted.
+    pub high_watermark: i64,
+    /// Where the first open transaction begins, or the high watermark: a consumer gets no further.
+    pub last_stable: i64,
+    /// Leader epoch of the high watermark.
+    pub leader_epoch: Option<i32>,
+}
+
+type Found = HashMap<TopicPartition, Result<(i64, Option<i32>), AdminError>>;
+
+/// Partitions that the client did not know, and since when; whatever it says of others.
+#[derive(Default)]
+pub(super) struct Unknown(HashMap<TopicPartition, Instant>);
+
+impl Unknown {
+    /// Takes answers in; gives whether one of these partitions has been unknown for too long.
+    fn lasts(&mut self, answers: &[ListedOffset], now: Instant) -> bool {
+        let mut lasts = false;
+        for answer in answers {
+            if is_unknown(answer) {
+                let since = *self.0.entry(answer.place.clone()).or_insert(now);
+                lasts |= now.duration_since(since) >= UNKNOWN_LASTS;
+            } else {
+                self.0.remove(&answer.place);
+            }
+        }
+        lasts
+    }
+}
+
+impl Monitor {
+    /// The ends of these partitions, in their order.
+    ///
+    /// # Errors
+    /// As [`MonitorError`] says, when there is no answer at all; for a single partition, the reason.
+    pub async fn ends(&self, places: &[TopicPartition]) -> Result<Vec<Result<Ends, String>>, MonitorError> {
+        let queries = [OffsetQuery::LogStart, OffsetQuery::HighWatermark, OffsetQuery::LastStable];
+        let answers = self.offsets(places, queries.to_vec()).await?;
+        Ok(places.iter().map(|place| ends_of(place, &answers)).collect())
+    }
+
+    /// The offset of the first record at or after this time (milliseconds since the epoch), records of open
+    /// transactions counted; none when there is no record that late. In the order of the partitions.
+    ///
+    /// # Errors
+    /// As [`MonitorError`] says, also when it fails for a single partition: a start must not be guessed.
+    pub async fn at_time(
+        &self,
+        places: &[TopicPartition],
+        timestamp_ms: i64,
+    ) -> Result<Vec<Option<i64>>, MonitorError> {
+        let answers = self.offsets(places, vec![OffsetQuery::AtTime(timestamp_ms.max(0))]).await?;
+        let offset_of = |place: &TopicPartition| {
+            let (offset, _) = answers
+                .first()
+                .and_then(|found| found.get(place))
+                .cloned()
+                .unwrap_or_else(missing)
+                .map_err(|error| {
+                    MonitorError::from(AdminError { reason: format!("{place}: {}", error.reason), ..error })
+                })?;
+            Ok((offset >= 0).then_some(offset))
+        };
+        places.iter().map(offset_of).collect()
+    }
+
+    async fn offsets(
+        &self,
+        places: &[TopicPartition],
+        queries: Vec<OffsetQuery>,
+    ) -> Result<Vec<Found>, MonitorError> {
+        if places.is_empty() {
+            return Ok(queries.iter().map(|_| Found::new()).collect());
+        }
+        let asked = places.to_vec();
+        let answers = self.ask(move |client| ffi::list_offsets(client, &asked, &queries, TIMEOUT)).await?;
+        // All queries of one question are answered from the same knowledge.
+        if let Some(answers) = answers.first() {
+            let mut unknown = locked(&self.0.unknown);
+            if unknown.lasts(answers, Instant::now()) {
+                unknown.0.clear();
+                self.0.replace_client(
+                    "a partition has been missing from the monitoring client's metadata for too long; \
+                         replacing the client",
+                );
+            }
+        }
+        let by_place = |list: Vec<ListedOffset>| list.into_iter().map(|a| (a.place, a.found)).collect();
+        Ok(answers.into_iter().map(by_place).collect())
+    }
+}
+
+fn is_unknown(answer: &ListedOffset) -> bool {
+    use ErrorCode::{UnknownPartition, UnknownTopic, UnknownTopicOrPartition};
+    let code = answer.found.as_ref().err().map(|error| error.code);
+    matches!(code, Some(UnknownPartition | UnknownTopic | UnknownTopicOrPartition))
+}
+
+fn ends_of(place: &TopicPartition, answers: &[Found]) -> Result<Ends, String> {
+    let of = |index: usize| {
+        let found = answers.get(index).and_then(|found| found.get(place)).cloned();
+        found.unwrap_or_else(missing).map_err(|error| error.reason)
+    };
+    let ((log_start, _), (high_watermark, leader_epoch), (last_stable, _)) = (of(0)?, of(1)?, of(2)?);
+    Ok(Ends { log_start, high_watermark, last_stable, leader_epoch })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn answer(partition: i32, code: Option<ErrorCode>) -> ListedOffset {
+        let found = code.map_or(Ok((7, None)), |code| Err(AdminError { code, reason: String::new() }));
+        ListedOffset { place: TopicPartition::new("orders", partition), found }
+    }
+
+    #[test]
+    fn a_partition_that_stays_unknown_beside_others_that_are_known_needs_another_client() {
+        let (mut unknown, begin) = (Unknown::default(), Instant::now());
+        let at = |seconds| begin + Duration::from_secs(seconds);
+        let new = || [answer(2, Some(ErrorCode::UnknownPartition))];
+        assert!(!unknown.lasts(&new(), at(0)));
+        assert!(!unknown.lasts(&[answer(0, None), answer(1, None)], at(5)), "others are known");
+        assert!(!unknown.lasts(&new(), at(9)));
+        assert!(unknown.lasts(&new(), at(10)));
+        assert!(!unknown.lasts(&[answer(2, None)], at(11)));
+        assert!(!unknown.lasts(&new(), at(30)), "it was known meanwhile");
+        assert!(
+            !unknown.lasts(&[answer(0, Some(ErrorCode::BrokerTransportFailure))], at(50)),
+            "no answer is none"
+        );
+    }
+}

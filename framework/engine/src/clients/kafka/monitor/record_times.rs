@@ -1,0 +1,146 @@
+//! Reads the timestamp of the next record in many partitions, which gives their lag in seconds.
+//!
+//! Partitions are assigned, never subscribed to, so no group is joined and nothing is committed. Keys, values
+//! and headers never leave this module.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use rdkafka::consumer::Consumer;
+use rdkafka::error::{KafkaError, KafkaResult};
+use rdkafka::{Message, Offset, TopicPartitionList};
+
+use super::log_reader::is_of_a_connection;
+use super::sample::READING;
+use super::{Client, Monitor, client_of, config, locked};
+use crate::clients::kafka::{ClientError, ErrorCode};
+use crate::model::record::TopicPartition;
+
+/// Only one record of each partition is needed, so fetches are kept small. A broker still returns a batch
+/// that is larger than the limit.
+const SMALL_FETCHES: [(&str, &str); 5] = [
+    ("max.partition.fetch.bytes", "16384"),
+    ("queued.min.messages", "1"),
+    ("fetch.queue.backoff.ms", "5"),
+    ("fetch.wait.max.ms", "10"),
+    ("fetch.min.bytes", "1"),
+];
+
+/// How long a topic is left alone after the brokers denied access to it. Each attempt may be audited.
+const DENIED_PAUSE: Duration = Duration::from_secs(300);
+
+/// What a `read_committed` consumer finds at an offset.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum NextRecord {
+    /// A record with this timestamp, in milliseconds since the epoch.
+    At(i64),
+    /// A record without a timestamp.
+    Undated,
+    /// No record. Only transaction markers and aborted records are left.
+    Nothing,
+}
+
+/// A consumer that looks up the next record of partitions. It is meant to be kept between lookups.
+pub struct RecordTimes {
+    client: Client,
+    /// When each topic was last read.
+    visited: HashMap<Arc<str>, Instant>,
+    /// When the brokers last denied access to a topic.
+    denied: HashMap<Arc<str>, Instant>,
+}
+
+impl Monitor {
+    /// Creates the consumer. The consumer group is named for brokers that check it, and is not joined.
+    ///
+    /// # Errors
+    /// librdkafka refuses the properties.
+    #[doc(hidden)]
+    pub fn record_times(&self, group: &str) -> Result<RecordTimes, ClientError> {
+        let mut config = config(&locked(&self.0.properties));
+        config.set("group.id", group);
+        for (key, value) in READING.into_iter().chain(SMALL_FETCHES) {
+            config.set(key, value);
+        }
+        Ok(RecordTimes { client: client_of(&config)?, visited: HashMap::new(), denied: HashMap::new() })
+    }
+}
+
+impl RecordTimes {
+    /// Returns the first record at or after each offset, and blocks for at most about `limit`. A partition
+    /// is missing from the result if it could not be read in time or may not be read.
+    pub fn read(
+        &mut self,
+        offsets: &[(TopicPartition, i64)],
+        limit: Duration,
+    ) -> HashMap<TopicPartition, NextRecord> {
+        let deadline = Instant::now() + limit;
+        // Events have queued up since the last call.
+        while Instant::now() < deadline && self.client.poll(Duration::ZERO).is_some() {}
+        self.denied.retain(|_, since| since.elapsed() < DENIED_PAUSE);
+
+        // The event for the end of a partition does not name its topic, so topics are read one at a time.
+        let mut topics: BTreeMap<Arc<str>, BTreeMap<i32, i64>> = BTreeMap::new();
+        for (place, offset) in offsets.iter().filter(|(place, _)| !self.denied.contains_key(&place.topic)) {
+            topics.entry(Arc::clone(&place.topic)).or_default().insert(place.partition, *offset);
+        }
+        self.visited.retain(|topic, _| topics.contains_key(topic));
+        // The topics that the last call did not reach come first.
+        let mut topics = Vec::from_iter(topics);
+        topics.sort_by_key(|(topic, _)| self.visited.get(topic).copied());
+
+        let mut found = HashMap::new();
+        for (topic, offsets) in topics.into_iter().take_while(|_| Instant::now() < deadline) {
+            self.visited.insert(Arc::clone(&topic), Instant::now());
+            match self.read_topic(&topic, offsets, deadline, &mut found).and(self.client.unassign()) {
+                Ok(()) => {}
+                Err(error) if error.rdkafka_error_code() == Some(ErrorCode::TopicAuthorizationFailed) => {
+                    tracing::info!(
+                        "topic {topic}: the lag in seconds is unknown, because it needs the Read permission"
+                    );
+                    self.denied.insert(topic, Instant::now());
+                }
+                Err(error) => tracing::debug!("topic {topic}: the lag in seconds is unknown: {error}"),
+            }
+        }
+        found
+    }
+
+    fn read_topic(
+        &self,
+        topic: &Arc<str>,
+        mut offsets: BTreeMap<i32, i64>,
+        deadline: Instant,
+        found: &mut HashMap<TopicPartition, NextRecord>,
+    ) -> KafkaResult<()> {
+        let mut assignment = TopicPartitionList::new();
+        for (partition, offset) in &offsets {
+            assignment.add_partition_offset(topic, *partition, Offset::Offset(*offset))?;
+        }
+        self.client.assign(&assignment)?;
+        while !offsets.is_empty() && Instant::now() < deadline {
+            let (partition, next) = match self.client.poll(Duration::from_millis(50)) {
+                Some(Ok(record)) if record.topic() == &**topic => {
+                    let timestamp = record.timestamp().to_millis().filter(|millis| *millis >= 0);
+                    (record.partition(), timestamp.map_or(NextRecord::Undated, NextRecord::At))
+                }
+                Some(Err(KafkaError::PartitionEOF(partition))) => (partition, NextRecord::Nothing),
+                Some(Err(error)) if !is_harmless(&error) => return Err(error),
+                _ => continue,
+            };
+            if offsets.remove(&partition).is_some() {
+                found.insert(TopicPartition::new(Arc::clone(topic), partition), next);
+                let mut finished = TopicPartitionList::new();
+                finished.add_partition(topic, partition);
+                self.client.incremental_unassign(&finished)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// librdkafka looks for the coordinator of the group, although fetching does not need it.
+fn is_harmless(error: &KafkaError) -> bool {
+    is_of_a_connection(error) || error.rdkafka_error_code() == Some(ErrorCode::GroupAuthorizationFailed)
+}

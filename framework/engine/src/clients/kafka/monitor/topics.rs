@@ -1,0 +1,152 @@
+//! Requests about topics: whether they exist, their ids and partition counts, and which match a pattern.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+use rdkafka::consumer::Consumer as _;
+
+use super::{Client, Monitor, MonitorError, TIMEOUT, locked, missing};
+use crate::clients::kafka::ffi::{self, AdminError, Permissions};
+use crate::clients::kafka::{ErrorCode, refusal};
+use crate::model::topics::Topics;
+
+/// What a topic is.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TopicFacts {
+    /// Its name.
+    pub name: Arc<str>,
+    /// Whether it is there.
+    pub state: TopicState,
+}
+
+/// Whether a topic is there.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum TopicState {
+    /// It is.
+    Exists {
+        /// Its id in base64. Never used again once the topic is deleted. None when the brokers tell none, as
+        /// before Kafka 2.8; that they do not answer is never told in this way.
+        id: Option<String>,
+        /// How many partitions it has.
+        partitions: i32,
+    },
+    /// The broker does not know it. So it says for some tens of milliseconds after a topic was made, too: no
+    /// proof of deletion.
+    Unknown,
+    /// It could not be asked about, or we may not.
+    Error(String),
+}
+
+impl Monitor {
+    /// Describes these topics in one request, and checks that we may read them. The results are in the same
+    /// order.
+    ///
+    /// # Errors
+    /// As [`MonitorError`] says, when there is no answer at all.
+    pub async fn topics(&self, names: &[Arc<str>]) -> Result<Vec<TopicFacts>, MonitorError> {
+        self.describe_topics(names, Permissions::Check).await
+    }
+
+    /// Like [`topics`](Self::topics), but does not require the permission to read them.
+    ///
+    /// # Errors
+    /// As [`MonitorError`] says, when there is no answer at all.
+    #[doc(hidden)]
+    pub async fn visible_topics(&self, names: &[Arc<str>]) -> Result<Vec<TopicFacts>, MonitorError> {
+        self.describe_topics(names, Permissions::Skip).await
+    }
+
+    /// Like [`topics`](Self::topics), for callers that poll. Permissions are checked only while one of the
+    /// topics is known to be forbidden. A revoked permission fails the next fetch, and the claim that follows
+    /// checks it.
+    pub(crate) async fn poll_topics(&self, names: &[Arc<str>]) -> Result<Vec<TopicFacts>, MonitorError> {
+        let any_forbidden = {
+            let forbidden = locked(&self.0.forbidden);
+            names.iter().any(|name| forbidden.contains(&**name))
+        };
+        self.describe_topics(names, if any_forbidden { Permissions::Check } else { Permissions::Skip }).await
+    }
+
+    async fn describe_topics(
+        &self,
+        names: &[Arc<str>],
+        permissions: Permissions,
+    ) -> Result<Vec<TopicFacts>, MonitorError> {
+        if names.is_empty() {
+            return Ok(Vec::new());
+        }
+        let asked = names.to_vec();
+        let answers = self
+            .ask(move |client| {
+                let names: Vec<&str> = asked.iter().map(|name| &**name).collect();
+                ffi::describe_topics(client, &names, permissions, TIMEOUT)
+            })
+            .await?;
+        for answer in &answers {
+            let mut forbidden = locked(&self.0.forbidden);
+            match &answer.found {
+                Err(error) if error.code == ErrorCode::TopicAuthorizationFailed => {
+                    forbidden.insert(answer.name.clone());
+                }
+                _ if permissions == Permissions::Check => {
+                    forbidden.remove(&answer.name);
+                }
+                _ => {}
+            }
+        }
+        let mut found: HashMap<String, Result<(Option<String>, i32), AdminError>> =
+            answers.into_iter().map(|answer| (answer.name, answer.found)).collect();
+        let properties = locked(&self.0.properties).clone();
+        Ok(names.iter().map(|name| topic_facts(name, found.remove(&**name), &properties)).collect())
+    }
+
+    /// The topics that belong to a pattern of this list and are not named there, with their partition counts,
+    /// sorted. One that the brokers cannot tell about now is left out: it comes with a later question.
+    ///
+    /// # Errors
+    /// As [`MonitorError`] says, when there is no answer at all.
+    pub async fn matching(&self, topics: &Topics) -> Result<Vec<(Arc<str>, i32)>, MonitorError> {
+        if topics.patterns().is_empty() {
+            return Ok(Vec::new());
+        }
+        let all = self.ask(all_topics).await?;
+        let mut matching: Vec<(Arc<str>, i32)> = all
+            .into_iter()
+            .filter(|(name, _)| !topics.is_named(name) && topics.pattern_of(name).is_some())
+            .map(|(name, partitions)| (name.into(), partitions))
+            .collect();
+        matching.sort();
+        Ok(matching)
+    }
+}
+
+/// Every topic that we may see, with its partition count.
+pub(super) fn all_topics(client: &Client) -> Result<Vec<(String, i32)>, AdminError> {
+    let metadata = client.fetch_metadata(None, TIMEOUT).map_err(|error| AdminError {
+        code: error.rdkafka_error_code().unwrap_or(ErrorCode::Fail),
+        reason: error.to_string(),
+    })?;
+    let there = metadata.topics().iter().filter(|topic| topic.error().is_none());
+    Ok(there
+        .map(|topic| (topic.name().to_owned(), i32::try_from(topic.partitions().len()).unwrap_or(i32::MAX)))
+        .filter(|(_, partitions)| *partitions > 0)
+        .collect())
+}
+
+fn topic_facts(
+    name: &Arc<str>,
+    found: Option<Result<(Option<String>, i32), AdminError>>,
+    properties: &BTreeMap<String, String>,
+) -> TopicFacts {
+    let state = match found.unwrap_or_else(missing) {
+        Ok((id, partitions)) => TopicState::Exists { id, partitions },
+        Err(AdminError { code: ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopic, .. }) => {
+            TopicState::Unknown
+        }
+        Err(AdminError { code: ErrorCode::TopicAuthorizationFailed, .. }) => {
+            TopicState::Error(refusal::of_topic(name, properties))
+        }
+        Err(error) => TopicState::Error(error.reason),
+    };
+    TopicFacts { name: Arc::clone(name), state }
+}

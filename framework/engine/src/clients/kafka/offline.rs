@@ -1,0 +1,53 @@
+//! Entry points for fuzzing the code that interprets output of librdkafka and brokers, without a connection.
+//! This is not part of the public interface.
+
+use rdkafka::ClientConfig;
+use rdkafka::client::ClientContext;
+use rdkafka::config::RDKafkaLogLevel;
+
+use super::context::Context;
+use super::{ConsumerSettings, ffi};
+use crate::clients::diagnose::brokers::{Hint, LastWords, place, plain, refusal};
+use crate::clients::diagnose::greeting;
+
+/// Feeds log lines about connections to the diagnosis. Returns the line that is kept, and the explanation if
+/// it shows that a broker certainly rejects us.
+pub fn connection(lines: &[&str]) -> Option<(String, Option<String>)> {
+    let (context, last) = (Context::default(), LastWords::default());
+    for line in lines {
+        context.log(RDKafkaLogLevel::Warning, "FAIL", line);
+        last.note(line);
+    }
+    let kept = last.get()?;
+    let words = plain(&kept);
+    // The other hints would need a connection to the broker.
+    let certain = matches!(Hint::in_words(words), Some(Hint::Password | Hint::Mechanism | Hint::NoSasl));
+    let told =
+        if certain && place(words).is_some() { refusal(Some(&kept), &ClientConfig::new()) } else { None };
+    Some((kept, told))
+}
+
+/// Returns the SASL mechanisms that a broker's response lists.
+pub fn mechanisms(answer: &[u8]) -> Option<String> {
+    greeting::body(answer).and_then(greeting::listed)
+}
+
+/// A header: its name, and its value if it has one.
+pub type Header = (Vec<u8>, Option<Vec<u8>>);
+
+/// Copies headers into a librdkafka list and reads them back.
+pub fn headers(given: &[Header]) -> Vec<Header> {
+    ffi::through_native(given)
+}
+
+/// Checks whether librdkafka accepts the configuration that these settings produce.
+///
+/// # Errors
+///
+/// Returns librdkafka's error message.
+pub fn client(settings: &ConsumerSettings) -> Result<(), String> {
+    super::login::for_librdkafka(&settings.client_config())
+        .create_native_config()
+        .map(drop)
+        .map_err(|error| error.to_string())
+}

@@ -1,0 +1,362 @@
+//! Converts the consumer's settings into librdkafka properties.
+//!
+//! Invariant: the properties that exactly-once delivery depends on are forced here and cannot be overridden.
+//! The others are defaults that a user's property replaces.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+use rdkafka::ClientConfig;
+
+use crate::model::settings::GroupProtocol;
+
+/// Properties that the framework sets itself; a configuration must not name them.
+pub const FORCED_PROPERTIES: &[&str] = &[
+    "group.id",
+    "group.instance.id",
+    "group.protocol",
+    "partition.assignment.strategy",
+    "session.timeout.ms",
+    "heartbeat.interval.ms",
+    "max.poll.interval.ms",
+    "enable.auto.commit",
+    "enable.auto.offset.store",
+    "auto.offset.reset",
+    "isolation.level",
+    "enable.partition.eof",
+    "check.crcs",
+    "api.version.request",
+    "broker.version.fallback",
+    "topic.blacklist",
+    "allow.auto.create.topics",
+    "queued.max.messages.kbytes",
+];
+
+/// The default `client.id`.
+pub(crate) const CLIENT_ID: &str = "oncesink";
+
+/// The property that sets how often librdkafka looks for new partitions, and how often we look for topics
+/// that match a pattern.
+pub(crate) const METADATA_INTERVAL: &str = "topic.metadata.refresh.interval.ms";
+pub(crate) const METADATA_EVERY: Duration = Duration::from_secs(10);
+
+/// The settings from which a Kafka consumer is created.
+#[derive(Clone)]
+pub struct ConsumerSettings {
+    /// librdkafka properties, including `bootstrap.servers`. They must have passed
+    /// [`check_property`](super::check_property).
+    pub properties: BTreeMap<String, String>,
+    /// The consumer group, which no other program may use.
+    pub group_id: String,
+    /// The `group.instance.id`, which lets a restarted process get its partitions back without a rebalance.
+    pub instance_id: Option<String>,
+    /// The rebalance protocol.
+    pub protocol: GroupProtocol,
+    /// The topics to read.
+    pub topics: Vec<String>,
+    /// The capacity of one writer's queue, in thousands of payload bytes. It can use up to three times as
+    /// much memory.
+    pub queue_kilobytes: u32,
+    /// The expected number of partitions per writer. Each partition may fetch its share of the queue at once.
+    pub partitions_per_writer: usize,
+    /// The time without a heartbeat after which the group reassigns our partitions (classic protocol only).
+    pub session_timeout: Duration,
+    /// The time without a poll after which librdkafka gives up the partitions.
+    pub max_poll_interval: Duration,
+    /// How long a revocation may wait before the consumer thread answers it by itself. The whole group waits
+    /// during this time.
+    pub revoke_deadline: Duration,
+}
+
+impl fmt::Debug for ConsumerSettings {
+    /// Prints only the names of the properties, because many of them can hold a password.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ConsumerSettings")
+            .field("properties", &self.properties.keys())
+            .field("group_id", &self.group_id)
+            .field("protocol", &self.protocol)
+            .field("topics", &self.topics)
+            .finish_non_exhaustive()
+    }
+}
+
+/// The upper and lower limit for one partition's share of a fetch response. A larger record batch arrives
+/// truncated and is discarded, unless it is first in the response. With the lower limit, at least a quarter
+/// of each response is useful.
+const FETCH_SHARE_MAX: usize = 1_048_576;
+const FETCH_SHARE_MIN: usize = 262_144;
+/// The maximum size of a fetch response. It is small, because a response can exceed the queue's limit by its
+/// whole size.
+pub(super) const FETCH_MAX: u64 = 1_048_576;
+/// The largest queue size that librdkafka accepts.
+pub(crate) const QUEUE_KILOBYTES_MAX: u32 = 2_097_151;
+/// The approximate number of bytes of librdkafka's overhead per record.
+const RECORD_OVERHEAD: u64 = 400;
+const MESSAGE_MAX_DEFAULT: u64 = 1_000_000;
+/// The time without a response after which a connection is closed, in milliseconds, as in the Java clients.
+/// librdkafka's default is a minute. A broker's partitions stall for that long when a connection is dropped
+/// silently, for example by a firewall.
+pub(crate) const ANSWER_MAX: &str = "30000";
+/// The range for how long a broker may hold a fetch that finds no records, in milliseconds. The upper limit
+/// is librdkafka's default.
+const FETCH_WAIT_MIN: usize = 50;
+const FETCH_WAIT_MAX: usize = 500;
+/// The longest heartbeat interval, in milliseconds. A member learns only from its next heartbeat that the
+/// group has removed another member.
+const HEARTBEAT_MAX: u128 = 1000;
+/// librdkafka also waits this long for the reply to a join, so its default of five minutes would be the cost
+/// of one lost reply. The consumer thread never waits for a writer for longer than the revoke deadline.
+const POLL_INTERVAL_DEFAULT: Duration = Duration::from_secs(30);
+
+impl ConsumerSettings {
+    /// Creates default settings for these brokers, this group and these topics.
+    pub fn new(brokers: &str, group_id: &str, topics: Vec<String>) -> Self {
+        Self {
+            properties: BTreeMap::from([("bootstrap.servers".into(), brokers.into())]),
+            group_id: group_id.into(),
+            instance_id: None,
+            protocol: GroupProtocol::default(),
+            topics,
+            queue_kilobytes: 8_192,
+            partitions_per_writer: 8,
+            session_timeout: Duration::from_secs(10),
+            max_poll_interval: POLL_INTERVAL_DEFAULT,
+            revoke_deadline: Duration::from_secs(5),
+        }
+    }
+
+    /// Moves the group properties that have their own fields out of `properties` and into those fields.
+    pub fn take_group_properties(&mut self) {
+        let mut take = |key: &str| self.properties.remove(key);
+        take("group.protocol");
+        let instance = take("group.instance.id");
+        let session = take("session.timeout.ms").and_then(|value| value.parse().ok());
+        let poll = take("max.poll.interval.ms").and_then(|value| value.parse().ok());
+        self.instance_id = instance.or(self.instance_id.take());
+        self.session_timeout = session.map_or(self.session_timeout, Duration::from_millis);
+        self.max_poll_interval = poll.map_or(self.max_poll_interval, Duration::from_millis);
+    }
+
+    pub(crate) fn client_config(&self) -> ClientConfig {
+        let mut config = ClientConfig::new();
+        self.set_defaults(&mut config);
+        for (key, value) in &self.properties {
+            config.set(key, value);
+        }
+        self.set_forced(&mut config);
+        self.set_group(&mut config);
+        config
+    }
+
+    fn set_defaults(&self, config: &mut ClientConfig) {
+        let fetch_max = FETCH_MAX.max(self.number("message.max.bytes", MESSAGE_MAX_DEFAULT));
+        config
+            .set("client.id", CLIENT_ID)
+            .set("socket.timeout.ms", ANSWER_MAX)
+            .set(METADATA_INTERVAL, METADATA_EVERY.as_millis().to_string())
+            .set("fetch.queue.backoff.ms", "5")
+            .set("fetch.max.bytes", fetch_max.to_string())
+            .set("fetch.wait.max.ms", self.fetch_wait().to_string())
+            .set("queued.min.messages", self.queue_records().to_string());
+        // This is librdkafka's alias for the same property. If both were set, either might win.
+        if !self.properties.contains_key("max.partition.fetch.bytes") {
+            config.set("fetch.message.max.bytes", self.fetch_share().to_string());
+        }
+        let fetch_max = self.number("fetch.max.bytes", fetch_max);
+        if fetch_max + 512 > 100_000_000 {
+            config.set("receive.message.max.bytes", (fetch_max + 512).to_string());
+        }
+    }
+
+    fn number(&self, key: &str, default: u64) -> u64 {
+        self.properties.get(key).and_then(|value| value.parse().ok()).unwrap_or(default)
+    }
+
+    /// Returns the limit on the number of queued records. The limit in bytes counts only values, so small
+    /// records and especially tombstones use far more memory than it suggests.
+    fn queue_records(&self) -> u64 {
+        (u64::from(self.queue_kilobytes) * 1000 / RECORD_OVERHEAD).max(1000)
+    }
+
+    /// Returns how much one partition may fetch at once. If these shares add up to more than the queue, some
+    /// partitions starve.
+    fn fetch_share(&self) -> usize {
+        let queue = usize::try_from(self.queue_kilobytes).unwrap_or(usize::MAX).saturating_mul(1000);
+        (queue / self.partitions_per_writer.max(1)).clamp(FETCH_SHARE_MIN, FETCH_SHARE_MAX)
+    }
+
+    /// Returns how long a broker may hold an empty fetch. We have one fetch per broker at a time. While one
+    /// writer's queue is full, that fetch asks only for the other writers' partitions. If those have no new
+    /// records, the first writer gets nothing until the fetch returns, even if its queue has emptied. Its
+    /// closed batches are enough to bridge the shortest wait. Each fetch lists every partition, so the wait
+    /// grows with their number.
+    fn fetch_wait(&self) -> usize {
+        self.partitions_per_writer.clamp(FETCH_WAIT_MIN, FETCH_WAIT_MAX)
+    }
+
+    /// Returns `max.poll.interval.ms`. With the classic protocol, librdkafka requires it to be at least the
+    /// session timeout.
+    fn poll_interval(&self) -> Duration {
+        match self.protocol {
+            GroupProtocol::Cooperative => self.max_poll_interval.max(self.session_timeout),
+            GroupProtocol::Consumer => self.max_poll_interval,
+        }
+    }
+
+    fn set_forced(&self, config: &mut ClientConfig) {
+        config
+            .set("enable.auto.commit", "false")
+            .set("enable.auto.offset.store", "false")
+            .set("auto.offset.reset", "error")
+            .set("isolation.level", "read_committed")
+            .set("enable.partition.eof", "true")
+            .set("check.crcs", "true")
+            .set("allow.auto.create.topics", "false")
+            .set("max.poll.interval.ms", self.poll_interval().as_millis().to_string())
+            .set("queued.max.messages.kbytes", self.queue_kilobytes.to_string());
+        // By default a client negotiates its protocol version. One that is forced to an old version also
+        // receives aborted records.
+        for key in ["api.version.request", "broker.version.fallback", "topic.blacklist"] {
+            config.remove(key);
+        }
+    }
+
+    fn set_group(&self, config: &mut ClientConfig) {
+        config.set("group.id", &self.group_id);
+        if let Some(instance) = &self.instance_id {
+            config.set("group.instance.id", instance);
+        }
+        match self.protocol {
+            GroupProtocol::Cooperative => {
+                config
+                    .set("group.protocol", "classic")
+                    .set("partition.assignment.strategy", "cooperative-sticky")
+                    .set("session.timeout.ms", self.session_timeout.as_millis().to_string())
+                    .set(
+                        "heartbeat.interval.ms",
+                        (self.session_timeout.as_millis() / 4).clamp(1, HEARTBEAT_MAX).to_string(),
+                    );
+            }
+            GroupProtocol::Consumer => {
+                // With this protocol the broker decides these settings, and librdkafka rejects them.
+                for key in ["session.timeout.ms", "heartbeat.interval.ms", "partition.assignment.strategy"] {
+                    config.remove(key);
+                }
+                config.set("group.protocol", "consumer");
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rdkafka::consumer::BaseConsumer;
+
+    use super::*;
+
+    fn settings() -> ConsumerSettings {
+        ConsumerSettings::new("127.0.0.1:1", "group", vec!["topic".into()])
+    }
+
+    #[test]
+    fn a_user_cannot_override_what_exactly_once_rests_on() {
+        let mut settings = settings();
+        for key in FORCED_PROPERTIES {
+            settings.properties.insert((*key).into(), "from the user".into());
+        }
+        for protocol in [GroupProtocol::Cooperative, GroupProtocol::Consumer] {
+            settings.protocol = protocol;
+            settings.instance_id = Some("one".into());
+            let config = settings.client_config();
+            for key in FORCED_PROPERTIES {
+                assert_ne!(config.get(key), Some("from the user"), "{key}");
+            }
+            assert_eq!(config.get("auto.offset.reset"), Some("error"));
+        }
+    }
+
+    #[test]
+    fn librdkafka_takes_both_protocols() {
+        for protocol in [GroupProtocol::Cooperative, GroupProtocol::Consumer] {
+            let settings = ConsumerSettings { protocol, ..settings() };
+            settings.client_config().create::<BaseConsumer>().expect("a client");
+        }
+    }
+
+    #[test]
+    fn the_shortest_session_has_a_heartbeat_that_librdkafka_takes() {
+        let settings = ConsumerSettings { session_timeout: Duration::from_millis(1), ..settings() };
+        settings.client_config().create_native_config().expect("settings");
+    }
+
+    #[test]
+    fn a_session_longer_than_the_poll_interval_raises_it() {
+        let mut settings = settings();
+        settings.properties.insert("session.timeout.ms".into(), "600000".into());
+        settings.take_group_properties();
+        let config = settings.client_config();
+        assert_eq!(config.get("max.poll.interval.ms"), Some("600000"));
+        config.create::<BaseConsumer>().expect("a client");
+    }
+
+    #[test]
+    fn a_large_message_raises_the_limits_that_librdkafka_ties_to_it() {
+        let mut settings = settings();
+        settings.properties.insert("message.max.bytes".into(), "200000000".into());
+        let config = settings.client_config();
+        assert_eq!(config.get("fetch.max.bytes"), Some("200000000"));
+        assert_eq!(config.get("receive.message.max.bytes"), Some("200000512"));
+        config.create::<BaseConsumer>().expect("a client");
+    }
+
+    #[test]
+    fn the_partitions_of_a_writer_share_its_queue() {
+        let share = |queue_kilobytes, partitions_per_writer| {
+            ConsumerSettings { queue_kilobytes, partitions_per_writer, ..settings() }.fetch_share()
+        };
+        assert_eq!(share(8192, 1), FETCH_SHARE_MAX);
+        assert_eq!(share(8192, 16), 512_000);
+        assert_eq!(share(1024, 1000), FETCH_SHARE_MIN);
+        assert_eq!(share(1024, 0), 1_024_000);
+    }
+
+    #[test]
+    fn a_writer_does_not_wait_long_for_the_quiet_partitions_of_another() {
+        let wait = |partitions_per_writer| {
+            let config = ConsumerSettings { partitions_per_writer, ..settings() }.client_config();
+            config.get("fetch.wait.max.ms").map(str::to_owned)
+        };
+        assert_eq!(wait(3).as_deref(), Some("50"));
+        assert_eq!(wait(200).as_deref(), Some("200"));
+        assert_eq!(wait(5000).as_deref(), Some("500"));
+    }
+
+    #[test]
+    fn a_queue_of_small_records_is_bounded_by_their_number() {
+        let records = |queue_kilobytes| {
+            let config = ConsumerSettings { queue_kilobytes, ..settings() }.client_config();
+            config.get("queued.min.messages").map(str::to_owned)
+        };
+        assert_eq!(records(8000).as_deref(), Some("20000"));
+        assert_eq!(records(1).as_deref(), Some("1000"));
+    }
+
+    #[test]
+    fn a_member_hears_of_a_rebalance_within_a_second() {
+        assert_eq!(settings().client_config().get("heartbeat.interval.ms"), Some("1000"));
+    }
+
+    #[test]
+    fn a_users_value_replaces_a_default() {
+        let mut settings = settings();
+        settings.properties.insert("fetch.queue.backoff.ms".into(), "7".into());
+        settings.properties.insert("max.partition.fetch.bytes".into(), "70000".into());
+        assert_eq!(settings.client_config().get("socket.timeout.ms"), Some("30000"));
+        settings.properties.insert("socket.timeout.ms".into(), "90000".into());
+        let config = settings.client_config();
+        assert_eq!(config.get("socket.timeout.ms"), Some("90000"));
+        assert_eq!(config.get("fetch.queue.backoff.ms"), Some("7"));
+        assert_eq!(config.get("fetch.message.max.bytes"), None);
+    }
+}

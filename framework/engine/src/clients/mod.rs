@@ -1,0 +1,6 @@
+//! The clients for Kafka and the schema registry, and the probes that explain why a connection failed.
+
+#[doc(hidden)]
+pub mod diagnose;
+pub mod kafka;
+pub mod schemas;

@@ -1,0 +1,146 @@
+//! The schema registry client, and the schemas that records refer to by number or GUID.
+//!
+//! A sink calls [`Record::schema`], which never waits, and reports a [`Lack`] as a bad record. If the schema
+//! has only not been fetched yet, the framework discards the sink's result, fetches it, and calls the sink
+//! again.
+
+mod awaited;
+mod client;
+mod comments;
+mod contexts;
+mod fetch;
+mod http;
+mod missing;
+mod references;
+mod rules;
+mod settings;
+#[cfg(test)]
+mod tests;
+
+use std::fmt;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+pub(crate) use awaited::AwaitedSchemas;
+#[doc(hidden)]
+pub use comments::without_comments;
+pub(crate) use fetch::{FetchProgress, POLL_EVERY};
+pub use settings::RegistrySettings;
+
+use self::client::RegistryClient;
+use self::missing::MissingSchemas;
+use crate::model::schemas::{FetchedSchema, SchemaCache, SchemaKey, SchemaLookups, locked};
+pub use crate::model::schemas::{Framed, Id, Lack, Language, Registered, invalid};
+use crate::{Class, Failure, Part, Record};
+
+/// The longest time that [`Schemas::answer`] waits for a missing schema. It is short because its callers
+/// commit no offsets, and an operator is often waiting for them.
+const BRIEF_WAIT: Duration = Duration::from_secs(5);
+
+/// The source and cache of the schemas for records. Clones share the cache. The default has no schemas.
+#[derive(Clone, Default)]
+pub struct Schemas(Arc<SchemaSource>);
+
+#[derive(Default)]
+struct SchemaSource {
+    cache: Arc<SchemaCache>,
+    registry: Option<RegistrySettings>,
+    missing_schemas: Mutex<MissingSchemas>,
+}
+
+impl Schemas {
+    /// Uses a schema registry. It is not contacted until a record needs a schema.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message about settings that are invalid or conflict with each other.
+    pub fn registry(settings: RegistrySettings) -> Result<Self, String> {
+        settings.check()?;
+        let cache = Arc::new(SchemaCache::for_registry());
+        Ok(Self(Arc::new(SchemaSource { cache, registry: Some(settings), ..SchemaSource::default() })))
+    }
+
+    /// Uses only the given schemas, without a registry.
+    pub fn fixed(schemas: impl IntoIterator<Item = (Id, impl Into<Arc<Registered>>)>) -> Self {
+        let source = SchemaSource::default();
+        for (id, schema) in schemas {
+            source
+                .cache
+                .insert(SchemaKey { id, subject: None }, FetchedSchema { schema: schema.into(), rule: None });
+        }
+        Self(Arc::new(source))
+    }
+
+    /// Makes this the source of schemas for the records of these parts, unless they already have one. It
+    /// fetches nothing. See [`Schemas::answer`] for that.
+    pub fn serve(&self, parts: &[Part]) {
+        parts.iter().for_each(|part| part.lookups().serve(&self.0.cache));
+    }
+
+    /// Returns the result of `ask` once the records have the schemas that it looks up. It is called again
+    /// after each fetch. A schema that the registry does not have counts as unknown after at most five
+    /// seconds.
+    ///
+    /// # Errors
+    ///
+    /// Returns `Transient` if the registry is unavailable.
+    pub async fn answer<T>(&self, records: &[Record<'_>], mut ask: impl FnMut() -> T) -> Result<T, Failure> {
+        let mut slices: Vec<&SchemaLookups> = records.iter().map(|record| record.lookups).collect();
+        slices.dedup_by(|one, other| std::ptr::eq(*one, *other));
+        slices.iter().for_each(|slice| slice.serve(&self.0.cache));
+        loop {
+            match self.poll_within(&slices, BRIEF_WAIT) {
+                FetchProgress::Done => {
+                    let answer = ask();
+                    if !slices.iter().any(|slice| slice.wants()) {
+                        return Ok(answer);
+                    }
+                }
+                FetchProgress::Pending(_) => tokio::time::sleep(POLL_EVERY).await,
+                FetchProgress::Trouble(why) => return Err(Failure::new(Class::Transient, why)),
+            }
+        }
+    }
+
+    /// Returns a schema that has been fetched under this id. If several contexts of the registry use the id,
+    /// it is any one of them; [`Record::schema`] returns the right one for a record.
+    pub fn known(&self, id: Id) -> Option<Arc<Registered>> {
+        self.0.cache.known(id)
+    }
+
+    /// How long a sink waits for a schema that the registry does not have. `None` without a registry.
+    pub(crate) fn unknown_schema_wait(&self) -> Option<Duration> {
+        self.0.registry.as_ref().map(|settings| settings.unknown_schema_wait)
+    }
+
+    /// Returns each URL of the registry, and whether a registry accepts our requests there.
+    pub async fn probe(&self) -> Vec<(String, Result<(), String>)> {
+        let Some(settings) = &self.0.registry else { return Vec::new() };
+        let mut verdicts = Vec::new();
+        for url in &settings.urls {
+            let (settings, asked) = (settings.clone(), url.clone());
+            let verdict = tokio::task::spawn_blocking(move || RegistryClient::probe(&settings, &asked)).await;
+            verdicts.push((url.clone(), verdict.unwrap_or_else(|error| Err(error.to_string()))));
+        }
+        verdicts
+    }
+
+    /// Returns whether a schema registry is configured.
+    pub fn has_registry(&self) -> bool {
+        self.0.registry.is_some()
+    }
+}
+
+impl PartialEq for Schemas {
+    /// Two values for the same registry are equal, whichever schemas each has fetched.
+    fn eq(&self, other: &Self) -> bool {
+        self.0.registry == other.0.registry
+            && (self.has_registry() || self.0.cache.all_known().keys().eq(other.0.cache.all_known().keys()))
+    }
+}
+
+impl fmt::Debug for Schemas {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Schemas").field(&self.0.registry).finish()
+    }
+}

@@ -1,0 +1,400 @@
+//! Slices, parts and batches, which hold the records that one transaction writes.
+//!
+//! A *slice* holds consecutive records of one partition. It is immutable once built, so a retry writes
+//! identical rows. A *part* is a range of a slice's records, together with the interval of offsets that it
+//! covers. A *batch* consists of the parts of one transaction, at most one per partition.
+
+mod part;
+pub use part::{Part, Records};
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::hash::{Hash, Hasher};
+
+use crate::model::dead_letter::DeadLetter;
+use crate::model::error::BadRecord;
+use crate::model::position::{Interval, after};
+use crate::model::record::{Headers, Record, TopicPartition};
+use crate::model::schemas::SchemaLookups;
+use crate::model::settings::OnBadRecord;
+
+/// A range of bytes in a slice's arena.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Span {
+    start: u32,
+    end: u32,
+}
+
+impl Span {
+    pub(crate) fn of<'a>(&self, arena: &'a [u8]) -> &'a [u8] {
+        arena.get(self.start as usize..self.end as usize).unwrap_or_default()
+    }
+}
+
+/// The location of a header's name and value in a slice's arena.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct HeaderSpan {
+    pub(crate) name: Span,
+    pub(crate) value: Option<Span>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Entry {
+    offset: i64,
+    timestamp: Option<i64>,
+    leader_epoch: Option<i32>,
+    key: Option<Span>,
+    value: Option<Span>,
+    headers: (u32, u32),
+}
+
+/// The leader epoch and timestamp at the end of a slice. They are stored together with the offset.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct SliceEnd {
+    /// The leader epoch of the last record. It is `None` if an end-of-partition event or an operator moved
+    /// the offset. In that case it is stored as NULL and is not checked.
+    pub leader_epoch: Option<i32>,
+    /// The timestamp of the last record, in milliseconds since the Unix epoch.
+    pub timestamp: Option<i64>,
+}
+
+/// The records of one partition in one batch, in offset order. Their bytes are copied once from librdkafka
+/// into a single buffer, the arena.
+pub struct Slice {
+    place: TopicPartition,
+    interval: Interval,
+    end: SliceEnd,
+    entries: Vec<Entry>,
+    headers: Vec<HeaderSpan>,
+    arena: Vec<u8>,
+    lookups: SchemaLookups,
+}
+
+impl Slice {
+    /// Returns the topic and partition.
+    pub fn topic_partition(&self) -> &TopicPartition {
+        &self.place
+    }
+
+    /// Returns the interval of offsets that the slice covers.
+    pub fn interval(&self) -> Interval {
+        self.interval
+    }
+
+    /// Returns the number of records. It is less than the length of the interval if some offsets have no
+    /// record.
+    pub fn len(&self) -> usize {
+        self.entries.len()
+    }
+
+    /// Returns whether the slice has no records. It may still advance the offset.
+    pub fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+
+    /// Returns the offset of the record at `index`.
+    pub fn offset(&self, index: usize) -> Option<i64> {
+        self.entries.get(index).map(|entry| entry.offset)
+    }
+
+    /// Returns the index of the record with this offset.
+    pub fn index_of(&self, offset: i64) -> Option<usize> {
+        self.entries.binary_search_by_key(&offset, |entry| entry.offset).ok()
+    }
+
+    /// Returns the record at `index`.
+    pub fn record(&self, index: usize) -> Option<Record<'_>> {
+        self.entries.get(index).map(|entry| self.view(entry))
+    }
+
+    #[inline]
+    fn view(&self, entry: &Entry) -> Record<'_> {
+        let (first, last) = entry.headers;
+        Record {
+            place: &self.place,
+            lookups: &self.lookups,
+            offset: entry.offset,
+            timestamp: entry.timestamp,
+            key: entry.key.map(|span| span.of(&self.arena)),
+            value: entry.value.map(|span| span.of(&self.arena)),
+            headers: Headers {
+                arena: &self.arena,
+                spans: self.headers.get(first as usize..last as usize).unwrap_or_default(),
+            },
+        }
+    }
+}
+
+/// Two slices are equal if they cover the same offsets. A Kafka log is immutable, so the bytes need no
+/// comparison.
+impl PartialEq for Slice {
+    fn eq(&self, other: &Self) -> bool {
+        self.place == other.place
+            && self.interval == other.interval
+            && self.entries.len() == other.entries.len()
+            && self.entries.iter().zip(&other.entries).all(|(a, b)| a.offset == b.offset)
+    }
+}
+
+impl Eq for Slice {}
+
+impl Hash for Slice {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.place.hash(state);
+        self.interval.hash(state);
+        self.entries.len().hash(state);
+    }
+}
+
+impl fmt::Debug for Slice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Slice({}@{}, {} records)", self.place, self.interval, self.entries.len())
+    }
+}
+
+/// Collects the records of one partition while the previous batch commits.
+pub struct SliceBuilder {
+    slice: Slice,
+}
+
+impl SliceBuilder {
+    /// Creates an empty slice that starts at `from`, the offset at which the previous slice ended.
+    pub fn new(place: TopicPartition, from: i64) -> Self {
+        let slice = Slice {
+            place,
+            interval: Interval::empty(from),
+            end: SliceEnd::default(),
+            entries: Vec::new(),
+            headers: Vec::new(),
+            arena: Vec::new(),
+            lookups: SchemaLookups::default(),
+        };
+        Self { slice }
+    }
+
+    /// Reserves capacity for this many records and bytes.
+    pub(crate) fn with_room(mut self, (records, bytes): (usize, usize)) -> Self {
+        self.slice.entries.reserve(records);
+        self.slice.arena.reserve(bytes);
+        self
+    }
+
+    /// Appends a record. The caller must have checked that its offset is not below [`SliceBuilder::to`].
+    pub fn push<'h>(
+        &mut self,
+        offset: i64,
+        timestamp: Option<i64>,
+        leader_epoch: Option<i32>,
+        key: Option<&[u8]>,
+        value: Option<&[u8]>,
+        headers: impl IntoIterator<Item = (&'h [u8], Option<&'h [u8]>)>,
+    ) {
+        let key = key.map(|bytes| self.copy(bytes));
+        let value = value.map(|bytes| self.copy(bytes));
+        let first = self.slice.headers.len() as u32;
+        for (name, value) in headers {
+            let span = HeaderSpan { name: self.copy(name), value: value.map(|bytes| self.copy(bytes)) };
+            self.slice.headers.push(span);
+        }
+        let headers = (first, self.slice.headers.len() as u32);
+        self.slice.entries.push(Entry { offset, timestamp, leader_epoch, key, value, headers });
+        self.slice.interval.to = after(offset);
+        self.slice.end = SliceEnd { leader_epoch, timestamp };
+    }
+
+    /// Advances to `offset` without a record. This happens at the end of a partition, after control records
+    /// or a compacted tail. The leader epoch is cleared, because no record has one for the new end.
+    pub fn pass_to(&mut self, offset: i64) {
+        if offset > self.slice.interval.to {
+            self.slice.interval.to = offset;
+            self.slice.end.leader_epoch = None;
+        }
+    }
+
+    fn copy(&mut self, bytes: &[u8]) -> Span {
+        let start = self.slice.arena.len() as u32;
+        self.slice.arena.extend_from_slice(bytes);
+        Span { start, end: self.slice.arena.len() as u32 }
+    }
+
+    /// Returns the topic and partition.
+    pub fn place(&self) -> &TopicPartition {
+        &self.slice.place
+    }
+
+    /// Returns the next offset to read.
+    pub fn to(&self) -> i64 {
+        self.slice.interval.to
+    }
+
+    /// Returns the number of records so far.
+    pub fn len(&self) -> usize {
+        self.slice.entries.len()
+    }
+
+    /// Returns the offset at which the slice begins and the timestamp of its first record, or `None` if it
+    /// has no records.
+    pub(crate) fn first(&self) -> Option<(i64, Option<i64>)> {
+        self.slice.entries.first().map(|entry| (self.slice.interval.from, entry.timestamp))
+    }
+
+    /// Returns whether the slice has no records. Its offset may have advanced all the same.
+    pub fn is_empty(&self) -> bool {
+        self.slice.entries.is_empty()
+    }
+
+    /// Returns whether the slice has no records and its offset has not advanced.
+    pub fn is_untouched(&self) -> bool {
+        self.slice.interval.is_empty()
+    }
+
+    /// Returns the total size of the keys, values and headers.
+    pub fn bytes(&self) -> usize {
+        self.slice.arena.len()
+    }
+
+    /// Returns the finished slice.
+    pub fn build(self) -> Slice {
+        self.slice
+    }
+}
+
+/// The result of [`crate::Sink::encode`]. It holds any value that the sink needs to write the batch, such as
+/// wire bytes or arrays of parameters.
+#[derive(Default)]
+pub struct Encoded {
+    value: Option<Box<dyn Any + Send + Sync>>,
+    statements: Option<Vec<StatementId>>,
+}
+
+/// Identifies one of a sink's statements by the number of its target and by what it does there.
+pub(crate) type StatementId = (usize, &'static str);
+
+impl Encoded {
+    /// Wraps a value that `write` can later get from [`Batch::encoded`].
+    pub fn new<T: Any + Send + Sync>(value: T) -> Self {
+        Self { value: Some(Box::new(value)), statements: None }
+    }
+
+    /// Names the statements that write the batch, each by the number of its target and by what it does there.
+    /// A failing record is compared only with records that use the same statements.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_statements(self, statements: Vec<(usize, &'static str)>) -> Self {
+        Self { statements: Some(statements), ..self }
+    }
+}
+
+/// The parts of one transaction, at most one per partition, sorted by partition.
+pub struct Batch {
+    parts: Vec<Part>,
+    encoded: Encoded,
+    /// The number of the sink instance that encoded the batch, and the bad records that it found.
+    pub(crate) encoded_by: Option<(u64, Result<(), Vec<BadRecord>>)>,
+    /// Whether the writer is searching this batch for bad records.
+    suspected: bool,
+}
+
+impl Batch {
+    /// Creates a batch. The parts are sorted by partition, because offset rows are locked in that order.
+    pub fn new(mut parts: Vec<Part>) -> Self {
+        parts.sort_by(|a, b| a.topic_partition().cmp(b.topic_partition()));
+        Self { parts, encoded: Encoded::default(), encoded_by: None, suspected: false }
+    }
+
+    /// Returns the parts, sorted by partition.
+    pub fn parts(&self) -> &[Part] {
+        &self.parts
+    }
+
+    /// Iterates over the records to write, partition by partition and in offset order within each. Bad
+    /// records and duplicates are left out.
+    pub fn records(&self) -> impl Iterator<Item = Record<'_>> {
+        self.parts.iter().flat_map(Part::records)
+    }
+
+    /// Returns the number of records to write.
+    pub fn len(&self) -> usize {
+        self.parts.iter().map(Part::len).sum()
+    }
+
+    /// Returns the number of records that were read, including bad records and duplicates.
+    pub fn read(&self) -> usize {
+        self.parts.iter().map(Part::read).sum()
+    }
+
+    /// Returns the bad records as dead letters, in the order of the batch.
+    pub fn dead_letters(&self) -> Vec<DeadLetter<'_>> {
+        let of_part = |part| Part::bad_records(part).map(|(record, bad)| DeadLetter::new(record, bad));
+        self.parts.iter().flat_map(of_part).collect()
+    }
+
+    /// Returns the bad records that must be saved, given the sink's policy.
+    pub(crate) fn dead_letters_under(&self, policy: OnBadRecord) -> Vec<DeadLetter<'_>> {
+        let saved = self.parts.iter().flat_map(|part| {
+            let policy_of = move |bad: &BadRecord| part.policy_at(bad.offset, policy);
+            part.bad_records().filter(move |(_, bad)| policy_of(bad) == OnBadRecord::DeadLetter)
+        });
+        saved.map(|(record, bad)| DeadLetter::new(record, bad)).collect()
+    }
+
+    /// Returns whether there are no records to write.
+    pub fn is_empty(&self) -> bool {
+        self.parts.iter().all(Part::is_empty)
+    }
+
+    /// Returns the total size of the keys, values and headers.
+    pub fn bytes(&self) -> usize {
+        self.parts.iter().map(Part::bytes).sum()
+    }
+
+    /// Returns whether the batch has a single partition and some of its records were rejected before.
+    ///
+    /// A sink that can identify those records within its transaction may return all of them at once as
+    /// [`crate::SinkError::Bad`]. Each must be a record that the database rejected on its own, after all
+    /// earlier records had been written. Otherwise the framework bisects the batch, with one transaction per
+    /// half.
+    pub fn is_suspected(&self) -> bool {
+        self.suspected && self.parts.len() == 1
+    }
+
+    /// Replaces the set of records that are left out as duplicates. If the set changes, the encoded form of
+    /// the batch is discarded.
+    pub(crate) fn leave_out(&mut self, duplicates: &BTreeMap<TopicPartition, Vec<i64>>) {
+        for part in &mut self.parts {
+            let offsets = duplicates.get(part.topic_partition()).cloned().unwrap_or_default();
+            if part.duplicates != offsets {
+                part.duplicates = offsets;
+                (self.encoded, self.encoded_by) = (Encoded::default(), None);
+            }
+        }
+    }
+
+    /// Marks the batch as containing records that were rejected before. This is meant for the framework and
+    /// for tests of a sink.
+    pub fn suspect(&mut self) {
+        self.suspected = true;
+    }
+
+    /// Returns the value that [`crate::Sink::encode`] produced for this batch, if it has the type `T`.
+    pub fn encoded<T: Any>(&self) -> Option<&T> {
+        self.encoded.value.as_ref()?.downcast_ref()
+    }
+
+    /// Stores the result of [`crate::Sink::encode`] in the batch.
+    pub fn set_encoded(&mut self, encoded: Encoded) {
+        self.encoded = encoded;
+    }
+
+    /// Returns the statements that write this batch, if the sink named them when it encoded it.
+    pub(crate) fn statements(&self) -> Option<&[StatementId]> {
+        self.encoded.statements.as_deref()
+    }
+}
+
+impl fmt::Debug for Batch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(&self.parts).finish()
+    }
+}

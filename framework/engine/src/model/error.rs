@@ -1,0 +1,464 @@
+//! Error types, classified by how the framework reacts to them.
+//!
+//! A connector chooses the class and the framework acts on it. Connectors never retry or sleep.
+
+use std::error::Error;
+use std::fmt;
+
+use crate::model::record::TopicPartition;
+
+type Source = Box<dyn Error + Send + Sync>;
+
+/// The class of a failure, which decides how the framework reacts to it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum Class {
+    /// A lost connection, a serialization failure, a deadlock or a server that is out of resources. The same
+    /// records are retried with back-off for as long as the problem lasts.
+    Transient,
+    /// The server is read-only or in recovery. The framework closes the connection, resolves the host name
+    /// again, and accepts only a writable session.
+    WrongServer,
+    /// One database object is unusable, for example after a lock timeout, a dropped table or a revoked grant.
+    /// The next attempt is split by partition, so that unaffected partitions continue.
+    SickObject,
+    /// One of our own timeouts expired on a live session. The transaction is rolled back and retried, and the
+    /// log names the statement.
+    Timeout,
+    /// A table definition has changed. The sink is opened again and the batch is retried once. A second
+    /// failure is treated as [`Class::SickObject`].
+    StaleCatalog,
+    /// The target rejected some data. The framework finds the record that caused it and applies
+    /// `on_bad_record`.
+    BadRecord,
+    /// Retrying cannot help. The sink ends, but the process keeps running.
+    Fatal,
+}
+
+impl Class {
+    /// Returns the label of this class in metrics and logs.
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::Transient => "transient",
+            Self::WrongServer => "wrong_server",
+            Self::SickObject => "sick_object",
+            Self::Timeout => "timeout",
+            Self::StaleCatalog => "stale_catalog",
+            Self::BadRecord => "bad_record",
+            Self::Fatal => "fatal",
+        }
+    }
+}
+
+/// A failed operation, with its class and its first cause. Errors that followed it are kept in `later`.
+#[derive(Debug)]
+pub struct Failure {
+    /// How the framework should react.
+    pub class: Class,
+    /// A readable description of what was tried and what went wrong. It never contains a record's content.
+    pub message: String,
+    /// The SQLSTATE, or the name of SQLite's result code, if the database returned one. A connection reset, a
+    /// TLS failure or a DNS failure has none.
+    pub sql_state: Option<String>,
+    /// What the server rejected, if the class is [`Class::BadRecord`].
+    pub data: Option<Box<DataError>>,
+    /// Whether the session can still be used after a rollback.
+    pub session_alive: bool,
+    /// Whether access to the server or to a file was denied. Such a failure prevents a start, but a running
+    /// sink waits for it to be fixed.
+    pub refused: bool,
+    /// The underlying error.
+    pub source: Option<Source>,
+    /// The errors that occurred while cleaning up after this one.
+    pub later: Vec<String>,
+}
+
+/// Why a call failed, for code that has to act on the reason. It is kept in [`Failure::source`], so that no
+/// decision depends on the wording of a message.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum FailureCause {
+    /// The configuration file has to be changed.
+    #[error("invalid configuration")]
+    Configuration,
+    /// A statement named a table that does not exist. Set by databases that have no SQLSTATE for this.
+    #[error("missing table")]
+    MissingTable,
+    /// The error number that a MySQL or MariaDB server sent.
+    #[error("server error {0}")]
+    ErrorNumber(u16),
+}
+
+impl Failure {
+    /// The path of a sink's section, as a connector writes it in a message. A connector does not know the
+    /// name of its sink, so [`Failure::of_sink`] fills it in.
+    #[doc(hidden)]
+    pub const SINK_SECTION: &'static str = "sinks.<name>";
+
+    /// Creates a failure that has no SQLSTATE.
+    pub fn new(class: Class, message: impl Into<String>) -> Self {
+        Self {
+            class,
+            message: message.into(),
+            sql_state: None,
+            data: None,
+            session_alive: false,
+            refused: false,
+            source: None,
+            later: Vec::new(),
+        }
+    }
+
+    /// Creates a fatal failure, such as an invalid configuration or a violated contract.
+    pub fn fatal(message: impl Into<String>) -> Self {
+        Self::new(Class::Fatal, message)
+    }
+
+    /// A fatal failure that only a change of the configuration file can fix. When
+    /// [`Sink::open`](crate::Sink::open) returns it at startup, the sink is refused. For any other fatal
+    /// failure of `open`, such as a missing table, the sink waits.
+    pub fn configuration(message: impl Into<String>) -> Self {
+        Self::fatal(message).with_source(FailureCause::Configuration)
+    }
+
+    /// Returns whether this is the cause of the failure.
+    #[doc(hidden)]
+    pub fn has_cause(&self, cause: FailureCause) -> bool {
+        self.source.as_ref().and_then(|source| source.downcast_ref::<FailureCause>()) == Some(&cause)
+    }
+
+    /// Returns whether only a change of the configuration file can fix the failure.
+    pub(crate) fn is_configuration_error(&self) -> bool {
+        // Third-party connectors may say so by starting a fatal message with the section. Ours set the cause.
+        let names_section = || self.class == Class::Fatal && self.message.starts_with("[sinks.");
+        self.has_cause(FailureCause::Configuration) || names_section()
+    }
+
+    /// Prefixes the message with the operation that failed.
+    #[must_use]
+    pub fn context(mut self, doing: &str) -> Self {
+        self.message = format!("{doing}: {}", self.message);
+        self
+    }
+
+    /// Replaces the placeholder `[sinks.<name>` in the message with the sink's name, which a connector does
+    /// not know.
+    #[must_use]
+    pub fn of_sink(mut self, name: &str) -> Self {
+        self.message = self.message.replace(&format!("[{}", Self::SINK_SECTION), &format!("[sinks.{name}"));
+        self
+    }
+
+    /// Adds the underlying error.
+    #[must_use]
+    pub fn with_source(mut self, source: impl Into<Source>) -> Self {
+        self.source = Some(source.into());
+        self
+    }
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.message)?;
+        match &self.sql_state {
+            // The code of a database without SQLSTATEs has a name that already identifies the database.
+            Some(code) if code.len() != 5 => write!(f, " ({code})"),
+            Some(state) => write!(f, " (SQLSTATE {state})"),
+            None => Ok(()),
+        }
+    }
+}
+
+impl Error for Failure {
+    fn source(&self) -> Option<&(dyn Error + 'static)> {
+        self.source.as_deref().map(|source| source as &(dyn Error + 'static))
+    }
+}
+
+/// The details that the server gave when it rejected a record's data.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DataError {
+    /// Why the data was rejected.
+    pub reason: Reason,
+    /// The affected table, if known.
+    pub table: Option<String>,
+    /// The affected column, if known.
+    pub column: Option<String>,
+}
+
+/// The outcome of a COMMIT that did not clearly succeed.
+#[derive(Debug)]
+pub enum CommitFailure {
+    /// The transaction was definitely rolled back. Either the server said so (SQLSTATE class 23, 40001, 40P01
+    /// or P0001), or SQLite left the transaction open and we rolled it back.
+    RolledBack(Failure),
+    /// The transaction may or may not have committed. Only the stored offset can show which.
+    InDoubt(Failure),
+}
+
+/// Why a record is bad. The list is closed, and each reason has a stable code.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum Reason {
+    /// The value is not valid JSON, or does not have the expected shape.
+    InvalidJson,
+    /// Some text is not valid UTF-8.
+    InvalidUtf8,
+    /// The record has no value, and the sink does not accept tombstones.
+    Tombstone,
+    /// A field has no matching column.
+    UnknownField,
+    /// A value's type does not match the column's type.
+    WrongType,
+    /// A string cannot be parsed as a number.
+    NotANumber,
+    /// A string is not a date or time in the expected format.
+    NotATime,
+    /// A number is outside the column's range.
+    OutOfRange,
+    /// The column would lose some digits of the value.
+    Inexact,
+    /// Some text is longer than the column allows.
+    TooLong,
+    /// Some text contains U+0000, which the target cannot store.
+    NullCharacter,
+    /// The value for a NOT NULL column is null.
+    NullInNotNull,
+    /// The field for a NOT NULL column is missing, and nothing else fills the column.
+    MissingField,
+    /// The value for a key column is missing.
+    NoKey,
+    /// The value for a key column is null.
+    NullInKey,
+    /// The record updates a row that does not exist.
+    MissingRow,
+    /// The row violates a unique constraint.
+    Unique,
+    /// The row violates a foreign key.
+    ForeignKey,
+    /// The row violates a check constraint.
+    Check,
+    /// A trigger raised an error.
+    Trigger,
+    /// The server reported some other data error.
+    ServerData,
+    /// The connector rejected the record with [`Record::reject`](crate::Record::reject).
+    Rejected,
+}
+
+impl Reason {
+    /// All reasons.
+    pub const ALL: [Self; 22] = [
+        Self::InvalidJson,
+        Self::InvalidUtf8,
+        Self::Tombstone,
+        Self::UnknownField,
+        Self::WrongType,
+        Self::NotANumber,
+        Self::NotATime,
+        Self::OutOfRange,
+        Self::Inexact,
+        Self::TooLong,
+        Self::NullCharacter,
+        Self::NullInNotNull,
+        Self::MissingField,
+        Self::NoKey,
+        Self::NullInKey,
+        Self::MissingRow,
+        Self::Unique,
+        Self::ForeignKey,
+        Self::Check,
+        Self::Trigger,
+        Self::ServerData,
+        Self::Rejected,
+    ];
+
+    /// Returns the category that is stored with a dead letter. It is `decode` if the payload cannot be read,
+    /// `value` if a field does not fit its column, `constraint` if the row breaks a rule of the target, and
+    /// `mapping` if the fields do not match the columns.
+    pub const fn class(self) -> &'static str {
+        match self {
+            Self::InvalidJson | Self::InvalidUtf8 | Self::Tombstone | Self::NoKey | Self::NullInKey => {
+                "decode"
+            }
+            Self::WrongType
+            | Self::NotANumber
+            | Self::NotATime
+            | Self::OutOfRange
+            | Self::Inexact
+            | Self::TooLong
+            | Self::NullCharacter
+            | Self::ServerData
+            | Self::Rejected => "value",
+            Self::NullInNotNull
+            | Self::MissingField
+            | Self::MissingRow
+            | Self::Unique
+            | Self::ForeignKey
+            | Self::Check
+            | Self::Trigger => "constraint",
+            Self::UnknownField => "mapping",
+        }
+    }
+
+    /// Returns the code that appears in metrics, logs and dead letters.
+    pub const fn code(self) -> &'static str {
+        match self {
+            Self::InvalidJson => "invalid_json",
+            Self::InvalidUtf8 => "invalid_utf8",
+            Self::Tombstone => "tombstone",
+            Self::UnknownField => "unknown_field",
+            Self::WrongType => "wrong_type",
+            Self::NotANumber => "not_a_number",
+            Self::NotATime => "not_a_time",
+            Self::OutOfRange => "out_of_range",
+            Self::Inexact => "inexact",
+            Self::TooLong => "too_long",
+            Self::NullCharacter => "null_character",
+            Self::NullInNotNull => "null_in_not_null",
+            Self::MissingField => "missing_field",
+            Self::NoKey => "no_key",
+            Self::NullInKey => "null_in_key",
+            Self::MissingRow => "missing_row",
+            Self::Unique => "unique",
+            Self::ForeignKey => "foreign_key",
+            Self::Check => "check",
+            Self::Trigger => "trigger",
+            Self::ServerData => "server_data",
+            Self::Rejected => "rejected",
+        }
+    }
+}
+
+/// A record that cannot be written, and the reason why.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct BadRecord {
+    /// The record's topic and partition.
+    pub place: TopicPartition,
+    /// The record's offset.
+    pub offset: i64,
+    /// Why the record is bad.
+    pub reason: Reason,
+    /// A readable explanation. It never quotes the value.
+    pub message: String,
+    /// The SQLSTATE, if the server rejected the record.
+    pub sql_state: Option<String>,
+    /// The affected table, if known.
+    pub table: Option<String>,
+    /// The affected column, if known.
+    pub column: Option<String>,
+}
+
+impl BadRecord {
+    /// More specific codes than those of [`Reason`], which cannot grow because programs match it
+    /// exhaustively. A record with one of these codes has the paired reason, and its message begins with the
+    /// code.
+    const FINER: [(&'static str, Reason); 4] = [
+        (Self::UNKNOWN_RECORD, Reason::UnknownField),
+        (Self::NO_ID, Reason::NoKey),
+        (Self::UNKNOWN_SCHEMA, Reason::InvalidJson),
+        (Self::INVALID_RECORD, Reason::InvalidJson),
+    ];
+
+    /// The code of a record that names a schema which the registry does not have.
+    pub const UNKNOWN_SCHEMA: &'static str = "unknown_schema";
+
+    /// The code of a record whose bytes do not fit their schema or format.
+    pub const INVALID_RECORD: &'static str = "invalid_record";
+
+    /// The code of a record without the event id that `dedupe` names.
+    pub const NO_ID: &'static str = "no_id";
+
+    /// The code of a record that matches no section of the configuration.
+    pub const UNKNOWN_RECORD: &'static str = "unknown_record";
+
+    /// Iterates over every code that [`BadRecord::code`] can return.
+    pub fn codes() -> impl Iterator<Item = &'static str> {
+        Reason::ALL.into_iter().map(Reason::code).chain(Self::FINER.map(|(code, _)| code))
+    }
+
+    /// Returns the code that appears in metrics, logs and dead letters.
+    pub fn code(&self) -> &'static str {
+        let finer =
+            Self::FINER.iter().find(|(code, of)| *of == self.reason && self.message.starts_with(code));
+        finer.map_or(self.reason.code(), |(code, _)| code)
+    }
+}
+
+impl fmt::Display for BadRecord {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}@{}: {}", self.place, self.offset, self.message)
+    }
+}
+
+/// An error that a sink returns.
+#[derive(Debug)]
+pub enum SinkError {
+    /// These records are known to be bad, so no search is needed. The list is never empty.
+    Bad(Vec<BadRecord>),
+    /// Any other failure. The class [`Class::BadRecord`] means that some record of the batch is bad, and the
+    /// framework searches for it.
+    Failed(Failure),
+}
+
+impl fmt::Display for SinkError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Bad(records) => match records.first() {
+                Some(first) if records.len() == 1 => write!(f, "bad record {first}"),
+                Some(first) => write!(f, "{} bad records, the first is {first}", records.len()),
+                None => f.write_str("no bad record"),
+            },
+            Self::Failed(failure) => failure.fmt(f),
+        }
+    }
+}
+
+impl Error for SinkError {
+    fn source(&self) -> Option<&(dyn Error + 'static)> {
+        match self {
+            Self::Bad(_) => None,
+            Self::Failed(failure) => failure.source(),
+        }
+    }
+}
+
+impl From<BadRecord> for SinkError {
+    fn from(record: BadRecord) -> Self {
+        Self::Bad(vec![record])
+    }
+}
+
+impl From<Failure> for SinkError {
+    fn from(failure: Failure) -> Self {
+        Self::Failed(failure)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn a_configuration_error_is_recognized_whatever_its_message_says() {
+        assert!(Failure::configuration("any text").context("while opening").is_configuration_error());
+        assert!(!Failure::fatal("no table orders").is_configuration_error());
+        let third_party = Failure::fatal("[sinks.<name>.target]: hook is empty");
+        assert!(third_party.is_configuration_error());
+        assert_eq!(third_party.of_sink("s").message, "[sinks.s.target]: hook is empty");
+    }
+
+    #[test]
+    fn every_reason_has_a_code_of_its_own_and_one_of_four_classes() {
+        assert!(
+            Reason::ALL.iter().enumerate().all(|(index, reason)| *reason as usize == index),
+            "none is left out"
+        );
+        let codes: BTreeSet<&str> = Reason::ALL.map(Reason::code).into();
+        assert_eq!(codes.len(), Reason::ALL.len());
+        // The dead-letter table accepts no other classes.
+        let classes: BTreeSet<&str> = Reason::ALL.map(Reason::class).into();
+        assert_eq!(classes, BTreeSet::from(["constraint", "decode", "mapping", "value"]));
+    }
+}

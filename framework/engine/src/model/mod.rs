@@ -1,0 +1,19 @@
+//! The types and traits that connectors see: records, batches, errors, sinks and stores. This layer opens no
+//! connection.
+
+pub(crate) mod accounting;
+pub(crate) mod answers;
+pub(crate) mod batch;
+pub(crate) mod dead_letter;
+pub(crate) mod error;
+pub mod inbox;
+pub(crate) mod outbox;
+pub mod position;
+pub(crate) mod record;
+pub(crate) mod schemas;
+pub(crate) mod settings;
+pub(crate) mod sink;
+pub mod store;
+pub(crate) mod suspicion;
+pub mod tables;
+pub(crate) mod topics;

@@ -1,0 +1,129 @@
+//! The schemas that the records of one slice have asked for and did not get.
+//!
+//! Invariant: a schema is unknown only for one slice. It may be registered before later records are read.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, OnceLock};
+use std::time::Instant;
+
+use super::{FetchedSchema, Id, Registered, SchemaCache, SchemaKey, invalid, locked};
+use crate::{BadRecord, Part, Reason, Record};
+
+/// Why a record has no usable schema. It applies only to this record in this call, so a sink must not cache
+/// it.
+#[derive(Clone, Debug)]
+pub struct Lack {
+    id: Id,
+    cause: LackCause,
+}
+
+#[derive(Clone, Debug)]
+enum LackCause {
+    NoRegistry,
+    NotFetched,
+    Unknown,
+    /// The schema has a rule that we cannot run. Holds the explanation.
+    Rule(String),
+}
+
+impl Lack {
+    /// Returns the reason and the message of the bad record. The message begins with the code
+    /// `unknown_schema`, or with `invalid_record` for a schema that encrypts or transforms its records. Put
+    /// nothing in front of it.
+    pub fn refusal(&self) -> (Reason, String) {
+        let why = match &self.cause {
+            LackCause::NoRegistry => "but no schema registry is configured. Set url in [schema_registry]",
+            LackCause::NotFetched => "which has not been fetched yet",
+            // Karapace and Redpanda give the same answer for a missing schema as for a missing permission.
+            LackCause::Unknown => {
+                "which the schema registry does not have or does not show to this login. Check that \
+                 schema_registry.url is the producer's registry, and that the login may read the schema's subject"
+            }
+            LackCause::Rule(why) => return invalid(format_args!("schema {} {why}", self.id)),
+        };
+        (
+            Reason::InvalidJson,
+            format!("{}: the record uses schema {}, {why}", BadRecord::UNKNOWN_SCHEMA, self.id),
+        )
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct SchemaLookups {
+    /// The source of the schemas, and a time by which all records of the slice had been read.
+    pub(crate) served: OnceLock<(Arc<SchemaCache>, Instant)>,
+    pub(crate) open: Mutex<UnresolvedSchemas>,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct UnresolvedSchemas {
+    pub(crate) wanted: BTreeSet<SchemaKey>,
+    pub(crate) unknown: BTreeSet<SchemaKey>,
+}
+
+impl SchemaLookups {
+    pub(crate) fn serve(&self, schemas: &Arc<SchemaCache>) {
+        self.served.get_or_init(|| (Arc::clone(schemas), Instant::now()));
+    }
+
+    pub(crate) fn wants(&self) -> bool {
+        !locked(&self.open).wanted.is_empty()
+    }
+
+    fn schema(&self, id: Id, subject: String) -> Result<Arc<Registered>, LackCause> {
+        let (schemas, _) = self.served.get().ok_or(LackCause::NoRegistry)?;
+        if !schemas.has_registry {
+            return schemas.known(id).ok_or(LackCause::NoRegistry);
+        }
+        let lookup = SchemaKey { id, subject: Some(subject) };
+        match schemas.fetched(&lookup) {
+            Some(FetchedSchema { rule: Some(rule), .. }) => return Err(LackCause::Rule(rule)),
+            Some(FetchedSchema { schema, rule: None }) => return Ok(schema),
+            None => {}
+        }
+        let mut open = locked(&self.open);
+        if open.unknown.contains(&lookup) {
+            return Err(LackCause::Unknown);
+        }
+        open.wanted.insert(lookup);
+        Err(LackCause::NotFetched)
+    }
+}
+
+/// Whether a sink's result for these parts must be discarded, because a schema still has to be fetched.
+pub(crate) fn are_unfetched(parts: &[Part]) -> bool {
+    parts.iter().any(|part| part.lookups().wants())
+}
+
+impl Record<'_> {
+    /// Returns whether this record has a schema registry, or fixed schemas that replace one.
+    pub fn has_registry(&self) -> bool {
+        let served = self.lookups.served.get();
+        served.is_some_and(|(schemas, _)| schemas.has_registry || !schemas.all_known().is_empty())
+    }
+
+    /// Returns the schema that this record's value names, or its key if only the key names this id.
+    ///
+    /// The call takes a lock, so a fast sink keeps the result for the following records of the same topic. In
+    /// another topic, the same id can mean another schema.
+    ///
+    /// # Errors
+    ///
+    /// Returns the cause, which the sink should report as a bad record.
+    pub fn schema(&self, id: Id) -> Result<Arc<Registered>, Lack> {
+        let names = |framed| matches!(framed, Ok(Some((named, _))) if named == id);
+        if names(self.framed_key()) && !names(self.framed_value()) {
+            return self.key_schema(id);
+        }
+        self.lookups.schema(id, format!("{}-value", self.topic())).map_err(|cause| Lack { id, cause })
+    }
+
+    /// Returns the schema that this record's key names.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Record::schema`].
+    pub fn key_schema(&self, id: Id) -> Result<Arc<Registered>, Lack> {
+        self.lookups.schema(id, format!("{}-key", self.topic())).map_err(|cause| Lack { id, cause })
+    }
+}

@@ -1,0 +1,26 @@
+//! The schemas that records refer to, as a sink sees them. Nothing here contacts a registry: the client in
+//! `clients::schemas` fetches what the lookups of a slice have asked for, and puts it into the cache.
+
+mod cache;
+mod frame;
+mod lookups;
+mod registered;
+
+use std::fmt;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+pub(crate) use self::cache::{FetchedSchema, SchemaCache, SchemaKey};
+pub use self::frame::{Framed, Id};
+pub use self::lookups::Lack;
+pub(crate) use self::lookups::{SchemaLookups, UnresolvedSchemas, are_unfetched};
+pub use self::registered::{Language, Registered};
+use crate::model::error::{BadRecord, Reason};
+
+/// Reason and message of a record whose bytes do not fit their format: the code `invalid_record`.
+pub fn invalid(why: impl fmt::Display) -> (Reason, String) {
+    (Reason::InvalidJson, format!("{}: {why}", BadRecord::INVALID_RECORD))
+}
+
+pub(crate) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,112 @@
+//! What operators can do beyond moving offsets: read the events, pause, and dead-letter a range of records.
+
+use std::collections::HashMap;
+use std::fmt;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+
+use super::operator_rules::{Moved, VerbError};
+use super::pauses::{Pauses, Scope};
+use crate::model::error::Failure;
+use crate::model::record::TopicPartition;
+
+/// The kind of the event that `resume --dead-letter` writes. Its old and new offsets are the bounds of the
+/// range.
+pub const DEAD_LETTER_RANGE: &str = "dead_letter_range";
+
+/// The partition number of an event that applies to a whole topic or to a whole sink.
+pub const ALL_PARTITIONS: i32 = -1;
+
+/// A row of `oncesink_events`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]
+#[non_exhaustive]
+pub struct Event {
+    /// Increases with every event of a table.
+    pub id: i64,
+    /// Milliseconds since the epoch, by the database's clock.
+    pub at_ms: i64,
+    /// The user and host of the command or process that wrote it.
+    pub who: String,
+    /// The consumer group.
+    pub group: String,
+    /// `None` if the event applies to the whole sink.
+    pub topic: Option<String>,
+    /// `None` if the event applies to a whole topic or to the whole sink.
+    pub partition: Option<i32>,
+    /// For example `paused`, `resumed`, `skipped` or `reset`.
+    pub kind: String,
+    /// The stored offset before the event.
+    pub old_offset: Option<i64>,
+    /// The stored offset after the event.
+    pub new_offset: Option<i64>,
+    /// The operator's explanation, or oncesink's own.
+    pub reason: String,
+}
+
+/// Selects events. The default selects all of them.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct EventFilter {
+    /// Only the events of this consumer group.
+    pub group: Option<String>,
+    /// Only the events that apply to one of these topics or partitions.
+    pub places: Vec<(String, Option<i32>)>,
+    /// Only the events of one of these kinds.
+    pub kinds: Vec<String>,
+}
+
+impl EventFilter {
+    /// Selects the events of one consumer group, or of all groups.
+    pub fn of_group(group: Option<&str>) -> Self {
+        Self { group: group.map(str::to_owned), ..Self::default() }
+    }
+}
+
+/// What a running sink needs to know to follow `resume --dead-letter`.
+#[async_trait]
+pub trait DeadLetterRanges: Send + Sync {
+    /// Returns for each partition the offset before which bad records are saved as dead letters, whatever
+    /// `on_bad_record` and `bad_records_max` say.
+    ///
+    /// # Errors
+    /// The database fails.
+    async fn dead_letter_ranges(&self) -> Result<HashMap<TopicPartition, i64>, Failure>;
+}
+
+impl fmt::Debug for dyn DeadLetterRanges {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("DeadLetterRanges")
+    }
+}
+
+/// The controls of a store's consumer group.
+///
+/// # Errors
+/// The database fails.
+#[async_trait]
+pub trait Controls: DeadLetterRanges {
+    /// Returns the latest `limit` events that the filter selects, the newest first.
+    async fn events(&self, filter: &EventFilter, limit: usize) -> Result<Vec<Event>, Failure>;
+
+    /// Returns the pauses that apply to partitions without a stored offset.
+    async fn pauses(&self) -> Result<Pauses, Failure>;
+
+    /// Pauses the scopes, and returns their partitions that have a stored offset. After it has returned, no
+    /// transaction of these scopes can commit. For that, `topics` must include every topic of the scopes
+    /// whose first offsets a process may be storing at the same time. It is safe to call this again.
+    async fn pause(&self, scopes: &[Scope], topics: &[Arc<str>], reason: &str)
+    -> Result<Vec<Moved>, Failure>;
+
+    /// Ends the pauses of these scopes for partitions without a stored offset. The others are resumed one by
+    /// one.
+    async fn end_pauses(&self, scopes: &[Scope], reason: &str) -> Result<(), Failure>;
+
+    /// Resumes a partition, and has its bad records before the offset `until` saved as dead letters.
+    async fn resume_with_dead_letters(
+        &self,
+        place: &TopicPartition,
+        until: i64,
+        reason: Option<&str>,
+    ) -> Result<Moved, VerbError>;
+}

@@ -1,0 +1,128 @@
+//! Why a partition is halted, as it is stored in the columns `state` and `state_reason` of its row.
+//!
+//! The released values of `state` do not say what ends a halt, so the kind is stored as a prefix of the
+//! reason. The prefixes in this module are a stored format. Other processes and later versions read them, so
+//! they must not be reworded.
+
+/// The prefix of the reason for a pause that `bad_records_max` caused.
+pub const TOO_MANY_BAD_RECORDS: &str = "bad_records_max is reached";
+/// The prefix of the reason for a pause that a partly committed Kafka transaction caused.
+pub(crate) const PARTIAL_COMMIT: &str = "Kafka committed only part of a transaction";
+/// The prefix of the reason for a claim that was refused. The part of the identity that differs follows it.
+pub(crate) const REFUSED: &str = "refused: ";
+/// The prefix of the reason for a stop that only a reset can end.
+const NEEDS_RESET: &str = "needs a reset";
+
+/// The reset that a partition needs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum NeededReset {
+    /// The stored offset is not in the topic. The partition has to start at the earliest record.
+    Earliest,
+    /// The log was truncated to this offset, and now has other records from there on.
+    Back(i64),
+    /// Another program has written the records before this offset.
+    Forward(i64),
+}
+
+impl NeededReset {
+    /// Returns the reason to store.
+    pub(crate) fn stored_reason(self, reason: &str) -> String {
+        match self {
+            Self::Earliest => format!("{NEEDS_RESET}: {reason}"),
+            Self::Back(offset) => format!("{NEEDS_RESET} back to {offset}: {reason}"),
+            Self::Forward(offset) => format!("{NEEDS_RESET} forward to {offset}: {reason}"),
+        }
+    }
+
+    fn parse(reason: &str) -> Option<Self> {
+        let (target, _) = reason.strip_prefix(NEEDS_RESET)?.split_once(": ")?;
+        let offset = |direction| target.strip_prefix(direction)?.parse::<i64>().ok();
+        let moved = offset(" back to ").map(Self::Back).or(offset(" forward to ").map(Self::Forward));
+        moved.or(target.is_empty().then_some(Self::Earliest))
+    }
+
+    /// Returns the options of the `reset` command for a partition at this stored offset.
+    pub fn options(self, stored: i64) -> String {
+        match self {
+            Self::Earliest => "--to earliest".to_owned(),
+            Self::Back(offset) => format!("--to {offset} --expect {stored} --write-again"),
+            Self::Forward(offset) => format!("--to {offset}"),
+        }
+    }
+
+    /// Returns what the reset achieves, as the start of a sentence.
+    pub fn purpose(self) -> &'static str {
+        match self {
+            Self::Earliest => "To start over",
+            Self::Back(_) => "To read the records that are now at those offsets",
+            Self::Forward(_) => "To continue after the last record that was written",
+        }
+    }
+}
+
+/// The reason for which a partition waits for an operator.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HaltKind {
+    /// An operator paused it.
+    Paused,
+    /// The next record is bad.
+    BadRecord,
+    /// It reached `bad_records_max`.
+    TooManyBadRecords,
+    /// Kafka committed only part of a transaction.
+    PartialCommit,
+    /// It cannot continue at its stored offset.
+    NeedsReset(NeededReset),
+    /// It stopped for another reason, and `resume` tries again. Earlier versions stored no kind, so their
+    /// stops that need a reset have this kind too.
+    Other,
+    /// The stored offset belongs to a sink or a table with another name.
+    Renamed,
+    /// The stored offset belongs to another cluster, or to a deleted topic of the same name.
+    OtherLog,
+}
+
+impl HaltKind {
+    /// Reads the kind from a row. Returns `None` if the partition does not wait for an operator.
+    pub fn of(state: Option<&str>, reason: Option<&str>) -> Option<Self> {
+        let reason = reason.unwrap_or_default();
+        Some(match state? {
+            "paused" if reason.starts_with(TOO_MANY_BAD_RECORDS) => Self::TooManyBadRecords,
+            "paused" if reason.starts_with(PARTIAL_COMMIT) => Self::PartialCommit,
+            "paused" => Self::Paused,
+            "stopped" => Self::BadRecord,
+            "stuck" => NeededReset::parse(reason).map_or(Self::Other, Self::NeedsReset),
+            // The row of a refused claim cannot be written, so the refusal is usually stored as an event.
+            "blocked" if !reason.starts_with(REFUSED) => return None,
+            "blocked" | "refused" if reason.trim_start_matches(REFUSED).starts_with("sink ") => Self::Renamed,
+            "blocked" | "refused" => Self::OtherLog,
+            _ => return None,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_needed_reset_is_read_back_from_the_stored_reason() {
+        for (needed, stored) in [
+            (NeededReset::Earliest, "needs a reset: why: this"),
+            (NeededReset::Back(60), "needs a reset back to 60: why: this"),
+            (NeededReset::Forward(7), "needs a reset forward to 7: why: this"),
+        ] {
+            assert_eq!(needed.stored_reason("why: this"), stored);
+            assert_eq!(HaltKind::of(Some("stuck"), Some(stored)), Some(HaltKind::NeedsReset(needed)));
+        }
+        assert_eq!(HaltKind::of(Some("stuck"), Some("fenced: often")), Some(HaltKind::Other));
+    }
+
+    #[test]
+    fn only_a_refusal_makes_a_blocked_partition_wait_for_an_operator() {
+        let kind = |reason| HaltKind::of(Some("blocked"), Some(reason));
+        assert_eq!(kind("the table is missing"), None);
+        assert_eq!(kind("refused: sink differs"), Some(HaltKind::Renamed));
+        assert_eq!(kind("refused: topic id differs"), Some(HaltKind::OtherLog));
+    }
+}

@@ -1,0 +1,131 @@
+//! The pauses that are in force for partitions without a stored offset.
+//!
+//! A partition with a stored offset is paused by its row. A pause of a topic or a sink must also apply to the
+//! partitions that get their row later. These pauses are derived from the events `paused` and `resumed`.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+use super::controls::ALL_PARTITIONS;
+use crate::model::record::TopicPartition;
+
+/// The kind of the event that begins a pause.
+pub const PAUSED: &str = "paused";
+/// The kind of the event that ends a pause or a stop.
+pub const RESUMED: &str = "resumed";
+
+/// What a pause applies to. Wider scopes sort first.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Scope {
+    /// Every partition of the consumer group, including those of topics that appear later.
+    Sink,
+    /// Every partition of a topic, including those that are added later.
+    Topic(Arc<str>),
+    /// One partition.
+    Partition(TopicPartition),
+}
+
+impl Scope {
+    /// Returns whether this scope includes all of the other one.
+    pub fn covers(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::Sink, _) => true,
+            (Self::Topic(topic), Self::Partition(place)) => *topic == place.topic,
+            _ => self == other,
+        }
+    }
+
+    /// Returns whether this scope includes the partition.
+    pub fn contains(&self, place: &TopicPartition) -> bool {
+        self.covers(&Self::Partition(place.clone()))
+    }
+
+    /// Returns the topic and the partition number under which its events are stored.
+    pub fn stored(&self) -> TopicPartition {
+        match self {
+            Self::Sink => TopicPartition::new("", ALL_PARTITIONS),
+            Self::Topic(topic) => TopicPartition::new(Arc::clone(topic), ALL_PARTITIONS),
+            Self::Partition(place) => place.clone(),
+        }
+    }
+
+    /// The inverse of [`stored`](Self::stored).
+    pub fn from_stored(place: TopicPartition) -> Self {
+        match place.partition {
+            _ if place.topic.is_empty() => Self::Sink,
+            ALL_PARTITIONS => Self::Topic(place.topic),
+            _ => Self::Partition(place),
+        }
+    }
+}
+
+impl fmt::Display for Scope {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Sink => f.write_str("the sink"),
+            Self::Topic(topic) => write!(f, "topic {topic}"),
+            Self::Partition(place) => place.fmt(f),
+        }
+    }
+}
+
+/// Returns the `state_reason` of a partition that an operator paused. The operator's text does not come
+/// first, so it cannot be mistaken for one of the prefixes in [`halts`](super::halts).
+pub fn stored_reason(who: &str, reason: &str) -> String {
+    format!("requested by {who}: {reason}")
+}
+
+/// The reason of each pause in force. A scope without a reason was resumed within a wider pause. The
+/// narrowest scope decides.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Pauses(BTreeMap<Scope, Option<String>>);
+
+impl Pauses {
+    /// Pauses a scope, or resumes it if there is no reason. Returns whether that changed anything.
+    pub fn set(&mut self, scope: &Scope, reason: Option<String>) -> bool {
+        let before = self.0.len();
+        self.0.retain(|other, _| other == scope || !scope.covers(other));
+        let changed = self.0.len() < before || self.reason(scope) != reason.as_deref();
+        self.0.remove(scope);
+        if self.reason(scope) != reason.as_deref() {
+            self.0.insert(scope.clone(), reason);
+        }
+        changed
+    }
+
+    /// Returns the reason if the scope is paused, by itself or as part of a wider one.
+    pub fn reason(&self, scope: &Scope) -> Option<&str> {
+        self.0.iter().rev().find(|(other, _)| other.covers(scope))?.1.as_deref()
+    }
+
+    /// Returns the paused scopes with their reasons, the widest first.
+    pub fn iter(&self) -> impl Iterator<Item = (&Scope, &str)> {
+        self.0.iter().filter_map(|(scope, reason)| Some((scope, reason.as_deref()?)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_latest_pause_or_resume_that_covers_a_partition_decides() {
+        let partition = |topic: &str, number| Scope::Partition(TopicPartition::new(topic, number));
+        let (a, mut pauses) = (Scope::Topic("a".into()), Pauses::default());
+        assert!(!pauses.set(&a, None), "nothing was paused");
+        assert!(pauses.set(&Scope::Sink, Some("all".into())));
+        assert!(!pauses.set(&Scope::Sink, Some("all".into())), "the same pause again");
+        assert!(pauses.set(&a, None));
+        assert!(pauses.set(&partition("a", 1), Some("one".into())));
+        let reasons = [partition("a", 0), partition("a", 1), partition("b", 0)];
+        assert_eq!(reasons.each_ref().map(|scope| pauses.reason(scope)), [None, Some("one"), Some("all")]);
+        assert!(pauses.set(&Scope::Sink, Some("all".into())), "it pauses the resumed topic again");
+        assert_eq!(reasons.each_ref().map(|scope| pauses.reason(scope)), [Some("all"); 3]);
+        assert!(pauses.set(&Scope::Sink, None));
+        assert_eq!(pauses, Pauses::default());
+        for scope in [Scope::Sink, a, partition("a", 0)] {
+            assert_eq!(Scope::from_stored(scope.stored()), scope);
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! Marks database errors that a record may have caused although their code does not say so.
+//!
+//! A store cannot tell from such an error whether the server, the size of the batch or one record is at
+//! fault, so it only marks the failure. The mark takes effect when the failure comes from writing records.
+//! Everywhere else the failure keeps its [`Class`](crate::Class) and the server's text, which cannot quote a
+//! record there. The mark is stored as the failure's source, because [`Failure`] cannot get new fields.
+
+use std::error::Error;
+use std::fmt;
+
+use crate::model::error::Failure;
+
+/// What a record may have to do with an error.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum Suspicion {
+    /// The error is not known to be about locks, privileges, missing objects, storage or the connection.
+    Unexplained,
+    /// The row needs an object that does not exist, such as a partition of its table. The record is never
+    /// bad, because the object may still be created.
+    MissingObject,
+}
+
+struct SuspicionMark {
+    suspicion: Suspicion,
+    /// The error code, which distinguishes one error from another.
+    code: String,
+    /// The part of the message that may quote a value, and the text that replaces it.
+    redaction: Option<(String, String)>,
+    /// Whether the failure came from writing records.
+    is_active: bool,
+}
+
+impl fmt::Debug for SuspicionMark {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?}({})", self.suspicion, self.code)
+    }
+}
+
+impl fmt::Display for SuspicionMark {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "database error {}", self.code)
+    }
+}
+
+impl Error for SuspicionMark {}
+
+impl Failure {
+    /// Marks a database error that a record may have caused. `code` tells one error from another. If the
+    /// message may quote a value, `redacted` replaces it when the error comes from writing records.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn suspecting(self, suspicion: Suspicion, code: &str, redacted: Option<String>) -> Self {
+        let redaction = redacted.map(|redacted| (self.message.clone(), redacted));
+        self.with_source(SuspicionMark { suspicion, code: code.to_owned(), redaction, is_active: false })
+    }
+
+    /// Removes the mark, for a statement whose failure must never be blamed on a record.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_suspicion(mut self) -> Self {
+        self.source.take_if(|source| source.is::<SuspicionMark>());
+        self
+    }
+
+    /// Declares that the failure came from writing records. This activates the mark and takes the server's
+    /// text out of the message.
+    pub(crate) fn caused_by_writing(mut self) -> Self {
+        let Some(mark) = self.source.as_mut().and_then(|source| source.downcast_mut::<SuspicionMark>())
+        else {
+            return self;
+        };
+        mark.is_active = true;
+        if let Some((original, redacted)) = mark.redaction.take() {
+            match self.message.rfind(&original) {
+                Some(at) => self.message.replace_range(at..at + original.len(), &redacted),
+                // A connector has rewritten the message, so no part of it is known to be safe.
+                None => self.message = redacted,
+            }
+        }
+        self
+    }
+
+    /// Returns the suspicion and the error's code if a record may have caused this failure.
+    pub(crate) fn suspicion(&self) -> Option<(Suspicion, &str)> {
+        let mark = self.source.as_ref()?.downcast_ref::<SuspicionMark>()?;
+        mark.is_active.then_some((mark.suspicion, mark.code.as_str()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Class;
+
+    fn marked() -> Failure {
+        let failure = Failure::new(Class::Transient, "cannot parse secret");
+        failure.suspecting(Suspicion::Unexplained, "XX000", Some("an internal error".into())).context("COPY")
+    }
+
+    #[test]
+    fn the_mark_takes_effect_only_for_a_failure_from_writing_records() {
+        assert_eq!((marked().suspicion(), &*marked().message), (None, "COPY: cannot parse secret"));
+        let failure = marked().caused_by_writing();
+        assert_eq!(failure.suspicion(), Some((Suspicion::Unexplained, "XX000")));
+        assert_eq!(failure.message, "COPY: an internal error");
+        assert!(!format!("{failure:?}").contains("secret"));
+        assert_eq!(marked().without_suspicion().caused_by_writing().suspicion(), None);
+    }
+
+    #[test]
+    fn a_rewritten_message_is_replaced_as_a_whole() {
+        let rewritten = Failure { message: "CANNOT PARSE SECRET".into(), ..marked() };
+        assert_eq!(rewritten.caused_by_writing().message, "an internal error");
+    }
+}

@@ -1,0 +1,8 @@
+//! A running sink: the supervisor that decides about partitions, the writers that commit transactions, and
+//! their metrics.
+
+#[cfg(test)]
+pub(crate) mod growing_numbers;
+pub mod metrics;
+pub(crate) mod supervisor;
+pub(crate) mod writer;

@@ -1,0 +1,249 @@
+//! Whether the position of a claimed row can be read from: held against the ends of the log, and against a group that is mirrored to.
+
+use super::*;
+use crate::clients::kafka::Ends;
+use crate::util::partition_log::log_partition;
+
+/// A partition that waits for its brokers this long is spoken of.
+const SILENT_AFTER: Duration = Duration::from_secs(10);
+/// A position that cannot be is read a second time before anything stops.
+const CONFIRM_AFTER: Duration = Duration::from_secs(5);
+
+impl<S: Store> Claimer<S> {
+    /// Checks positions before they are assigned; one that cannot be is confirmed by a second reading before anything stops.
+    pub(super) async fn check(self: Arc<Self>, claimed: Vec<Row>) {
+        self.read_ranges(&claimed).await;
+        let others = self.read_by_others(&claimed).await;
+        self.with_ends(claimed, |(want, claim, row), ends| {
+            if row.paused {
+                tokio::spawn(Arc::clone(&self).paused(want.place, claim, row));
+            } else if let Some(theirs) = others.get(&want.place).filter(|theirs| **theirs > row.offset) {
+                let reason = format!(
+                    "another program in this consumer group has advanced the offset from {} to {theirs}, \
+                     and the records that it wrote would be written again. If it wrote nothing to this \
+                     target, stop the sink and delete the group in Kafka",
+                    row.offset
+                );
+                let halt = Halt { read_to: Some(*theirs), ..Halt::stopped(reason) };
+                let found = Found::Mine { fence: row.fence, offset: row.offset };
+                self.bring(ClaimResult::Halted { place: want.place, claim, halt, found });
+            } else if Position::of(row.offset, &ends) == Position::Readable
+                || judged_by_epoch(&want, &row, &ends)
+            {
+                self.bring(ClaimResult::of(want, claim, row));
+            } else {
+                tokio::spawn(Arc::clone(&self).confirm(want, claim, row));
+            }
+        })
+        .await;
+    }
+
+    /// How far another program has got in a group that is mirrored to, however long the brokers take.
+    async fn read_by_others(&self, claimed: &[Row]) -> BTreeMap<TopicPartition, i64> {
+        let mut attempts = 0;
+        loop {
+            let wanted = claimed.iter().filter(|(want, claim, _)| self.current.is(&want.place, *claim));
+            let places: Vec<TopicPartition> = wanted.map(|(want, ..)| want.place.clone()).collect();
+            let Some(group) = self.mirror.as_ref().filter(|_| !places.is_empty()) else {
+                return BTreeMap::new();
+            };
+            let why = match group.of_others(&places).await {
+                Ok(others) => return others,
+                Err(failure) => format!("claim: {failure}"),
+            };
+            if self.waits(places.iter(), "mirror", &why) {
+                tracing::warn!("{why}; trying again");
+            }
+            attempts += 1;
+            tokio::time::sleep(back_off(AGAIN_AFTER, attempts)).await;
+        }
+    }
+
+    /// Whose order it was, the row tells.
+    async fn paused(self: Arc<Self>, place: TopicPartition, claim: ClaimNumber, row: Claimed) {
+        match self.read("reading the pause reason", self.store.state_reason(&place)).await {
+            Ok(reason) => {
+                let found = Found::Mine { fence: row.fence, offset: row.offset };
+                self.bring(ClaimResult::Halted { place, claim, halt: Halt::paused(reason), found });
+            }
+            Err(failure) => {
+                tracing::debug!("{place}: the pause reason could not be read: {failure}; trying again");
+                self.again(place, claim);
+            }
+        }
+    }
+
+    /// Hands out the ends of each partition as they become known, however long the brokers take: one without a leader does not hold back the others. Claims that
+    /// are not wanted any more are dropped.
+    async fn with_ends(&self, mut claimed: Vec<Row>, mut hand_out: impl FnMut(Row, Ends)) {
+        let (began, mut said) = (Instant::now(), false);
+        let mut attempts = 0;
+        loop {
+            claimed.retain(|(want, claim, _)| self.current.is(&want.place, *claim));
+            if claimed.is_empty() {
+                return;
+            }
+            let places: Vec<TopicPartition> = claimed.iter().map(|(want, ..)| want.place.clone()).collect();
+            match self.monitor.ends(&places).await {
+                Ok(answers) => {
+                    for (row, answer) in std::mem::take(&mut claimed).into_iter().zip(answers) {
+                        match answer {
+                            Ok(ends) => hand_out(row, ends),
+                            Err(reason) => {
+                                if began.elapsed() >= SILENT_AFTER {
+                                    let why = format!(
+                                        "it is claimed, and is waiting for Kafka to return its start and \
+                                         end offsets: {reason}"
+                                    );
+                                    if self.waits([&row.0.place].into_iter(), "ends", &why) && !said {
+                                        said = true;
+                                        log_partition!(warn, row.0.place, "{}: {why}", row.0.place);
+                                    }
+                                }
+                                claimed.push(row);
+                            }
+                        }
+                    }
+                }
+                // Brokers that do not answer are told of for the sink as a whole.
+                Err(error) if began.elapsed() >= SILENT_AFTER => {
+                    self.waits(claimed.iter().map(|(want, ..)| &want.place), "kafka", &error.to_string());
+                }
+                Err(error) => tracing::debug!("reading start and end offsets: {error}; trying again"),
+            }
+            if claimed.is_empty() {
+                return;
+            }
+            attempts += 1;
+            tokio::time::sleep(back_off(AGAIN_AFTER, attempts)).await;
+        }
+    }
+
+    /// The second reading.
+    async fn confirm(self: Arc<Self>, want: Wanted, claim: ClaimNumber, row: Claimed) {
+        tokio::time::sleep(CONFIRM_AFTER).await;
+        let mut found = None;
+        self.with_ends(vec![(want.clone(), claim, row.clone())], |_, ends| found = Some(ends)).await;
+        let Some(ends) = found else { return };
+        let place = want.place.clone();
+        let reason = match Position::of(row.offset, &ends) {
+            Position::Readable => return self.bring(ClaimResult::of(want, claim, row)),
+            Position::Expired => match self.on_expired {
+                OnExpired::Continue(policy) => return self.go_on_at(want, claim, row, &ends, policy).await,
+                OnExpired::Stop => format!(
+                    "the stored offset {} has expired: {} offsets ({} to {}) are gone from the log, {}",
+                    row.offset,
+                    ends.log_start - row.offset,
+                    row.offset,
+                    ends.log_start - 1,
+                    if ends.high_watermark > ends.log_start {
+                        format!("{} to {} exist", ends.log_start, ends.high_watermark - 1)
+                    } else {
+                        format!(
+                            "and the partition is empty; the next record gets offset {}",
+                            ends.high_watermark
+                        )
+                    }
+                ),
+            },
+            Position::Beyond => format!(
+                "the stored offset {} is above the high watermark {}: the topic was truncated or created again",
+                row.offset, ends.high_watermark
+            ),
+        };
+        self.bring(ClaimResult::stopped(place, claim, &row, reason));
+    }
+
+    /// An expired position goes on where the configuration says, and the lost range is written down.
+    async fn go_on_at(
+        self: &Arc<Self>,
+        want: Wanted,
+        claim: ClaimNumber,
+        row: Claimed,
+        ends: &Ends,
+        policy: StartPolicy,
+    ) {
+        let place = want.place.clone();
+        let offset = match starts::resolve(&self.monitor, std::slice::from_ref(&place), policy).await {
+            Ok(offsets) => offsets.first().copied().unwrap_or(ends.log_start).max(ends.log_start),
+            Err(failure) => {
+                log_partition!(warn, place, "{place}: resolving {policy}: {failure}; trying again");
+                return self.again(place, claim);
+            }
+        };
+        let reason = format!(
+            "expired: offsets {}..{} are gone; continuing at {offset} because of on_expired = {policy}",
+            row.offset, ends.log_start
+        );
+        let forward = self.store.forward(&place, row.fence, row.offset, offset, &reason);
+        match self.answer("advancing the stored offset", forward).await {
+            Ok(true) => {
+                log_partition!(warn, place, "{place}: {reason}");
+                self.bring(ClaimResult::of(want, claim, Claimed { offset, leader_epoch: None, ..row }));
+            }
+            // Somebody else, or an attempt of ours whose answer was lost: the row tells.
+            Ok(false) => self.again(place, claim),
+            Err(failure) => {
+                log_partition!(
+                    warn,
+                    place,
+                    "{place}: advancing past an expired offset: {failure}; trying again"
+                );
+                self.again(place, claim);
+            }
+        }
+    }
+}
+
+/// A stored offset against the log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Position {
+    /// Within the log, or at its very end.
+    Readable,
+    /// Below the log start.
+    Expired,
+    /// Above the high watermark, read uncommitted: the last stable offset would look like a truncation.
+    Beyond,
+}
+
+impl Position {
+    fn of(offset: i64, ends: &Ends) -> Self {
+        if offset < ends.log_start {
+            Self::Expired
+        } else if offset > ends.high_watermark {
+            Self::Beyond
+        } else {
+            Self::Readable
+        }
+    }
+}
+
+/// Whether the position is above the end of the very log that it was stored for, and its leader epoch is known: then the log's leader tells where the two part, as soon
+/// as it is asked to read from there.
+fn judged_by_epoch(want: &Wanted, row: &Claimed, ends: &Ends) -> bool {
+    Position::of(row.offset, ends) == Position::Beyond
+        && row.leader_epoch.is_some()
+        && !want.topic.id.is_empty()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_position_is_readable_from_the_log_start_to_the_end_itself() {
+        let ends = Ends { log_start: 500, high_watermark: 901, last_stable: 800, leader_epoch: None };
+        for (offset, expected) in [
+            (100, Position::Expired),
+            (499, Position::Expired),
+            (500, Position::Readable),
+            (850, Position::Readable),
+            (901, Position::Readable),
+            (902, Position::Beyond),
+        ] {
+            assert_eq!(Position::of(offset, &ends), expected, "{offset}");
+        }
+        let empty = Ends { log_start: 0, high_watermark: 0, last_stable: 0, leader_epoch: None };
+        assert_eq!(Position::of(0, &empty), Position::Readable);
+    }
+}

@@ -1,0 +1,76 @@
+//! The offset ranges in which an operator asked for bad records to be saved as dead letters.
+//!
+//! They are read after every claim. The command that stores a range also raises the fence, so a claim always
+//! follows it, and a range outlasts restarts and rebalances.
+
+use super::*;
+use crate::model::store::controls::DeadLetterRanges;
+use crate::util::partition_log::log_partition;
+
+/// Where the ranges come from, and the end of the range that each partition's latest claim found.
+#[derive(Default)]
+pub(crate) struct Ranges {
+    source: Option<Arc<dyn DeadLetterRanges>>,
+    ends: Mutex<HashMap<TopicPartition, i64>>,
+}
+
+impl Ranges {
+    pub(crate) fn new(source: Option<Arc<dyn DeadLetterRanges>>) -> Self {
+        Self { source, ..Self::default() }
+    }
+
+    pub(crate) fn is_supported(&self) -> bool {
+        self.source.is_some()
+    }
+
+    /// Bad records before this offset become dead letters. It is 0 if the partition has no range.
+    pub(crate) fn end(&self, place: &TopicPartition) -> i64 {
+        self.ends.lock().unwrap_or_else(PoisonError::into_inner).get(place).copied().unwrap_or(0)
+    }
+}
+
+impl<S: Store> Claimer<S> {
+    /// Reads the ranges of these claims. It retries for as long as one of the claims is current.
+    pub(super) async fn read_ranges(&self, claimed: &[Row]) {
+        let Some(source) = &self.ranges.source else { return };
+        let mut attempts = 0;
+        loop {
+            // A row that was never claimed cannot have been resumed.
+            let rows = Vec::from_iter(claimed.iter().filter(|(want, claim, row)| {
+                row.previous.epoch > 0 && !row.paused && self.current.is(&want.place, *claim)
+            }));
+            if rows.is_empty() {
+                return;
+            }
+            match self.read("reading the events", source.dead_letter_ranges()).await {
+                Ok(found) => return self.remember_ranges(&rows, &found),
+                Err(failure) => {
+                    let why = format!("claim: {failure}");
+                    if self.waits(rows.iter().map(|(want, ..)| &want.place), "events", &why) {
+                        tracing::warn!("{why}; trying again");
+                    }
+                }
+            }
+            attempts += 1;
+            tokio::time::sleep(back_off(AGAIN_AFTER, attempts)).await;
+        }
+    }
+
+    fn remember_ranges(&self, rows: &[&Row], found: &HashMap<TopicPartition, i64>) {
+        let mut ends = self.ranges.ends.lock().unwrap_or_else(PoisonError::into_inner);
+        // A later claim may have read newer ranges in the meantime.
+        for (Wanted { place, .. }, _, row) in rows.iter().filter(|row| self.current.is(&row.0.place, row.1)) {
+            let Some(&end) = found.get(place).filter(|end| **end > row.offset) else {
+                ends.remove(place);
+                continue;
+            };
+            if ends.insert(place.clone(), end) != Some(end) {
+                log_partition!(
+                    info,
+                    place,
+                    "{place}: bad records before offset {end} are saved as dead letters"
+                );
+            }
+        }
+    }
+}

@@ -1,0 +1,183 @@
+//! Until when a topic is complete: the clock is read, then the ends of its partitions, and once the stored offsets have reached these ends, that time is noted.
+//!
+//! The times of records play no part: they are in no order, and a quiet partition has none to offer.
+//! Invariant: a time is read before the ends that go with it. Must not: hold up a record, or cost a transaction for each partition.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use crate::clients::kafka::{Monitor, TopicState};
+use crate::model::error::Failure;
+use crate::model::record::TopicPartition;
+use crate::model::store::{Mark, Store};
+use crate::runtime::supervisor::starts::from_kafka;
+use crate::runtime::supervisor::watch::Looked;
+
+const EVERY: Duration = Duration::from_secs(3);
+/// A round that hangs is given up; the next one comes.
+const ROUND_MAX: Duration = Duration::from_secs(10);
+/// Rounds that fail for so long are told of.
+const TOLD_AFTER: Duration = Duration::from_secs(60);
+/// Marks of one topic that wait to be reached.
+const MARKS_MAX: usize = 64;
+
+/// The marks of a sink's topics that are not reached yet.
+pub(crate) struct Completeness {
+    monitor: Monitor,
+    cluster_id: Arc<str>,
+    waiting: Mutex<HashMap<Arc<str>, Marks>>,
+}
+
+impl Completeness {
+    pub(crate) fn new(monitor: Monitor, cluster_id: Arc<str>) -> Self {
+        Self { monitor, cluster_id, waiting: Mutex::default() }
+    }
+
+    /// Takes first marks. Before the ends of a run to the end are read, so that it reaches them however much is produced meanwhile.
+    pub(crate) async fn begin(&self, topics: &[Arc<str>]) -> Result<(), Failure> {
+        let marks = self.with_ends(self.without_ends(topics).await?).await?;
+        self.waiting().extend(marks.into_iter().map(|mark| (Arc::clone(&mark.topic), Marks(vec![mark]))));
+        Ok(())
+    }
+
+    /// Rounds until it is aborted. Of several processes the one that has the first partition of a topic speaks for all of it.
+    pub(crate) async fn watch<S: Store>(self: Arc<Self>, store: Arc<S>, looked: Looked) {
+        let (mut last, mut told) = (Instant::now(), false);
+        loop {
+            tokio::time::sleep(EVERY).await;
+            let ours = looked.get().places;
+            let first = ours.keys().filter(|place| place.partition == 0);
+            let topics: Vec<Arc<str>> = first.map(|place| Arc::clone(&place.topic)).collect();
+            match self.note(&*store, &topics, ours).await {
+                Ok(()) => (last, told) = (Instant::now(), false),
+                Err(failure) if !told && last.elapsed() > TOLD_AFTER => {
+                    told = true;
+                    tracing::warn!("oncesink_complete_until is not advancing: {failure}; trying again");
+                }
+                Err(failure) => tracing::debug!("oncesink_complete_until was not updated: {failure}"),
+            }
+        }
+    }
+
+    /// One round. `stored` are offsets that need not be asked for; the store looks at all of them again before it believes a mark.
+    pub(crate) async fn note<S: Store>(
+        &self,
+        store: &S,
+        topics: &[Arc<str>],
+        mut stored: HashMap<TopicPartition, Option<i64>>,
+    ) -> Result<(), Failure> {
+        let round = async {
+            let marks = self.without_ends(topics).await?;
+            let others: Vec<TopicPartition> =
+                marks.iter().flat_map(Mark::places).filter(|place| !stored.contains_key(place)).collect();
+            if !others.is_empty() {
+                stored
+                    .extend(store.rows(&others).await?.into_iter().map(|row| (row.place, Some(row.offset))));
+            }
+            let marks = self.with_ends(marks).await?;
+            let reached = |mark: Mark| {
+                let stored: Vec<Option<i64>> = mark.places().map(|place| *stored.get(&place)?).collect();
+                self.waiting().entry(Arc::clone(&mark.topic)).or_default().reached(mark, &stored)
+            };
+            let reached: Vec<Mark> = marks.into_iter().filter_map(reached).collect();
+            if reached.is_empty() { Ok(()) } else { store.note_complete(&reached).await }
+        };
+        tokio::time::timeout(ROUND_MAX, round)
+            .await
+            .unwrap_or_else(|_| Err(Failure::fatal("no answer in time")))
+    }
+
+    /// The time, and then which partitions there are: one that comes later holds nothing from before.
+    async fn without_ends(&self, topics: &[Arc<str>]) -> Result<Vec<Mark>, Failure> {
+        let time = jiff::Timestamp::now().as_millisecond();
+        let topics = self.monitor.poll_topics(topics).await.map_err(from_kafka)?;
+        let marks = topics.into_iter().filter_map(|topic| {
+            let TopicState::Exists { id, partitions: partitions @ 1.. } = topic.state else { return None };
+            let ends = (0..partitions).map(|_| i64::MAX).collect();
+            Some(Mark::new(topic.name, id, Arc::clone(&self.cluster_id), time, ends))
+        });
+        Ok(marks.collect())
+    }
+
+    /// Those of which every partition tells its end. That is the high watermark: records behind an open transaction are in Kafka, though nobody can read them yet.
+    async fn with_ends(&self, marks: Vec<Mark>) -> Result<Vec<Mark>, Failure> {
+        let places: Vec<TopicPartition> = marks.iter().flat_map(Mark::places).collect();
+        let mut told = self.monitor.ends(&places).await.map_err(from_kafka)?.into_iter();
+        let whole = marks.into_iter().filter_map(|mark| {
+            let of_topic = told.by_ref().take(mark.ends.len()).flatten();
+            let ends: Vec<i64> = of_topic.map(|ends| ends.high_watermark).collect();
+            (ends.len() == mark.ends.len()).then_some(Mark { ends, ..mark })
+        });
+        Ok(whole.collect())
+    }
+
+    fn waiting(&self) -> MutexGuard<'_, HashMap<Arc<str>, Marks>> {
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The marks of one topic, the oldest first.
+#[derive(Default)]
+struct Marks(Vec<Mark>);
+
+impl Marks {
+    /// Takes a mark in, and gives the newest that is reached by these offsets, which were stored before its ends were read.
+    fn reached(&mut self, mark: Mark, stored: &[Option<i64>]) -> Option<Mark> {
+        // A log that ends below a stored offset was cut: what it holds now was not read.
+        if mark.ends.iter().zip(stored).any(|(end, stored)| *stored > Some(*end)) {
+            self.0.clear();
+            return None;
+        }
+        self.0.retain(|earlier| earlier.topic_id == mark.topic_id);
+        if self.0.len() >= MARKS_MAX {
+            self.thin_out();
+        }
+        self.0.push(mark);
+        let of = |partition: i32| *stored.get(usize::try_from(partition).ok()?)?;
+        let newest = self.0.iter().rposition(|mark| mark.is_reached(of))?;
+        self.0.drain(..=newest).next_back()
+    }
+
+    /// Drops the mark that is missed least, so that the time of a sink that is hours behind still moves in even steps.
+    fn thin_out(&mut self) {
+        let gaps = self.0.iter().zip(self.0.iter().skip(2)).map(|(before, behind)| behind.time - before.time);
+        if let Some((_, between)) = gaps.zip(1..).min() {
+            self.0.remove(between);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn round(marks: &mut Marks, time: i64, ends: &[i64], stored: &[Option<i64>]) -> Option<i64> {
+        let mark = Mark::new("t".into(), None, "c".into(), time, ends.to_vec());
+        marks.reached(mark, stored).map(|mark| mark.time)
+    }
+
+    #[test]
+    fn a_topic_that_never_rests_is_complete_until_the_newest_ends_that_all_partitions_reached() {
+        let marks = &mut Marks::default();
+        assert_eq!(round(marks, 1, &[10, 0], &[Some(10), None]), None);
+        assert_eq!(round(marks, 2, &[20, 5], &[Some(15), Some(0)]), Some(1));
+        assert_eq!(round(marks, 3, &[30, 5], &[Some(30), Some(4)]), None);
+        assert_eq!(round(marks, 4, &[40, 5, 1], &[Some(40), Some(5), None]), Some(3));
+    }
+
+    #[test]
+    fn a_log_that_ends_below_its_stored_offset_is_not_complete() {
+        assert_eq!(round(&mut Marks::default(), 1, &[8], &[Some(10)]), None);
+    }
+
+    #[test]
+    fn far_behind_marks_are_few_and_the_time_still_moves() {
+        let marks = &mut Marks::default();
+        for time in 1..5000 {
+            let stored = (time - 1000).max(0);
+            round(marks, time, &[time], &[Some(stored)]);
+            assert!(marks.0.len() <= MARKS_MAX && marks.0[0].time - stored < 50, "{time}");
+        }
+    }
+}

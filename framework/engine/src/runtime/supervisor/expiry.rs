@@ -1,0 +1,84 @@
+//! Old event ids are deleted, in pieces.
+//!
+//! Invariant: their age is measured against the time until which the sink's topics are complete, not against the clock: after a week without a sink, the copies
+//! of its last records still wait in Kafka. Must not: take more than a tenth of the time.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use crate::clients::kafka::TopicState;
+use crate::model::error::{Class, Failure};
+use crate::model::inbox::{self, Dedupe};
+use crate::model::record::TopicPartition;
+use crate::model::store::Store;
+use crate::runtime::supervisor::preflight::Checked;
+use crate::runtime::supervisor::starts::from_kafka;
+use crate::runtime::supervisor::watch::Looked;
+
+/// Ids in one transaction.
+const PIECE: u64 = 10_000;
+/// A piece that hangs is given up; the next round comes.
+const PIECE_MAX: Duration = Duration::from_secs(60);
+
+pub(super) struct Expiry<S> {
+    store: Arc<S>,
+    checked: Arc<Checked>,
+    window: Duration,
+}
+
+impl<S: Store> Expiry<S> {
+    pub(super) fn new(dedupe: &Dedupe, store: &Arc<S>, checked: &Arc<Checked>) -> Self {
+        Self { store: Arc::clone(store), checked: Arc::clone(checked), window: dedupe.window }
+    }
+
+    /// Rounds until it is aborted. Of several processes the one that has the sink's first partition works.
+    pub(super) async fn watch(self, looked: Looked) {
+        let every = (self.window / 10).clamp(Duration::from_secs(1), Duration::from_secs(30));
+        let mut told = false;
+        loop {
+            tokio::time::sleep(every).await;
+            let failure = self.round(|first| looked.get().places.contains_key(first)).await.err();
+            if let Some(failure) = failure.as_ref().filter(|_| !told) {
+                self.tell(failure);
+            }
+            told = failure.is_some();
+        }
+    }
+
+    /// After a run to the end, which may be too short for any other round.
+    pub(super) async fn finish(self) {
+        if let Err(failure) = self.round(|_| true).await {
+            self.tell(&failure);
+        }
+    }
+
+    fn tell(&self, failure: &Failure) {
+        tracing::warn!(
+            "{}: expired event ids could not be deleted and are kept until the next attempt: {failure}",
+            self.checked.identity.sink
+        );
+    }
+
+    async fn round(&self, is_ours: impl Fn(&TopicPartition) -> bool) -> Result<(), Failure> {
+        loop {
+            let began = Instant::now();
+            let late = |_| Failure::new(Class::Timeout, "no answer in time");
+            if tokio::time::timeout(PIECE_MAX, self.piece(&is_ours)).await.map_err(late)?? < PIECE {
+                return Ok(());
+            }
+            tokio::time::sleep(began.elapsed() * 9).await;
+        }
+    }
+
+    async fn piece(&self, is_ours: impl Fn(&TopicPartition) -> bool) -> Result<u64, Failure> {
+        let Checked { monitor, subscription, .. } = &*self.checked;
+        let facts = monitor.poll_topics(&subscription.topics()).await.map_err(from_kafka)?;
+        // A topic that is not there holds no copies, and is never complete.
+        let there = facts.iter().filter(|topic| !matches!(topic.state, TopicState::Unknown));
+        let topics: Vec<&str> = there.map(|topic| &*topic.name).collect();
+        if !topics.iter().min().is_some_and(|first| is_ours(&TopicPartition::new(*first, 0))) {
+            return Ok(0);
+        }
+        inbox::of(&*self.store)?.forget(&topics, self.window, PIECE).await
+    }
+}

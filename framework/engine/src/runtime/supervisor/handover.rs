@@ -1,0 +1,207 @@
+//! Another program reads before us or after us: `start = "group:NAME"` and `mirror_offsets`.
+//!
+//! Kafka's offsets are read for two ends only: to give a topic its first rows, and to refuse. Offsets that we have written bear a word in their metadata, so one
+//! without it shows that somebody else has read on, whose records we would write again.
+//! Must not: move a stored offset.
+
+mod old_group;
+mod own_group;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::mpsc::UnboundedSender;
+
+use self::old_group::{Heritage, OldGroup};
+pub(crate) use self::own_group::OwnGroup;
+pub(super) use self::own_group::{note_mirrored, was_mirrored};
+use crate::clients::kafka::producer::{GroupOffset, Trouble};
+use crate::clients::kafka::{self, ErrorCode, GroupClient, Monitor, PropertySource};
+use crate::config::{Options, handover_conflict};
+use crate::model::error::{Class, Failure};
+use crate::model::record::TopicPartition;
+use crate::model::settings::SinkSettings;
+use crate::model::store::Store;
+use crate::runtime::supervisor::preflight::Checked;
+use crate::runtime::supervisor::watch::Observation;
+
+const ANSWER_MAX: Duration = Duration::from_secs(5);
+const LOOK_EVERY: Duration = Duration::from_secs(5);
+/// A look that hangs is given up; the next one comes.
+const LOOK_MAX: Duration = Duration::from_secs(20);
+/// Partitions that a message names.
+const NAMED_MAX: usize = 8;
+
+/// The groups in which another program may turn up.
+pub(crate) struct Handover {
+    pub(super) old: Option<OldGroup>,
+    pub(super) own: Option<Arc<OwnGroup>>,
+}
+
+impl Handover {
+    /// A group that `was_mirrored` stays guarded after `mirror_offsets` is removed.
+    pub(super) fn new<S: Store>(
+        settings: &SinkSettings,
+        options: &Options,
+        was_mirrored: bool,
+        store: &S,
+        monitor: &Monitor,
+        partitions: &BTreeMap<Arc<str>, i32>,
+    ) -> Result<Self, Failure> {
+        let (old, mirrors) = (options.start_group.as_deref(), options.mirror_offsets);
+        if let Some((key, why)) = handover_conflict(old, mirrors, &settings.group, store.seat().is_some()) {
+            return Err(Failure::fatal(format!("sinks.{}.{key}: {why}", settings.name)));
+        }
+        let group = |name: &str, key| Group::new(settings, key, name.into(), monitor, partitions);
+        let own_key = if mirrors { "mirror_offsets" } else { "group" };
+        Ok(Self {
+            old: old.map(|name| OldGroup(group(name, "start"))),
+            own: (mirrors || was_mirrored).then(|| Arc::new(OwnGroup(group(&settings.group, own_key)))),
+        })
+    }
+
+    /// Before a start: what there is to take, and how the mirror stands. Changes nothing.
+    pub(super) async fn look<S: Store>(
+        &self,
+        settings: &SinkSettings,
+        store: &S,
+    ) -> Result<(Heritage, Option<Result<String, String>>), Failure> {
+        let (mut heritage, mut mirror) = (Heritage::default(), None);
+        if let Some(old) = &self.old {
+            heritage = old.look(settings, store).await?;
+        }
+        if let Some(own) = &self.own {
+            mirror = Some(own.look(store).await?);
+        }
+        Ok((heritage, mirror))
+    }
+
+    /// `Fatal` where another program has come.
+    async fn still_alone<S: Store>(&self, store: &S) -> Result<(), Failure> {
+        // A check that gets no answer must not keep the other one from running.
+        let mut results = Vec::new();
+        if let Some(own) = &self.own {
+            results.push(own.refuse_connect().await);
+        }
+        if let Some(old) = &self.old {
+            results.push(old.at_rest(store).await.map(drop));
+        }
+        let mut failures = results.into_iter().filter_map(Result::err);
+        failures.find(|failure| failure.class == Class::Fatal).map_or(Ok(()), Err)
+    }
+}
+
+/// Looks until another program has come, or the supervisor has gone.
+pub(super) async fn watch<S: Store>(
+    checked: Arc<Checked>,
+    store: Arc<S>,
+    seen: UnboundedSender<Observation>,
+) {
+    while !seen.is_closed() {
+        tokio::time::sleep(LOOK_EVERY).await;
+        if let Ok(Err(failure)) = tokio::time::timeout(LOOK_MAX, checked.handover.still_alone(&*store)).await
+            && failure.class == Class::Fatal
+        {
+            let _ = seen.send(Observation::Rival(failure));
+            return;
+        }
+    }
+}
+
+/// A group as a key of the file names it, seen from outside.
+struct Group {
+    name: Arc<str>,
+    key: String,
+    monitor: Monitor,
+    client: Arc<GroupClient>,
+    /// The sink's partitions when it started.
+    places: Vec<TopicPartition>,
+}
+
+type Stored = BTreeMap<TopicPartition, i64>;
+
+impl Group {
+    fn new(
+        settings: &SinkSettings,
+        key: &str,
+        name: Arc<str>,
+        monitor: &Monitor,
+        partitions: &BTreeMap<Arc<str>, i32>,
+    ) -> Self {
+        let source = settings.clone();
+        let source: PropertySource = Arc::new(move || source.properties());
+        let places = partitions.iter().flat_map(|(topic, count)| {
+            (0..*count).map(|partition| TopicPartition::new(Arc::clone(topic), partition))
+        });
+        let client = GroupClient::alone(&source, &name);
+        client.prepare();
+        Self {
+            key: format!("sinks.{}.{key}", settings.name),
+            monitor: monitor.clone(),
+            client,
+            places: places.collect(),
+            name,
+        }
+    }
+
+    /// What is stored, and what the group has. In this order: a stored offset moves only after the group's has got its word.
+    async fn offsets<S: Store>(&self, store: &S) -> Result<(Stored, Vec<GroupOffset>), Failure> {
+        // Whether a database's refusal ends the sink is decided where it is written to.
+        let rows = store
+            .rows(&self.places)
+            .await
+            .map_err(|failure| Failure { class: Class::Transient, ..failure })?;
+        let committed = self.client.offsets(&self.places, ANSWER_MAX).await;
+        let committed = committed.map_err(|trouble| self.trouble(&trouble))?;
+        Ok((rows.into_iter().map(|row| (row.place, row.offset)).collect(), committed))
+    }
+
+    /// Returns the members that have partitions. Members that use `group.protocol = consumer` are not listed,
+    /// but their commits reveal them.
+    async fn holders(&self) -> Result<Vec<kafka::Holder>, Failure> {
+        let context = || format!("{}: cannot list the members of group {:?}", self.key, self.name);
+        let holders = self.monitor.holders(&self.name).await;
+        holders.map_err(|error| super::starts::from_kafka(error).context(&context()))
+    }
+
+    fn refusal(&self, what: &str) -> Failure {
+        Failure::fatal(format!("{}: group {:?} {what}", self.key, self.name))
+    }
+
+    fn trouble(&self, trouble: &Trouble) -> Failure {
+        match trouble.code {
+            ErrorCode::GroupAuthorizationFailed => self.forbidden(),
+            _ => {
+                Failure { class: Class::Transient, ..self.refusal(&format!("cannot be used now: {trouble}")) }
+            }
+        }
+    }
+
+    fn forbidden(&self) -> Failure {
+        let refusal = self.refusal("cannot be read by this user; grant it Read on that group");
+        Failure { class: Class::SickObject, ..refusal }
+    }
+}
+
+/// The first of many; none of none.
+fn listed(all: impl Iterator<Item = String>) -> Option<String> {
+    let all: Vec<String> = all.collect();
+    let named = all.chunks(NAMED_MAX).next()?.join(", ");
+    Some(match all.len().saturating_sub(NAMED_MAX) {
+        0 => named,
+        more => format!("{named} and {more} more"),
+    })
+}
+
+/// The committed offsets that are at odds with the stored ones.
+fn at_odds(
+    stored: &Stored,
+    committed: &[GroupOffset],
+    is_odd: impl Fn(&GroupOffset, i64) -> bool,
+) -> Option<String> {
+    listed(committed.iter().filter_map(|theirs| {
+        let ours = stored.get(&theirs.place).filter(|ours| is_odd(theirs, **ours))?;
+        Some(format!("{} at {} (stored: {ours})", theirs.place, theirs.offset))
+    }))
+}

@@ -1,0 +1,261 @@
+//! The group whose committed offsets become the first rows of topics that have none.
+//!
+//! Invariant: rows are written first, then the group's offsets are marked as taken, and only then is anything read. So a start that is cut short is begun again,
+//! and offsets that somebody has read on from are not taken a second time.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::{Group, Stored, at_odds, listed};
+use crate::clients::kafka::producer::GroupOffset;
+use crate::clients::kafka::{Ends, MIRRORED, MonitorError, TopicState};
+use crate::model::error::{Class, Failure};
+use crate::model::record::TopicPartition;
+use crate::model::settings::SinkSettings;
+use crate::model::store::{Identity, Starts, Store, TopicIdentity};
+use crate::runtime::supervisor::starts;
+use crate::util::command_hints::quoted;
+use crate::util::plural::counted;
+
+/// How the metadata of an offset begins that was taken; the group that took it follows.
+const TAKEN: &str = "oncesink: taken over by ";
+
+pub(in crate::runtime::supervisor) struct OldGroup(pub(super) Group);
+
+/// What there is to take.
+#[derive(Default)]
+pub(in crate::runtime::supervisor) struct Heritage {
+    /// Of each topic without rows, by partition: where it begins, and its log.
+    topics: BTreeMap<Arc<str>, Vec<(i64, Ends)>>,
+    /// Those of these topics that the old group has read records of.
+    pub(in crate::runtime::supervisor) resumed: BTreeSet<Arc<str>>,
+    unmarked: Vec<GroupOffset>,
+}
+
+impl Heritage {
+    /// Whether the old group explains the rows in this topic's table.
+    pub(in crate::runtime::supervisor) fn fills_table_of(
+        &self,
+        topic: &str,
+        tables: &[(Arc<str>, String)],
+    ) -> bool {
+        let table = tables.iter().find(|(name, _)| **name == *topic).map(|(_, table)| table);
+        tables.iter().any(|(name, other)| self.topics.contains_key(name) && Some(other) == table)
+    }
+}
+
+impl OldGroup {
+    /// Changes nothing.
+    pub(super) async fn look<S: Store>(
+        &self,
+        settings: &SinkSettings,
+        store: &S,
+    ) -> Result<Heritage, Failure> {
+        if !self.new_places(settings, store).await?.is_empty() {
+            self.refuse_members().await?;
+        }
+        let mut committed = self.at_rest(store).await?;
+        // Again, behind the offsets: a process beside us may have taken and marked them since.
+        let new = self.new_places(settings, store).await?;
+        let mut heritage = Heritage::default();
+        if !new.is_empty() {
+            self.refuse_unfit(settings, &new, &committed)?;
+            for (place, begin) in new.iter().zip(self.beginnings(&new, &committed).await?) {
+                heritage.topics.entry(Arc::clone(&place.topic)).or_default().push(begin);
+            }
+            let read = committed.iter().filter(|one| one.offset > 0 && new.contains(&one.place));
+            heritage.resumed = read.map(|one| Arc::clone(&one.place.topic)).collect();
+        }
+        committed.retain(|one| !one.metadata.starts_with(TAKEN));
+        Ok(Heritage { unmarked: committed, ..heritage })
+    }
+
+    /// Of two processes that do this at once, the store takes the rows of the first. Gives all topics that have rows now.
+    pub(in crate::runtime::supervisor) async fn take<S: Store>(
+        &self,
+        settings: &SinkSettings,
+        store: &S,
+        identity: &Identity,
+        targets: &BTreeMap<Arc<str>, Arc<str>>,
+    ) -> Result<Vec<Arc<str>>, Failure> {
+        let heritage = self.look(settings, store).await?;
+        let names: Vec<Arc<str>> = heritage.topics.keys().cloned().collect();
+        let facts = self.0.monitor.topics(&names).await.map_err(starts::from_kafka)?;
+        for (facts, partitions) in facts.into_iter().zip(heritage.topics.values()) {
+            let (TopicState::Exists { id, .. }, Some(target)) = (facts.state, targets.get(&facts.name))
+            else {
+                return Err(Failure::new(
+                    Class::Transient,
+                    format!("the brokers do not currently know topic {}", facts.name),
+                ));
+            };
+            let topic = TopicIdentity {
+                name: facts.name,
+                id: id.unwrap_or_default().into(),
+                target: Arc::clone(target),
+            };
+            let (first, beginning) = partitions.iter().map(|(first, ends)| (*first, ends.log_start)).unzip();
+            store.register(identity, &Starts { topic, policy: settings.start, first, beginning }).await?;
+        }
+        if !names.is_empty() {
+            tracing::info!("{}: {}", settings.name, self.words(&heritage));
+        }
+        self.mark(heritage.unmarked, &settings.group).await?;
+        Ok(store.rows(&self.0.places).await?.into_iter().map(|row| row.place.topic).collect())
+    }
+
+    /// The brokers take this only while the group has no member.
+    async fn mark(&self, mut offsets: Vec<GroupOffset>, by: &str) -> Result<(), Failure> {
+        if offsets.is_empty() {
+            return Ok(());
+        }
+        offsets.iter_mut().for_each(|one| one.metadata = format!("{TAKEN}{by}"));
+        self.0.client.commit(offsets).await.map_err(|trouble| self.0.trouble(&trouble))
+    }
+
+    pub(in crate::runtime::supervisor) fn words(&self, heritage: &Heritage) -> String {
+        let (group, partitions) = (&self.0.name, || heritage.topics.values().flatten());
+        let behind: i64 = partitions().map(|(first, ends)| ends.high_watermark - first).sum();
+        match partitions().count() {
+            0 => format!("no offsets are left to take over from group {group}"),
+            count => format!(
+                "{} will begin where group {group} stopped, with a total lag of {}",
+                counted(count, "partition"),
+                counted(behind, "offset")
+            ),
+        }
+    }
+
+    /// The group's offsets, unless somebody reads in it or has done so since they were taken.
+    pub(super) async fn at_rest<S: Store>(&self, store: &S) -> Result<Vec<GroupOffset>, Failure> {
+        // If the members cannot be listed, the offsets may still show that the group has moved.
+        let holders = self.0.holders().await;
+        if let Some(holder) = holders.as_ref().ok().and_then(|holders| holders.first()) {
+            return Err(self.0.refusal(&format!(
+                "has a member again ({} at {}), which reads records that this sink writes too. Stop it, and \
+                 check for duplicate rows. If that group now writes elsewhere, remove start",
+                holder.client, holder.host
+            )));
+        }
+        let (stored, committed) = self.0.offsets(store).await?;
+        match at_odds(&stored, &committed, |theirs, ours| {
+            !theirs.metadata.starts_with(TAKEN) && theirs.offset != ours
+        }) {
+            None => holders.map(|_| committed),
+            Some(moved) => Err(self.0.refusal(&format!(
+                "has offsets that differ from those this sink started at: {moved}. Records that both have \
+                 read may be in the table twice. To continue from the stored offsets, remove start; to \
+                 continue from the offsets of that group, set group to a new name"
+            ))),
+        }
+    }
+
+    /// Finds members under either protocol. It runs only while there are offsets to take over.
+    async fn refuse_members(&self) -> Result<(), Failure> {
+        match self.0.monitor.members(&self.0.name).await {
+            Ok(0) => Ok(()),
+            Ok(members) => Err(self.0.refusal(&format!(
+                "still has members ({members}), so its offsets may still change. Stop the old program \
+                 first. A paused connector stays a member, and so does a killed one until its session times \
+                 out, by default after 45 s"
+            ))),
+            Err(MonitorError::Authorization(_)) => Err(self.0.forbidden()),
+            Err(error) => Err(starts::from_kafka(error)),
+        }
+    }
+
+    /// The partitions that `start` holds for: of topics without a record that are named, or match a pattern at its first start.
+    async fn new_places<S: Store>(
+        &self,
+        settings: &SinkSettings,
+        store: &S,
+    ) -> Result<Vec<TopicPartition>, Failure> {
+        let topics = settings.selection()?;
+        let names = self.0.places.iter().filter(|place| place.partition == 0).map(|place| &place.topic);
+        let names: Vec<Arc<str>> =
+            topics.patterns().iter().map(|one| one.text()).chain(names).cloned().collect();
+        let recorded = store.recorded(&names).await?;
+        let new: BTreeSet<&str> = names
+            .iter()
+            .zip(recorded)
+            .filter(|(_, known)| known.is_none())
+            .map(|(name, _)| &**name)
+            .collect();
+        let is_first_match = |topic: &str| {
+            topics.patterns().iter().any(|one| new.contains(&**one.text()) && one.matches(topic))
+        };
+        let is_new = |topic: &str| new.contains(topic) && (topics.is_named(topic) || is_first_match(topic));
+        Ok(self.0.places.iter().filter(|place| is_new(&place.topic)).cloned().collect())
+    }
+
+    /// Offsets that do not say how far the table is.
+    fn refuse_unfit(
+        &self,
+        settings: &SinkSettings,
+        new: &[TopicPartition],
+        committed: &[GroupOffset],
+    ) -> Result<(), Failure> {
+        let taker = committed
+            .iter()
+            .find_map(|one| one.metadata.strip_prefix(TAKEN).filter(|_| new.contains(&one.place)));
+        let why = if committed.is_empty() {
+            "has no offset for any topic of this sink. Check the name: the group of a Kafka Connect \
+             connector is connect-NAME. Offsets expire when a group has had no member for 7 days. If the \
+             migration is complete and this is a new topic, remove start"
+                .to_owned()
+        } else if committed.iter().all(|one| one.metadata == MIRRORED) {
+            "has only offsets that oncesink mirrored, which may not match the rows written. To continue \
+             from its stored offsets, remove start and set group to this name"
+                .to_owned()
+        } else if let Some(taker) = taker.filter(|_| !settings.into_rows) {
+            format!(
+                "was taken over before, by group {taker:?}, but this sink has no stored offsets from that \
+                 takeover, so the records written since would be written again. If the sink, the group or \
+                 the database was renamed, configure the old name. If those rows are not in this table, set \
+                 into_rows = \"accept\""
+            )
+        } else {
+            return Ok(());
+        };
+        Err(self.0.refusal(&why))
+    }
+
+    async fn beginnings(
+        &self,
+        new: &[TopicPartition],
+        committed: &[GroupOffset],
+    ) -> Result<Vec<(i64, Ends)>, Failure> {
+        let committed: Stored = committed.iter().map(|one| (one.place.clone(), one.offset)).collect();
+        let (mut found, mut wrong) = (Vec::new(), Vec::new());
+        for (place, ends) in new.iter().zip(starts::all_ends(&self.0.monitor, new).await?) {
+            match beginning(committed.get(place).copied(), &ends) {
+                Ok(first) => found.push((first, ends)),
+                Err(why) => wrong.push(format!("{place} {why}")),
+            }
+        }
+        let Some(wrong) = listed(wrong.into_iter()) else { return Ok(found) };
+        Err(self.0.refusal(&format!(
+            "has no usable offset for some partitions: {wrong}. Set an offset for each of them, for \
+             instance: kafka-consumer-groups.sh --bootstrap-server BROKERS --group {} --topic \
+             TOPIC:PARTITION --reset-offsets --to-earliest --execute. If the migration is complete and this \
+             is a new topic, remove start",
+            quoted(&self.0.name)
+        )))
+    }
+}
+
+/// A consumer that was killed before its first commit has written rows, and left no offset.
+fn beginning(committed: Option<i64>, ends: &Ends) -> Result<i64, String> {
+    let Ends { log_start, high_watermark, .. } = *ends;
+    match committed {
+        None if log_start == high_watermark => Ok(log_start),
+        None => Err("has records but no committed offset".to_owned()),
+        Some(offset) if offset < log_start => {
+            Err(format!("is at {offset} but its records before {log_start} have expired"))
+        }
+        Some(offset) if offset > high_watermark => {
+            Err(format!("is at {offset} but its log ends at {high_watermark}"))
+        }
+        Some(offset) => Ok(offset),
+    }
+}

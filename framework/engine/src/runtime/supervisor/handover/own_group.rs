@@ -1,0 +1,84 @@
+//! The group that offsets are mirrored to. After a way back it is ahead of the store, and a start would write all that again.
+
+use super::{ANSWER_MAX, Group, Stored, at_odds, listed};
+use crate::clients::kafka::MIRRORED;
+use crate::model::error::Failure;
+use crate::model::position::StartPolicy;
+use crate::model::record::TopicPartition;
+use crate::model::store::{Identity, Starts, Store, TopicIdentity};
+use crate::util::command_hints::command;
+use crate::util::plural::counted;
+
+/// How Kafka Connect names the clients of its sinks.
+const CONNECT: &str = "connector-consumer-";
+
+/// The name under which the store records that the group was mirrored. It is stored like a topic pattern, as a
+/// topic without partitions, which every store can hold and older releases ignore. No topic has such a name.
+const MIRROR_NOTE: &str = "(mirror_offsets)";
+
+/// Whether the offsets of the store's group have ever been mirrored to Kafka.
+pub(in crate::runtime::supervisor) async fn was_mirrored<S: Store>(store: &S) -> Result<bool, Failure> {
+    // A sink that writes to Kafka cannot mirror its offsets.
+    Ok(store.seat().is_none() && store.recorded(&[MIRROR_NOTE.into()]).await?.iter().any(Option::is_some))
+}
+
+/// Records that the offsets of the store's group are mirrored.
+pub(in crate::runtime::supervisor) async fn note_mirrored<S: Store>(
+    store: &S,
+    identity: &Identity,
+) -> Result<(), Failure> {
+    let topic = TopicIdentity { name: MIRROR_NOTE.into(), id: "".into(), target: MIRROR_NOTE.into() };
+    let note = Starts { topic, policy: StartPolicy::Earliest, first: Vec::new(), beginning: Vec::new() };
+    store.register(identity, &note).await
+}
+
+pub(crate) struct OwnGroup(pub(super) Group);
+
+impl OwnGroup {
+    /// Refuses where another program has gone on. Otherwise says for people whether the mirror is exact.
+    pub(super) async fn look<S: Store>(&self, store: &S) -> Result<Result<String, String>, Failure> {
+        self.refuse_connect().await?;
+        let (stored, committed) = self.0.offsets(store).await?;
+        if let Some(ahead) =
+            at_odds(&stored, &committed, |theirs, ours| theirs.metadata != MIRRORED && theirs.offset > ours)
+        {
+            return Err(self.0.refusal(&format!(
+                "was advanced by another program: {ahead}. The records that it wrote would be written \
+                 again, with or without mirror_offsets. To continue where it stopped, set group to a new name \
+                 and set start = \"group:{}\". If it wrote nothing to this target, delete the group in Kafka",
+                self.0.name
+            )));
+        }
+        if stored.is_empty() {
+            return Ok(Ok("no offset is stored yet".to_owned()));
+        }
+        let mirrored: Stored = committed.into_iter().map(|one| (one.place, one.offset)).collect();
+        let differing = stored.iter().filter(|(place, ours)| mirrored.get(place) != Some(ours));
+        Ok(match listed(differing.map(|(place, _)| place.to_string())) {
+            None => Ok(format!("Kafka has the stored offsets of {}", counted(stored.len(), "partition"))),
+            Some(places) => Err(format!(
+                "Kafka lacks the stored offsets of {places}, which is normal while the sink is writing or \
+                 after a crash. Before another consumer continues from this group, run: {}",
+                command("run --until-end")
+            )),
+        })
+    }
+
+    /// The offsets that another program has committed last. A member that is none of ours may have had a partition since the start.
+    pub(crate) async fn of_others(&self, places: &[TopicPartition]) -> Result<Stored, Failure> {
+        let committed = self.0.client.offsets(places, ANSWER_MAX).await;
+        let committed = committed.map_err(|trouble| self.0.trouble(&trouble))?.into_iter();
+        Ok(committed.filter(|one| one.metadata != MIRRORED).map(|one| (one.place, one.offset)).collect())
+    }
+
+    /// Partitions would pass between it and us, and each would go by its own offsets.
+    pub(super) async fn refuse_connect(&self) -> Result<(), Failure> {
+        match self.0.holders().await?.iter().find(|holder| holder.client.starts_with(CONNECT)) {
+            Some(holder) => Err(self.0.refusal(&format!(
+                "has Kafka Connect as a member ({} at {}): both would write the same records. Run only one of them",
+                holder.client, holder.host
+            ))),
+            None => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,312 @@
+//! What people read of a running sink: one line for each change of state, none per record.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use crate::clients::kafka::Ends;
+use crate::model::record::TopicPartition;
+use crate::model::settings::SinkSettings;
+use crate::runtime::supervisor::catch_up::CatchUp;
+use crate::runtime::supervisor::live::LiveSink;
+use crate::runtime::supervisor::preflight::Checked;
+use crate::runtime::supervisor::sinks::Ended;
+use crate::runtime::supervisor::standstill::{Cause, Scope};
+use crate::runtime::supervisor::state::{Halt, HaltState, Partitions};
+use crate::runtime::supervisor::watchers::open_transactions::OpenTransactions;
+use crate::util::command_hints;
+use crate::util::plural::counted;
+
+/// After this long without an assignment we say what is waited for.
+const GROUP_SLOW: Duration = Duration::from_secs(2);
+/// After this long, the default session timeout of a killed member does not explain the wait.
+const JOIN_OVERDUE: Duration = Duration::from_secs(12);
+
+/// The counts between two lines.
+pub(crate) struct LogLines {
+    name: Arc<str>,
+    group: Arc<str>,
+    writers: usize,
+    targets: String,
+    started: Instant,
+    joined: bool,
+    waited: bool,
+    claimed: BTreeMap<TopicPartition, i64>,
+    live: Arc<LiveSink>,
+    open_transactions: OpenTransactions,
+    catch_up: CatchUp,
+    /// How the sink is to end when it has drained.
+    pub(crate) ending: Option<Ended>,
+}
+
+impl LogLines {
+    pub(crate) fn new(settings: &SinkSettings, checked: &Checked, live: &Arc<LiveSink>) -> Self {
+        let prefix = format!("{}: ", settings.name);
+        let mut targets: Vec<&str> =
+            checked.targets.values().map(|target| target.strip_prefix(&prefix).unwrap_or(target)).collect();
+        targets.sort_unstable();
+        targets.dedup();
+        live.set_goal(&checked.ends);
+        Self {
+            name: Arc::clone(&settings.name),
+            group: Arc::clone(&settings.group),
+            writers: settings.writers,
+            targets: targets.join(", "),
+            started: Instant::now(),
+            joined: false,
+            waited: false,
+            claimed: BTreeMap::new(),
+            live: Arc::clone(live),
+            open_transactions: OpenTransactions::default(),
+            catch_up: CatchUp::new(),
+            ending: None,
+        }
+    }
+
+    pub(crate) fn joined(&mut self) {
+        self.joined = true;
+    }
+
+    pub(crate) fn assigned(&mut self, partitions: usize) {
+        self.joined = true;
+        tracing::debug!(sink = &*self.name, "{} assigned", counted(partitions, "partition"));
+    }
+
+    pub(crate) fn tick(&mut self) {
+        if !self.joined && self.started.elapsed() > JOIN_OVERDUE {
+            let reason = format!(
+                "group {}: the sink has not been able to join yet. The group may be waiting for another member, or its \
+                 coordinator is not answering. An unanswered join is retried after max.poll.interval.ms",
+                self.group
+            );
+            self.live.standstills().hints(Scope::Sink, Cause::Group, &reason, Instant::now());
+        }
+        if !self.joined && !self.waited && self.started.elapsed() > GROUP_SLOW {
+            self.waited = true;
+            tracing::info!(
+                "{}: waiting for the consumer group to assign partitions. A member that was killed \
+                 keeps its partitions until its session times out (10 s by default)",
+                self.name
+            );
+        }
+    }
+
+    pub(crate) fn claimed(&mut self, place: &TopicPartition, offset: i64) {
+        tracing::debug!("{place} claimed at offset {offset}");
+        // One that is tried again and again is told once.
+        if !self.live.standstills().holds(&place.into(), Cause::Table) && !self.live.is_of_relay() {
+            self.claimed.insert(place.clone(), offset);
+        }
+    }
+
+    /// A partition does not flow while others do: one line at the begin and when the server answers otherwise, none per attempt.
+    pub(crate) fn sick(
+        &self,
+        place: &TopicPartition,
+        reason: &str,
+        sql_state: Option<String>,
+        outlook: &str,
+    ) {
+        // Without a SQLSTATE, the text identifies the problem. A changed number alone does not make a new one.
+        let kind = sql_state.unwrap_or_else(|| reason.chars().filter(|c| !c.is_ascii_digit()).collect());
+        self.live.stands(place.into(), Cause::Table, &kind, reason, outlook);
+    }
+
+    /// Something of it was stored, or nothing waits: whatever held it up is gone.
+    pub(crate) fn moves(&self, place: &TopicPartition) {
+        let scope = Scope::from(place);
+        self.live.moves(&scope, Cause::Table);
+        self.live.moves(&scope, Cause::Topic);
+        // The writer says so itself.
+        self.live.standstills().moves(&scope, Cause::Database, Instant::now());
+        self.live.standstills().moves(&scope, Cause::Registry, Instant::now());
+    }
+
+    /// One line for a burst of claims, when all have ended.
+    pub(crate) fn settled(&mut self, settled: bool, partitions: &Partitions) {
+        if !settled || self.claimed.is_empty() {
+            return;
+        }
+        let claimed = std::mem::take(&mut self.claimed);
+        let still = claimed.keys().filter(|place| partitions.get(place).is_some()).count();
+        let from = match (claimed.values().min(), claimed.values().max()) {
+            (Some(0), Some(0)) => "from offset 0".to_owned(),
+            _ => "from stored offsets".to_owned(),
+        };
+        tracing::info!(
+            "{}: {} claimed {from}, into {}, {}, group {}",
+            self.name,
+            counted(still, "partition"),
+            self.targets,
+            counted(self.writers, "writer"),
+            self.group
+        );
+    }
+
+    pub(crate) fn stored(&mut self, place: &TopicPartition, records: usize) {
+        self.moves(place);
+        self.live.has_stored(Instant::now());
+        self.catch_up.stored(records, Instant::now());
+        if !self.live.is_of_relay() {
+            self.live.add_processed(records);
+        }
+    }
+
+    /// Takes the ends into what metrics show, and says when everything here is caught up.
+    pub(crate) fn ends(&mut self, ends: &[(TopicPartition, Option<i64>, Ends)]) {
+        let live = Arc::clone(&self.live);
+        let mut shown = live.partitions();
+        let mut is_behind = false;
+        for (place, stored, ends) in ends {
+            if let Some(shown) = shown.get_mut(place) {
+                let previous = shown.ends.zip(shown.stored).filter(|_| shown.state == "running");
+                is_behind |= previous.is_some_and(|((_, ends), stored)| stored < ends.last_stable);
+                shown.ends = Some((*stored, *ends));
+            }
+        }
+        let blocked = shown.values().any(|shown| matches!(shown.state, "blocked" | "claiming"));
+        let mut running = shown.values().filter(|shown| shown.state == "running").peekable();
+        let caught_up = !blocked
+            && running.peek().is_some()
+            && running.all(|shown| {
+                shown.ends.zip(shown.stored).is_some_and(|((_, ends), stored)| stored >= ends.last_stable)
+            });
+        drop(shown);
+        for (place, held) in self.open_transactions.look(ends, Instant::now()) {
+            tracing::warn!(
+                topic = &*place.topic,
+                partition = place.partition,
+                offset = held.offset,
+                "{place}@{} is blocked by a Kafka transaction that has been open for 15 minutes. Later \
+                 records cannot be read until it ends. If its producer will not return, abort the \
+                 transaction, which discards its records: kafka-transactions.sh --bootstrap-server ... \
+                 abort --topic {} --partition {} --start-offset {}",
+                held.offset,
+                place.topic,
+                place.partition,
+                held.offset
+            );
+        }
+        self.catch_up.set_behind(is_behind, Instant::now());
+        if caught_up
+            && let Some((records, took)) = self.catch_up.reached_end(Instant::now())
+            && !live.is_of_relay()
+        {
+            let (records, seconds) = (counted(records, "record"), took.as_secs_f64());
+            tracing::info!("{}: caught up: {records} in {seconds:.1} s", self.name);
+        }
+    }
+
+    /// The line that decides whether people stay: what stopped, what flows on, and the command that helps.
+    pub(crate) fn halted(
+        &mut self,
+        place: &TopicPartition,
+        halt: &Halt,
+        stored: Option<i64>,
+        running: usize,
+        can_dead_letter: bool,
+    ) {
+        let name = &self.name;
+        let at = stored.map(|offset| format!("@{offset}")).unwrap_or_default();
+        let flow = match running {
+            0 => "No other partition is running in this process".to_owned(),
+            1 => "1 other partition is still running".to_owned(),
+            more => format!("{more} other partitions are still running"),
+        };
+        let to_resume = command_hints::command(format_args!("resume {name} {place}"));
+        let or_dead_letter = can_dead_letter.then(|| {
+            let command = command_hints::command(format_args!("resume {name} {place} --dead-letter"));
+            format!("\n  To save the bad records as dead letters and continue, run: {command}")
+        });
+        let or_dead_letter = or_dead_letter.unwrap_or_default();
+        let (topic, partition) = (&*place.topic, place.partition);
+        match halt.state {
+            HaltState::Refused => tracing::error!(
+                topic,
+                partition,
+                offset = stored,
+                "{place} refused: {}. Nothing was changed. {flow}. {}",
+                halt.reason,
+                halt.after_refusal(name, &place.topic)
+            ),
+            HaltState::Paused => {
+                tracing::warn!(
+                    topic,
+                    partition,
+                    offset = stored,
+                    "{place}{at} paused: {}. {flow}. To continue, run: {to_resume}",
+                    halt.reason
+                );
+            }
+            HaltState::Stopped if halt.bad_record => {
+                let offset = stored.unwrap_or(0);
+                let to_skip = format_args!("skip {name} {place} --expect {offset} --reason \"...\"");
+                let to_skip = command_hints::command(to_skip);
+                tracing::error!(
+                    topic,
+                    partition,
+                    offset = stored,
+                    "{place}{at} stopped: {}. {flow}. Offset {offset} and later records have not been \
+                     written.\n  After fixing the table, the configuration or the producer, run: \
+                     {to_resume}\n  To skip the record, run: {to_skip}{or_dead_letter}",
+                    halt.reason
+                );
+            }
+            HaltState::Flooded => {
+                tracing::error!(
+                    topic,
+                    partition,
+                    offset = stored,
+                    "{place}{at} stopped: {}. {flow}. To continue, run: {to_resume}{or_dead_letter}",
+                    halt.reason
+                );
+            }
+            HaltState::Stopped if halt.in_place => {
+                tracing::error!(
+                    topic,
+                    partition,
+                    offset = stored,
+                    "{place}{at} stopped: {}. {flow}. To try again, run: {to_resume}",
+                    halt.reason
+                );
+            }
+            HaltState::Stopped => {
+                let (purpose, options) = match halt.needed_reset().zip(stored) {
+                    Some((needed, stored)) => (needed.purpose(), needed.options(stored)),
+                    // Without a stored offset, only the rows in the table show how far it was read.
+                    None => ("To continue after the last record that was written", "--to OFFSET".to_owned()),
+                };
+                let remedy =
+                    command_hints::command(format_args!("reset {name} {place} {options} --reason \"...\""));
+                tracing::error!(
+                    topic,
+                    partition,
+                    offset = stored,
+                    "{place}{at} stopped: {}. {flow}. {purpose}, run: {remedy}",
+                    halt.reason
+                );
+            }
+        }
+    }
+
+    /// The last line.
+    pub(crate) fn ended(&self) {
+        tracing::info!("{}: stopped; the offsets of all written records are stored", self.name);
+    }
+
+    pub(crate) fn reached(&mut self, ended: &Ended) {
+        match ended {
+            Ended::Short(places) => {
+                let places: Vec<String> = places.iter().map(ToString::to_string).collect();
+                tracing::error!(
+                    "{}: the end is not reached, because these partitions stopped: {}",
+                    self.name,
+                    places.join(", ")
+                );
+            }
+            // Told with the end.
+            Ended::Fatal(_) => {}
+            _ => tracing::info!("{}: the end is reached", self.name),
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! Topics that match a pattern and come while the sink runs: found in the metadata, looked at as the start looks at a topic, and only then read.
+//!
+//! Invariant: a topic is handed over only when its target is there and takes rows; until then it is not in the subscription, and the others flow on.
+//! Must not: write anything. Its rows are written by its first claim.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::sync::mpsc::UnboundedSender;
+
+use crate::model::error::{Class, Failure};
+use crate::model::settings::SinkSettings;
+use crate::model::sink::Sink;
+use crate::model::store::Store;
+use crate::model::topics::Topics;
+use crate::runtime::supervisor::live::LiveSink;
+use crate::runtime::supervisor::preflight::{Checked, look_at_targets};
+use crate::runtime::supervisor::standstill::{Cause, Scope};
+use crate::runtime::supervisor::watch::Observation;
+use crate::runtime::writer::ConfigSource;
+
+/// A topic that is in trouble is looked at again this often at least.
+const AGAIN_AFTER: Duration = Duration::from_secs(10);
+
+/// A topic that may be read from now on.
+#[derive(Clone, Debug)]
+pub(crate) struct NewTopic {
+    pub(crate) topic: Arc<str>,
+    /// As [`crate::store::TopicIdentity`] has it.
+    pub(crate) target: Arc<str>,
+}
+
+/// Logs why a topic that matches a pattern is not read.
+pub(super) fn warn_not_read(sink: &str, topic: &str, reason: &str) {
+    tracing::warn!("{sink}: topic {topic} matches but is not read yet: {reason}");
+}
+
+/// What the look works with.
+pub(crate) struct NewTopics<S: Store, K: Sink<S>> {
+    pub(crate) settings: SinkSettings,
+    pub(crate) topics: Topics,
+    pub(crate) store: Arc<S>,
+    pub(crate) config: ConfigSource<K::Config>,
+    pub(crate) checked: Arc<Checked>,
+    pub(crate) live: Arc<LiveSink>,
+    pub(crate) seen: UnboundedSender<Observation>,
+}
+
+impl<S: Store, K: Sink<S>> NewTopics<S, K> {
+    /// Looks until the supervisor has gone.
+    pub(crate) async fn watch(self) {
+        let every = self.settings.metadata_every();
+        // Topics whose target is in trouble, each said once.
+        let mut said = self.checked.left_out.clone();
+        let mut rest = every;
+        while !self.seen.is_closed() {
+            tokio::time::sleep(rest).await;
+            rest = every;
+            let Ok(matching) = self.checked.monitor.matching(&self.topics).await else { continue };
+            let new: Vec<(Arc<str>, i32)> = matching
+                .into_iter()
+                .filter(|(topic, _)| !self.checked.subscription.contains(topic))
+                .collect();
+            // A topic that is being read by now, or that was deleted, is not waiting any more.
+            said.retain(|topic, _| {
+                let is_waiting = new.iter().any(|(other, _)| other == topic);
+                if !is_waiting {
+                    self.live.standstills().moves(
+                        &Scope::Topic(Arc::clone(topic)),
+                        Cause::Table,
+                        Instant::now(),
+                    );
+                }
+                is_waiting
+            });
+            if new.is_empty() {
+                continue;
+            }
+            let (arrived, troubled) = self.admit(&new).await;
+            for (topic, failure) in troubled {
+                rest = rest.max(AGAIN_AFTER.min(every.saturating_mul(10)));
+                let words = failure.to_string();
+                if said.get(&topic) != Some(&words) {
+                    warn_not_read(&self.settings.name, &topic, &words);
+                    said.insert(topic, words);
+                }
+            }
+            for arrival in &arrived {
+                said.remove(&arrival.topic);
+                self.live.moves(&Scope::Topic(Arc::clone(&arrival.topic)), Cause::Table);
+                let pattern =
+                    self.topics.pattern_of(&arrival.topic).map(|pattern| Arc::clone(pattern.text()));
+                tracing::info!(
+                    "{}: topic {} matches {}: now reading it into {}",
+                    self.settings.name,
+                    arrival.topic,
+                    pattern.as_deref().unwrap_or_default(),
+                    self.settings.without_name(&arrival.target)
+                );
+            }
+            if !arrived.is_empty() {
+                let _ = self.seen.send(Observation::Arrived(arrived));
+            }
+        }
+    }
+
+    /// All at once, which is one opening of the sink; one by one when that fails, so that one does not hold back the others.
+    async fn admit(&self, new: &[(Arc<str>, i32)]) -> (Vec<NewTopic>, Vec<(Arc<str>, Failure)>) {
+        let several = match self.look(new).await {
+            Ok(arrived) => return (arrived, Vec::new()),
+            Err(failure) if new.len() == 1 => {
+                return (Vec::new(), new.iter().map(|(topic, _)| Arc::clone(topic)).zip([failure]).collect());
+            }
+            Err(_) => new,
+        };
+        let (mut arrived, mut troubled) = (Vec::new(), Vec::new());
+        for one in several {
+            match self.look(std::slice::from_ref(one)).await {
+                Ok(mut one) => arrived.append(&mut one),
+                Err(failure) => troubled.push((Arc::clone(&one.0), failure)),
+            }
+        }
+        (arrived, troubled)
+    }
+
+    async fn look(&self, new: &[(Arc<str>, i32)]) -> Result<Vec<NewTopic>, Failure> {
+        let partitions: BTreeMap<Arc<str>, i32> = new.iter().cloned().collect();
+        let looking = look_at_targets::<S, K>(
+            &self.settings,
+            &self.store,
+            &self.config,
+            &partitions,
+            &self.checked.subscription,
+        );
+        let patience = self.settings.call_max() * 2;
+        let targets = match tokio::time::timeout(patience, looking).await {
+            Ok(answer) => answer?,
+            Err(_) => return Err(Failure::new(Class::Timeout, "no answer in time")),
+        };
+        Ok(targets
+            .into_iter()
+            .map(|(topic, target)| NewTopic { topic, target: self.settings.with_name(&target) })
+            .collect())
+    }
+}

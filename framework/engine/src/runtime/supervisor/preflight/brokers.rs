@@ -1,0 +1,93 @@
+//! What a sink asks the brokers before it starts: their identity, their features, and its topics.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::clients::kafka::{Monitor, TopicState, Transactions};
+use crate::model::error::{Class, Failure};
+use crate::model::record::TopicPartition;
+use crate::model::settings::SinkSettings;
+use crate::runtime::supervisor::starts;
+use crate::runtime::supervisor::startup_line::TopicIds;
+use crate::util::secret::Secret;
+
+/// How often an unknown topic is asked for before it counts as missing: right after it was made, brokers differ about it for tens of milliseconds.
+const UNKNOWN_CONFIRMED: u32 = 3;
+
+/// The first question to Kafka: here an address that is wrong shows.
+pub(crate) async fn cluster_id(monitor: &Monitor, settings: &SinkSettings) -> Result<String, Failure> {
+    monitor.cluster_id().await.map_err(|error| {
+        let brokers = settings.kafka.get("bootstrap.servers").map(Secret::expose).unwrap_or_default();
+        let message = monitor.explain(&error, brokers);
+        Failure { message, ..starts::from_kafka(error) }
+    })
+}
+
+/// Refuses brokers that lack the group protocol or the transactions that the sink needs.
+pub(super) async fn refuse_unsupported(
+    monitor: &Monitor,
+    settings: &SinkSettings,
+    transactions: Option<Transactions>,
+) -> Result<(), Failure> {
+    let mut refusal = monitor.unsupported_protocol(settings.protocol).await.map_err(starts::from_kafka)?;
+    if let (None, Some(kind)) = (&refusal, transactions) {
+        refusal = monitor.unsupported_transactions(kind).await.map_err(starts::from_kafka)?;
+    }
+    refusal.map_or(Ok(()), |refusal| Err(Failure::fatal(refusal)))
+}
+
+/// The topics as they are at the start.
+pub(super) struct Existing {
+    /// Those that exist, with their partition counts.
+    pub(super) partitions: BTreeMap<Arc<str>, i32>,
+    /// Those that do not exist yet: they are waited for while the sink runs, and their partitions then begin at their beginning.
+    pub(super) unknown: Vec<Arc<str>>,
+    pub(super) ids: TopicIds,
+}
+
+pub(super) async fn existing(monitor: &Monitor, topics: &[Arc<str>]) -> Result<Existing, Failure> {
+    let mut asked = 0;
+    loop {
+        asked += 1;
+        let facts = monitor.topics(topics).await.map_err(starts::from_kafka)?;
+        let mut partitions = BTreeMap::new();
+        let mut unknown = Vec::new();
+        let mut ids = TopicIds::Told;
+        for fact in facts {
+            match fact.state {
+                TopicState::Exists { id, partitions: count } => {
+                    partitions.insert(fact.name, count);
+                    if id.is_none() {
+                        ids = TopicIds::Untold;
+                    }
+                }
+                TopicState::Unknown => unknown.push(fact.name),
+                TopicState::Error(reason) => {
+                    return Err(Failure::new(
+                        Class::SickObject,
+                        format!("topic {:?}: {reason}", &*fact.name),
+                    ));
+                }
+            }
+        }
+        if unknown.is_empty() || asked >= UNKNOWN_CONFIRMED {
+            return Ok(Existing { partitions, unknown, ids });
+        }
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+}
+
+pub(super) async fn ends(
+    monitor: &Monitor,
+    partitions: &BTreeMap<Arc<str>, i32>,
+) -> Result<BTreeMap<TopicPartition, i64>, Failure> {
+    let places: Vec<TopicPartition> = partitions
+        .iter()
+        .flat_map(|(topic, count)| {
+            (0..*count).map(|partition| TopicPartition::new(Arc::clone(topic), partition))
+        })
+        .collect();
+    let ends = starts::all_ends(monitor, &places).await?;
+    Ok(places.into_iter().zip(ends).map(|(place, ends)| (place, ends.last_stable)).collect())
+}

@@ -1,0 +1,212 @@
+//! Decides which of the topics that a pattern matches are read from the start.
+//!
+//! Anyone who may create a topic can make it match a pattern. Such a topic must not keep the sink from
+//! starting. If it cannot be written, it is reported and left out, and the running sink reads it once it can
+//! be written. A topic that the configuration names is never left out, and neither is the last topic.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Instant;
+
+use super::{Opened, first_claims, of_our_tables, opened};
+use crate::config::Options;
+use crate::model::error::{Class, Failure};
+use crate::model::position::StartPolicy;
+use crate::model::settings::SinkSettings;
+use crate::model::sink::Sink;
+use crate::model::store::Store;
+use crate::model::topics::Topics;
+use crate::runtime::supervisor::live::LiveSink;
+use crate::runtime::supervisor::new_topics::warn_not_read;
+use crate::runtime::supervisor::standstill::{Cause, Scope};
+use crate::runtime::writer::ConfigSource;
+
+/// A topic and its number of partitions.
+type Match = (Arc<str>, i32);
+/// The reason for each topic that is left out.
+type LeftOut = BTreeMap<Arc<str>, String>;
+
+pub(super) struct Matches<'a, S: Store, K: Sink<S>> {
+    pub(super) settings: &'a SinkSettings,
+    pub(super) options: &'a Options,
+    pub(super) store: &'a Arc<S>,
+    pub(super) config: &'a ConfigSource<K::Config>,
+    pub(super) topics: &'a Topics,
+}
+
+/// A sink that is open for the topics that can be written.
+pub(super) struct Writable<K> {
+    pub(super) opened: Opened<K>,
+    /// All topics that only a pattern matches, including those that are left out.
+    pub(super) matching: Vec<Match>,
+    pub(super) left_out: LeftOut,
+}
+
+impl<K> Writable<K> {
+    pub(super) fn leave_out(&mut self, topics: LeftOut) {
+        self.opened.tables.retain(|(topic, _)| !topics.contains_key(topic));
+        self.left_out.extend(topics);
+    }
+}
+
+/// Returns whether the failure may concern a single topic, as opposed to the connection or the server.
+fn may_concern_one_topic(failure: &Failure) -> bool {
+    matches!(failure.class, Class::Fatal | Class::SickObject | Class::StaleCatalog)
+}
+
+impl<S: Store, K: Sink<S>> Matches<'_, S, K> {
+    /// Opens the sink for the named topics and for those of `matching` that can be written.
+    pub(super) async fn open(&self, matching: &[Match]) -> Result<Writable<K>, Failure> {
+        let named = self.topics.names();
+        let matched: Vec<Arc<str>> = matching.iter().map(|(topic, _)| Arc::clone(topic)).collect();
+        let writable = |opened, left_out| Writable { opened, matching: matching.to_vec(), left_out };
+        let failure = match self.open_for(&[named, &matched[..]].concat()).await {
+            Ok(opened) => return Ok(writable(opened, LeftOut::new())),
+            Err(failure) if matched.is_empty() || !may_concern_one_topic(&failure) => return Err(failure),
+            Err(failure) => failure,
+        };
+        // Rule out the causes that no matched topic is to blame for.
+        self.store.verify().await.map_err(of_our_tables)?;
+        self.open_for(named).await?;
+        let left_out = self.find_unwritable(&matched).await?;
+        let mut rest = [named, &matched[..]].concat();
+        rest.retain(|topic| !left_out.contains_key(topic));
+        if rest.is_empty() {
+            return Err(failure);
+        }
+        self.require_start_positions(&left_out).await?;
+        Ok(writable(self.open_for(&rest).await?, left_out))
+    }
+
+    async fn open_for(&self, topics: &[Arc<str>]) -> Result<Opened<K>, Failure> {
+        let names = topics.iter().map(|topic| topic.to_string()).collect();
+        opened::<S, K>(self.settings, self.store, self.config, &names).await
+    }
+
+    /// Bisects the list, so that one bad topic among hundreds costs only a few attempts.
+    async fn find_unwritable(&self, topics: &[Arc<str>]) -> Result<LeftOut, Failure> {
+        let (mut left_out, mut pending) = (LeftOut::new(), vec![topics]);
+        while let Some(group) = pending.pop() {
+            let Err(failure) = self.open_for(group).await else { continue };
+            match group {
+                _ if !may_concern_one_topic(&failure) => return Err(failure),
+                [topic] => {
+                    left_out.insert(Arc::clone(topic), failure.to_string());
+                }
+                _ => {
+                    let (first, second) = group.split_at(group.len() / 2);
+                    pending.extend([first, second]);
+                }
+            }
+        }
+        Ok(left_out)
+    }
+
+    /// A topic that is left out is later read from its beginning. At the first start of a pattern that would
+    /// ignore any other `start`, so such a start has to wait until every match can be written.
+    async fn require_start_positions(&self, left_out: &LeftOut) -> Result<(), Failure> {
+        if self.settings.start == StartPolicy::Earliest && self.options.start_group.is_none() {
+            return Ok(());
+        }
+        let new_patterns = self.new_patterns().await?;
+        for (topic, reason) in self.without_offsets(left_out).await? {
+            if self.matches_any(&new_patterns, topic) {
+                let message = format!(
+                    "topic {topic} matches a pattern that is used for the first time, and its start position cannot be \
+                     stored until it can be written: {reason}"
+                );
+                return Err(Failure::new(Class::SickObject, message));
+            }
+        }
+        Ok(())
+    }
+
+    /// Finds the topics that were created after the first start of their pattern and whose table already
+    /// holds rows.
+    pub(super) async fn with_filled_tables(
+        &self,
+        writable: &Writable<K>,
+        named: &BTreeMap<Arc<str>, i32>,
+    ) -> Result<LeftOut, Failure> {
+        let mut filled = LeftOut::new();
+        let candidates: BTreeMap<Arc<str>, i32> = writable
+            .matching
+            .iter()
+            .filter(|(topic, _)| !writable.left_out.contains_key(topic))
+            .cloned()
+            .collect();
+        if candidates.is_empty() {
+            return Ok(filled);
+        }
+        let new_patterns = self.new_patterns().await?;
+        let partitions = named.clone().into_iter().chain(candidates.clone()).collect();
+        let Opened { sink, tables } = &writable.opened;
+        for (topic, _) in self.without_offsets(&candidates).await? {
+            if self.matches_any(&new_patterns, topic) {
+                continue;
+            }
+            let only = BTreeSet::from([Arc::clone(topic)]);
+            match first_claims(self.settings, self.store, sink.as_ref(), &partitions, tables, &only).await {
+                Ok(()) => {}
+                Err(failure) if may_concern_one_topic(&failure) => {
+                    filled.insert(Arc::clone(topic), failure.to_string());
+                }
+                Err(failure) => return Err(failure),
+            }
+        }
+        // If no topic would be left, the caller's own check refuses the start.
+        Ok(if filled.len() == tables.len() { LeftOut::new() } else { filled })
+    }
+
+    /// Logs each topic that is left out. One that has stored offsets was being read, so it also counts as a
+    /// stall.
+    pub(super) async fn report(&self, left_out: &LeftOut, live: &LiveSink) -> Result<(), Failure> {
+        let never_read = self.without_offsets(left_out).await?;
+        for (topic, reason) in left_out {
+            warn_not_read(&self.settings.name, topic, reason);
+            if !never_read.iter().any(|(other, _)| *other == topic) {
+                let scope = Scope::Topic(Arc::clone(topic));
+                live.standstills().stands(scope, Cause::Table, "", reason, Instant::now());
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the entries for the topics that the store has no record of.
+    async fn without_offsets<'t, V: Sync>(
+        &self,
+        topics: &'t BTreeMap<Arc<str>, V>,
+    ) -> Result<Vec<(&'t Arc<str>, &'t V)>, Failure> {
+        if topics.is_empty() {
+            return Ok(Vec::new());
+        }
+        let names: Vec<Arc<str>> = topics.keys().cloned().collect();
+        let recorded = self.store.recorded(&names).await?;
+        Ok(topics
+            .iter()
+            .zip(recorded)
+            .filter(|(_, recorded)| recorded.is_none())
+            .map(|(entry, _)| entry)
+            .collect())
+    }
+
+    /// Returns the patterns that no earlier start has recorded.
+    async fn new_patterns(&self) -> Result<Vec<Arc<str>>, Failure> {
+        let patterns: Vec<Arc<str>> =
+            self.topics.patterns().iter().map(|pattern| Arc::clone(pattern.text())).collect();
+        let recorded = self.store.recorded(&patterns).await?;
+        Ok(patterns
+            .into_iter()
+            .zip(recorded)
+            .filter(|(_, recorded)| recorded.is_none())
+            .map(|(text, _)| text)
+            .collect())
+    }
+
+    fn matches_any(&self, patterns: &[Arc<str>], topic: &str) -> bool {
+        self.topics
+            .patterns()
+            .iter()
+            .any(|pattern| patterns.contains(pattern.text()) && pattern.matches(topic))
+    }
+}

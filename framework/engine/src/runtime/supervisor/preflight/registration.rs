@@ -1,0 +1,111 @@
+//! Records patterns and missing topics in the store, so that a topic that appears later is read from its
+//! beginning.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use crate::clients::kafka::{Monitor, TopicFacts, TopicState};
+use crate::model::error::Failure;
+use crate::model::settings::SinkSettings;
+use crate::model::store::{Identity, Starts, Store, TopicIdentity};
+use crate::model::topics::Topics;
+use crate::runtime::supervisor::live::LiveSink;
+use crate::runtime::supervisor::standstill::{ABSENT, Cause, Scope};
+use crate::runtime::supervisor::starts;
+
+/// The first start of a pattern.
+pub(super) struct First<'c, S> {
+    pub(super) settings: &'c SinkSettings,
+    pub(super) store: &'c Arc<S>,
+    pub(super) monitor: &'c Monitor,
+    pub(super) identity: &'c Identity,
+    pub(super) targets: &'c BTreeMap<Arc<str>, Arc<str>>,
+}
+
+impl<S: Store> First<'_, S> {
+    /// Records the topics that match a pattern at its first start by the policy, and then the pattern itself, with no partitions: a match without a record that is
+    /// found later, also after a time in which no process ran, begins at its beginning. In this order, so that a start that is cut short is begun again.
+    pub(super) async fn matches(&self, topics: &Topics, matching: &[(Arc<str>, i32)]) -> Result<(), Failure> {
+        let patterns: Vec<Arc<str>> = topics.patterns().iter().map(|one| Arc::clone(one.text())).collect();
+        if patterns.is_empty() {
+            return Ok(());
+        }
+        let recorded = self.store.recorded(&patterns).await?;
+        for (pattern, _) in topics.patterns().iter().zip(recorded).filter(|(_, known)| known.is_none()) {
+            let names: Vec<Arc<str>> =
+                matching.iter().map(|(name, _)| name).filter(|name| pattern.matches(name)).cloned().collect();
+            let recorded = self.store.recorded(&names).await?;
+            let new: Vec<Arc<str>> = names
+                .into_iter()
+                .zip(recorded)
+                .filter(|(_, known)| known.is_none())
+                .map(|(name, _)| name)
+                .collect();
+            for facts in self.monitor.topics(&new).await.map_err(starts::from_kafka)? {
+                self.record(facts).await?;
+            }
+            let name = Arc::clone(pattern.text());
+            let topic = TopicIdentity { target: Arc::clone(&name), name, id: "".into() };
+            let starts =
+                Starts { topic, policy: self.settings.start, first: Vec::new(), beginning: Vec::new() };
+            self.store.register(self.identity, &starts).await?;
+        }
+        Ok(())
+    }
+
+    async fn record(&self, facts: TopicFacts) -> Result<(), Failure> {
+        // Gone again since it was listed: it comes later, if it comes.
+        let TopicState::Exists { id, partitions } = facts.state else { return Ok(()) };
+        let target = self.targets.get(&facts.name).cloned();
+        let target = target.unwrap_or_else(|| Arc::clone(&self.settings.name));
+        let topic = TopicIdentity { name: facts.name, id: id.unwrap_or_default().into(), target };
+        let starts = starts::of_topic(self.monitor, &topic, partitions, self.settings.start, true).await?;
+        self.store.register(self.identity, &starts).await
+    }
+}
+
+/// Topics that do not exist are waited for, and what comes of that depends on whether there ever were any of these names.
+pub(super) async fn tell_of_absent<S: Store>(
+    settings: &SinkSettings,
+    store: &Arc<S>,
+    monitor: &Monitor,
+    unknown: &[Arc<str>],
+    live: Option<&LiveSink>,
+) -> Result<(), Failure> {
+    let Some(live) = live else { return Ok(()) };
+    for (topic, recorded) in unknown.iter().zip(store.recorded(unknown).await?) {
+        let why = if recorded.is_none_or(|partitions| partitions == 0) {
+            let meant = match monitor.meant(topic).await {
+                Ok(Some(near)) => format!(". Did you mean {near}?"),
+                _ => String::new(),
+            };
+            format!("does not exist; waiting for it, and it will be read from its beginning{meant}")
+        } else {
+            let reset = format!("reset {} {topic} --to earliest --reason \"...\"", settings.name);
+            format!(
+                "does not exist any more, but it has stored offsets. If it is created again, it will not be \
+                 read until you run: {}",
+                crate::util::command_hints::command(reset)
+            )
+        };
+        live.stands(Scope::Topic(Arc::clone(topic)), Cause::Topic, ABSENT, &why, "");
+    }
+    Ok(())
+}
+
+/// Records topics that do not exist yet with no partitions: once they are made, they are read from their beginning, whatever the policy.
+pub(super) async fn absent<S: Store>(
+    settings: &SinkSettings,
+    store: &Arc<S>,
+    identity: &Identity,
+    unknown: &[Arc<str>],
+    targets: &BTreeMap<Arc<str>, Arc<str>>,
+) -> Result<(), Failure> {
+    for name in unknown {
+        let target = targets.get(name).cloned().unwrap_or_else(|| Arc::clone(&settings.name));
+        let topic = TopicIdentity { name: Arc::clone(name), id: "".into(), target };
+        let starts = Starts { topic, policy: settings.start, first: Vec::new(), beginning: Vec::new() };
+        store.register(identity, &starts).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,582 @@
+//! A sink's loop: it waits for one thing that happened, lets the state machine decide, and carries out the effects.
+//!
+//! Must not: decide over a partition itself, or wait for a broker or a database.
+
+mod beginning;
+mod ending;
+mod epochs;
+mod login;
+mod mirroring;
+mod notes;
+mod observations;
+mod oversized;
+mod trouble;
+mod unknown_schemas;
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::sync::watch::Receiver;
+
+use crate::clients::kafka::{self, ClaimNumber, Command, ConsumerHandle, FatalKind, TopicState};
+use crate::config::Options;
+use crate::model::error::{BadRecord, Failure};
+use crate::model::record::TopicPartition;
+use crate::model::settings::SinkSettings;
+use crate::model::sink::Sink;
+use crate::model::store::{Claimed, EventRow, Fence, Row, Store};
+use crate::runtime::metrics::emit;
+use crate::runtime::supervisor::claimer::{AGAIN_AFTER, ClaimResult, Claimer, Current, Ranges, Waiting};
+use crate::runtime::supervisor::expiry::Expiry;
+use crate::runtime::supervisor::live::{ESTRANGED, Held, LiveSink, Shown};
+use crate::runtime::supervisor::log_lines::LogLines;
+use crate::runtime::supervisor::new_topics::{NewTopic, NewTopics};
+use crate::runtime::supervisor::preflight::{Checked, check_for};
+use crate::runtime::supervisor::sinks::Ended;
+use crate::runtime::supervisor::standstill::{Cause, Scope};
+use crate::runtime::supervisor::state::{Effect, Event, Halt, Life, Partition, Partitions, Start};
+use crate::runtime::supervisor::subscription::Subscription;
+use crate::runtime::supervisor::table_owners::SwapWatcher;
+use crate::runtime::supervisor::watch::{Known, Look, Looked, Observation, watch};
+use crate::runtime::supervisor::watchers::credentials::{Credentials, Verdict};
+use crate::runtime::supervisor::watchers::fetch_stalls::FetchStalls;
+use crate::runtime::supervisor::watchers::foreign_key_wait::ForeignKeyWaits;
+use crate::runtime::supervisor::watchers::outside_changes::OutsideChanges;
+use crate::runtime::supervisor::watchers::rebalance_stalls::RebalanceStalls;
+use crate::runtime::writer::{
+    self, ConfigSource, Gone, Instruction, Report, WriterHandle, WriterMessage, WriterSettings,
+};
+use crate::util::back_off::back_off;
+use crate::util::plural::counted;
+
+/// How long a revoke waits for a COMMIT that was sent.
+const REVOKE_MAX: Duration = Duration::from_secs(1);
+/// How long closing the client may take.
+const CLOSE_MAX: Duration = Duration::from_secs(6);
+/// After the drain deadline: time for writers to withdraw what can be withdrawn.
+const WITHDRAW_MAX: Duration = Duration::from_secs(1);
+/// How long noting a state or an event, or a look at the stored offsets, may take.
+const NOTE_MAX: Duration = Duration::from_secs(10);
+const TICK: Duration = Duration::from_millis(250);
+
+/// Runs a sink to its end: a client that dies is replaced, with back-off.
+pub(crate) async fn supervise<S: Store, K: Sink<S>>(
+    settings: SinkSettings,
+    options: Options,
+    store: Arc<S>,
+    config: ConfigSource<K::Config>,
+    live: Arc<LiveSink>,
+    mut shutdown: Receiver<bool>,
+) -> Ended {
+    emit::begin(&settings.group, &settings.owner);
+    let checked = tokio::select! {
+        checked = check_for::<S, K>(&settings, &options, &store, &config, Some(&live)) => checked,
+        () = told(&mut shutdown) => return before_it_began(&live),
+    };
+    let checked = match checked {
+        Ok(checked) => Arc::new(checked),
+        Err(failure) => return Ended::Refused(failure),
+    };
+    let mut attempts = 0;
+    loop {
+        let began = Instant::now();
+        let session = Supervisor::<S>::start::<K>(
+            &settings,
+            &options,
+            &store,
+            &config,
+            &live,
+            &checked,
+            shutdown.clone(),
+        );
+        let over = match session {
+            Ok(session) => session.run().await,
+            // What made a client once will make another: a secret that cannot be read now, for one.
+            Err(failure) if attempts > 0 => {
+                live.stands(Scope::Sink, Cause::Login, "client", &failure.to_string(), "; trying again");
+                Over::ClientLost
+            }
+            Err(failure) => return Ended::Fatal(failure),
+        };
+        match over {
+            Over::Ended(ended @ (Ended::Reached | Ended::Short(_))) => {
+                ending::note_complete(&*store, &checked).await;
+                SwapWatcher::new(&settings, &store).finish().await;
+                if let Some(dedupe) = &options.dedupe {
+                    tokio::select! {
+                        () = Expiry::new(dedupe, &store, &checked).finish() => {}
+                        () = told(&mut shutdown) => {}
+                    }
+                }
+                return ended;
+            }
+            Over::Ended(ended) => return ended,
+            Over::ClientLost => {
+                attempts = if began.elapsed() > Duration::from_secs(60) { 1 } else { attempts + 1 };
+                tokio::select! {
+                    () = tokio::time::sleep(back_off(AGAIN_AFTER, attempts)) => {}
+                    () = told(&mut shutdown) => return Ended::Stopped,
+                }
+            }
+        }
+    }
+}
+
+pub(crate) async fn told(shutdown: &mut Receiver<bool>) {
+    // A sender that is gone tells nothing: the sink runs until it ends by itself.
+    if shutdown.wait_for(|stop| *stop).await.is_err() {
+        std::future::pending::<()>().await;
+    }
+}
+
+/// Told to stop while it waited. What did not answer is nobody's fault here; what was told and is not mended is.
+pub(crate) fn before_it_began(live: &LiveSink) -> Ended {
+    let standstills = live.standstills();
+    let refused = [Cause::Table, Cause::Topic].iter().any(|cause| standstills.holds(&Scope::Sink, *cause));
+    if refused {
+        return Ended::Refused(Failure::fatal(
+            "stopped while waiting for a table or topic problem to be fixed",
+        ));
+    }
+    Ended::Stopped
+}
+
+/// How the life of one client ended.
+enum Over {
+    Ended(Ended),
+    ClientLost,
+}
+
+/// A stop that is under way.
+enum Stopping {
+    /// Transactions are finished until the deadline.
+    Draining { until: Instant },
+    /// What can be withdrawn is withdrawn.
+    Withdrawing { until: Instant },
+}
+
+struct Inboxes {
+    kafka: UnboundedReceiver<kafka::Event>,
+    writers: UnboundedReceiver<(usize, WriterMessage)>,
+    claims: UnboundedReceiver<ClaimResult>,
+    observations: UnboundedReceiver<Observation>,
+}
+
+/// Everything about one client's life.
+struct Supervisor<S: Store> {
+    settings: SinkSettings,
+    store: Arc<S>,
+    live: Arc<LiveSink>,
+    shutdown: Receiver<bool>,
+    inboxes: Option<Inboxes>,
+    observations: UnboundedSender<Observation>,
+    consumer: ConsumerHandle,
+    mirror: Option<kafka::MirroredOffsets>,
+    writers: Vec<WriterHandle>,
+    claimer: Arc<Claimer<S>>,
+    looked: Looked,
+    watchers: Vec<tokio::task::AbortHandle>,
+    /// Asks for leader epochs that are missing; see [`epochs`].
+    completing: Option<tokio::task::AbortHandle>,
+    /// What the group is asked for; grows when a topic comes that matches a pattern.
+    subscription: Subscription,
+    /// Nothing matches yet, and nothing is named: there is no group to join.
+    no_topic_yet: bool,
+    partitions: Partitions,
+    /// Partitions with a transaction since the last look.
+    active: HashSet<TopicPartition>,
+    /// Ids of the topics that were claimed; none where the brokers told none.
+    topic_ids: HashMap<Arc<str>, Option<String>>,
+    /// Records that wait for the rows that they refer to.
+    foreign_key_waits: ForeignKeyWaits,
+    outside_changes: OutsideChanges,
+    /// The schemas that stopped partitions wait for.
+    awaited: HashMap<TopicPartition, crate::clients::schemas::AwaitedSchemas>,
+    /// When a revoke that waits is answered at the latest.
+    revoke: Option<Instant>,
+    /// A batch that is larger than the client takes.
+    search: Option<oversized::Search>,
+    rebalance_stalls: RebalanceStalls,
+    fetch_stalls: FetchStalls,
+    joined: bool,
+    /// The group has given up on us, and has not taken us back yet.
+    given_up: bool,
+    stopping: Option<Stopping>,
+    over: Option<Over>,
+    /// The rows that were ours when the end began; empty before.
+    held: HashMap<TopicPartition, Fence>,
+    log_lines: LogLines,
+    began: Instant,
+    /// Ends still to be reached, with `until_end`.
+    ends: BTreeMap<TopicPartition, i64>,
+    /// The matched topics that could not be written at the start. Their ends are not in `ends`.
+    left_out: Vec<Arc<str>>,
+    /// With `until_end`: the claims under which something was stored, or the end of the log was seen. Until then a log could be another than the one that was read.
+    confirmed: HashMap<TopicPartition, ClaimNumber>,
+    reading_ends: bool,
+    /// Notes that are on their way to the database.
+    noting: Option<tokio::task::AbortHandle>,
+    dirty: bool,
+    credentials: Credentials,
+    /// Claims by their number of attempts. Those of one burst of events share a transaction.
+    claims: BTreeMap<u32, Vec<(TopicPartition, ClaimNumber)>>,
+    /// For the consumer, until the event at hand, or a burst of them, is dealt with.
+    starts: Vec<kafka::Start>,
+    /// Words for the rows of halted partitions, on their way.
+    halts: tokio::task::JoinSet<()>,
+    unassigns: Vec<TopicPartition>,
+}
+
+impl<S: Store> Supervisor<S> {
+    async fn run(mut self) -> Over {
+        let Some(mut inboxes) = self.inboxes.take() else { return Over::ClientLost };
+        let mut tick = tokio::time::interval(TICK);
+        tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut shutdown = self.shutdown.clone();
+        while self.over.is_none() {
+            let revoke_at = self.revoke;
+            let stopping = self.stopping.is_some();
+            tokio::select! {
+                Some(event) = inboxes.kafka.recv() => self.kafka(event),
+                Some((writer, said)) = inboxes.writers.recv() => {
+                    self.writer_says(writer, said);
+                    // A burst is taken whole, so that what follows from it is told once.
+                    while let Ok((writer, said)) = inboxes.writers.try_recv() {
+                        self.writer_says(writer, said);
+                    }
+                }
+                Some(brought) = inboxes.claims.recv() => self.claim_ended(brought),
+                Some(seen) = inboxes.observations.recv() => {
+                    // What the writers said before it was seen explains it.
+                    while let Ok((writer, said)) = inboxes.writers.try_recv() {
+                        self.writer_says(writer, said);
+                    }
+                    self.observed(seen);
+                }
+                () = sleep_until(revoke_at) => {
+                    self.revoke = None;
+                    self.step(Event::RevokeOverdue);
+                }
+                () = told(&mut shutdown), if !stopping => self.stop(),
+                _ = tick.tick() => self.tick(),
+            }
+            self.begin_claims();
+            self.tell_consumer();
+            // Claims and starts come partition by partition, and showing goes through all of them.
+            if self.over.is_some() || (inboxes.claims.is_empty() && inboxes.kafka.is_empty()) {
+                self.show();
+            }
+        }
+        self.close(inboxes.kafka).await
+    }
+
+    fn step(&mut self, event: Event) {
+        let stored = matches!(event, Event::Stored { .. });
+        // These end no claim that is under way, and come for each of thousands of partitions.
+        let goes_on =
+            matches!(event, Event::Claimed { .. } | Event::HandedOver { .. } | Event::Positioned { .. });
+        if !stored {
+            self.mirror();
+        }
+        let effects = self.partitions.step(event);
+        self.dirty = true;
+        if stored {
+            // By far the most frequent event, and it has no effects.
+            return;
+        }
+        for effect in effects {
+            match effect {
+                Effect::Claim { place, claim, attempts } => {
+                    self.claimer.current.set(&place, claim);
+                    self.claims.entry(attempts).or_default().push((place, claim));
+                }
+                other => self.carry_out(other),
+            }
+        }
+        if !goes_on {
+            self.claimer.current.retain(|place, claim| self.partitions.is_current(place, claim));
+        }
+    }
+
+    fn begin_claims(&mut self) {
+        for (attempts, wanted) in std::mem::take(&mut self.claims) {
+            tokio::spawn(Arc::clone(&self.claimer).claim(wanted, attempts));
+        }
+    }
+
+    fn carry_out(&mut self, effect: Effect) {
+        match effect {
+            Effect::Claim { .. } => {}
+            Effect::HandOver { writer, place, claim, fence, start, alone } => {
+                let waited = self.foreign_key_waits.waited(&place, Instant::now());
+                let (start, dead_letter_until) = (start.offset, self.claimer.ranges.end(&place));
+                self.instruct(
+                    writer,
+                    Instruction::HandOver { place, claim, fence, start, alone, waited, dead_letter_until },
+                );
+            }
+            Effect::Release { writer, place, claim, finish } => {
+                self.instruct(writer, Instruction::Release { place, claim, finish });
+            }
+            Effect::Assign { writer, place, tenure, claim, start } => {
+                let Start { offset, leader_epoch } = start;
+                self.starts.push(kafka::Start { place, tenure, claim, offset, leader_epoch, writer });
+            }
+            Effect::Unassign { place } => {
+                // Assigned and taken out within one burst: in this order, or it would stay assigned with nobody knowing.
+                if self.starts.iter().any(|start| start.place == place) {
+                    self.tell_consumer();
+                }
+                self.unassigns.push(place);
+            }
+            Effect::AwaitRevoke => {
+                self.revoke = Some(Instant::now() + REVOKE_MAX);
+            }
+            Effect::AnswerRevoke { places } => {
+                self.revoke = None;
+                if let Some(lasted) = self.rebalance_stalls.answered(Instant::now()) {
+                    emit::stall(&self.settings.group, "revoke", lasted);
+                }
+                self.consumer.send(Command::Unassign { places, revoke: true });
+            }
+            Effect::Halted { place, halt } => self.halted(&place, &halt),
+            Effect::Drained => self.over = Some(Over::Ended(Ended::Stopped)),
+        }
+    }
+
+    /// One command for a burst. A partition is never in both lists: between its unassign and its assign lies a claim, and one that was just assigned is told
+    /// before it is unassigned.
+    fn tell_consumer(&mut self) {
+        if !self.unassigns.is_empty() {
+            let places = std::mem::take(&mut self.unassigns);
+            self.consumer.send(Command::Unassign { places, revoke: false });
+        }
+        if !self.starts.is_empty() {
+            self.consumer.send(Command::Assign(std::mem::take(&mut self.starts)));
+        }
+    }
+
+    fn instruct(&self, writer: usize, instruction: Instruction) {
+        if let Some(writer) = self.writers.get(writer) {
+            // A writer that has ended said why.
+            let _ = writer.instructions.send(instruction);
+        }
+    }
+
+    fn kafka(&mut self, event: kafka::Event) {
+        let group = Arc::clone(&self.settings.group);
+        match event {
+            kafka::Event::Joined => {
+                self.dirty = true;
+                self.is_member();
+            }
+            kafka::Event::Assigned { places, tenure } => {
+                emit::rebalance(&group, "assign");
+                self.rebalance_stalls.assigned(&places, Instant::now());
+                self.is_member();
+                self.log_lines.assigned(places.len());
+                self.step(Event::Assigned { places, tenure });
+            }
+            kafka::Event::Revoked(places) => {
+                emit::rebalance(&group, "revoke");
+                self.rebalance_stalls.revoked(Instant::now());
+                self.step(Event::Revoked(places));
+            }
+            kafka::Event::Lost(places) => {
+                emit::rebalance(&group, "lost");
+                tracing::warn!(
+                    group = &*group,
+                    "lost {} in a consumer group rebalance",
+                    counted(places.len(), "partition")
+                );
+                (self.revoke, self.given_up) = (None, true);
+                self.rebalance_stalls.lost(Instant::now());
+                self.awaits_group();
+                self.step(Event::Lost(places));
+            }
+            kafka::Event::Positioned { place, claim } => {
+                self.live.moves(&Scope::from(&place), Cause::Kafka);
+                self.step(Event::Positioned { place, claim });
+            }
+            kafka::Event::Refused { place, claim, reason } => {
+                let why = format!("it cannot be read: {reason}");
+                self.live.standstills().hints((&place).into(), Cause::Kafka, &why, Instant::now());
+                self.step(Event::NotPositioned { place, claim });
+            }
+            kafka::Event::Unassigned { places } => self.step(Event::Unassigned(places)),
+            kafka::Event::Stray { place, offset } => self.step(Event::Stray { place, offset }),
+            kafka::Event::Oversized(refused) => self.refused_for_size(refused),
+            kafka::Event::Error { code, reason } => self.client_says(code, &reason),
+            kafka::Event::Fatal { kind, reason } => self.client_died(&kind, &reason),
+            kafka::Event::Stopped { .. } => self.replace_client("died"),
+        }
+    }
+
+    /// Makes a new client, and everything anew that goes with one.
+    fn replace_client(&mut self, cause: &'static str) {
+        emit::client_replaced(&self.settings.group, cause);
+        self.step(Event::ClientLost);
+        self.joined = false;
+        self.over.get_or_insert(Over::ClientLost);
+    }
+
+    fn writer_says(&mut self, writer: usize, said: WriterMessage) {
+        match said {
+            WriterMessage::HandedOver { place, claim } => self.step(Event::HandedOver { place, claim }),
+            WriterMessage::Released { place, claim } => self.step(Event::Released { place, claim }),
+            WriterMessage::AtEnd { place, claim } => {
+                self.confirmed.insert(place, claim);
+            }
+            WriterMessage::Report(report) => self.report(report),
+            WriterMessage::Sick { place, reason, sql_state } => {
+                let reason = Failure::fatal(reason).of_sink(&self.settings.name).message;
+                self.log_lines.sick(&place, &reason, sql_state, "; trying again, other partitions continue");
+            }
+            WriterMessage::Ill(reason) => self.ill(writer, Cause::Database, Some(&reason)),
+            WriterMessage::Well => self.ill(writer, Cause::Database, None),
+            WriterMessage::Registry(reason) => self.ill(writer, Cause::Registry, reason.as_deref()),
+            WriterMessage::Awaits { place, schemas } => self.await_schemas(place, schemas),
+            WriterMessage::Settles(token) => self.outside_changes.settles(writer, token),
+            WriterMessage::Fatal(failure) => {
+                let failure = failure.of_sink(&self.settings.name);
+                tracing::error!(writer, "{failure}");
+                self.keep_hold();
+                self.step(Event::ClientLost);
+                self.over = Some(Over::Ended(Ended::Fatal(failure)));
+            }
+        }
+    }
+
+    fn report(&mut self, report: Report) {
+        match report {
+            Report::Stored { place, claim, offset, fence, records } => {
+                self.active.insert(place.clone());
+                self.log_lines.stored(&place, records);
+                self.foreign_key_waits.stored(&place, offset);
+                self.hold_by(&place, fence);
+                if self.settings.until_end {
+                    self.confirmed.insert(place.clone(), claim);
+                }
+                self.step(Event::Stored { place, claim, offset, fence });
+            }
+            Report::Refenced { place, claim, fence } => {
+                self.hold_by(&place, fence);
+                self.step(Event::Refenced { place, claim, fence });
+            }
+            Report::Gone { place, claim, why } => {
+                self.gone(&place, &why);
+                self.step(Event::Gone { place, claim, why });
+            }
+            // The failure itself came as a word of its own.
+            Report::Fatal => {}
+        }
+    }
+
+    fn claim_ended(&mut self, brought: ClaimResult) {
+        let (ClaimResult::Claimed { place, .. } | ClaimResult::Halted { place, .. }) = &brought;
+        self.live.standstills().moves(&place.into(), Cause::Claim, Instant::now());
+        match brought {
+            ClaimResult::Claimed { place, topic_id, claim, claimed } => {
+                if !self.partitions.is_current(&place, claim) {
+                    return;
+                }
+                self.compare_with_memory(&place, &claimed);
+                if claimed.owner.as_deref() != Some(&*self.settings.owner) {
+                    self.partitions.name_other(&place, claimed.owner.as_deref());
+                }
+                self.log_lines.claimed(&place, claimed.offset);
+                let topic_id = (!topic_id.is_empty()).then(|| topic_id.to_string());
+                self.topic_ids.insert(Arc::clone(&place.topic), topic_id);
+                let start = Start { offset: claimed.offset, leader_epoch: claimed.leader_epoch };
+                let is_sick = self.live.standstills().holds(&(&place).into(), Cause::Table);
+                self.step(Event::Claimed { place, claim, fence: claimed.fence, start });
+                // It may have left its writer again before the next tick.
+                if is_sick {
+                    self.note();
+                }
+            }
+            ClaimResult::Halted { place, claim, halt, found } => {
+                self.partitions.learn(&place, claim, found);
+                self.step(Event::ClaimHalted { place, claim, halt });
+            }
+        }
+    }
+
+    fn tick(&mut self) {
+        self.step(Event::Tick(self.began.elapsed()));
+        self.look_for_oversized();
+        self.resume_with_new_schemas();
+        self.watch_login();
+        self.look();
+        self.live.speak();
+        self.note();
+        self.watchdog();
+        self.log_lines.tick();
+        if self.settings.until_end && !self.reading_ends && self.stopping.is_none() {
+            self.read_ends();
+        }
+        let now = Instant::now();
+        match self.stopping {
+            Some(Stopping::Draining { until }) if until <= now => self.withdraw(),
+            Some(Stopping::Withdrawing { until }) if until <= now => {
+                self.over = Some(Over::Ended(Ended::DrainPassed));
+            }
+            _ => {}
+        }
+    }
+
+    fn watchdog(&mut self) {
+        let slowest =
+            self.writers.iter().map(WriterHandle::idle_for).fold(self.consumer.last_tick(), Duration::max);
+        self.live.beat(slowest);
+        if self.writers.iter().any(WriterHandle::is_finished) && self.over.is_none() {
+            self.keep_hold();
+            let failure = Failure::fatal("a writer thread ended unexpectedly; this is a bug");
+            self.over = Some(Over::Ended(Ended::Fatal(failure)));
+        }
+    }
+
+    /// Brings what metrics see up to date.
+    fn show(&mut self) {
+        if !std::mem::take(&mut self.dirty) {
+            return;
+        }
+        let here = |partition: &Partition| !partition.is_leaving();
+        let halted = |place: &TopicPartition| self.partitions.get(place).is_some_and(Partition::is_halted);
+        let is_here = |place: &TopicPartition| self.partitions.get(place).is_some_and(here);
+        self.live.standstills().tidy(Instant::now(), is_here, halted);
+        let mut shown = self.live.partitions();
+        shown.retain(|place, shown| is_here(place) || shown.state == ESTRANGED);
+        for (place, partition) in self.partitions.iter().filter(|(_, partition)| here(partition)) {
+            let ends = shown.get(place).and_then(|shown| shown.ends);
+            shown.insert(place.clone(), Shown { state: partition.state(), stored: partition.stored, ends });
+        }
+        drop(shown);
+        self.live.set_joined(self.joined);
+        let first =
+            self.partitions.iter().next().filter(|(_, first)| matches!(first.life, Life::Running { .. }));
+        self.live.held.send_replace(
+            first.and_then(|(_, first)| Some(Held { fence: first.fence?, stored: first.stored? })),
+        );
+        let has_settled =
+            |place: &TopicPartition| self.partitions.get(place).is_none_or(Partition::is_settled);
+        for (kind, lasted) in self.rebalance_stalls.settled(has_settled, Instant::now()) {
+            emit::stall(&self.settings.group, kind, lasted);
+        }
+        let settled = self.partitions.iter().all(|(_, partition)| partition.is_settled());
+        self.log_lines.settled(settled, &self.partitions);
+    }
+}
+
+async fn sleep_until(at: Option<Instant>) {
+    match at {
+        Some(at) => tokio::time::sleep_until(at.into()).await,
+        None => std::future::pending().await,
+    }
+}
+
+fn shown(offset: Option<i64>) -> String {
+    offset.map_or_else(|| "unknown".to_owned(), |offset| offset.to_string())
+}

@@ -1,0 +1,56 @@
+//! The leader epoch beside a stored offset that no record stands before: behind control records, or given by a person.
+//!
+//! A record brings its epoch along, such an offset does not; and without one, a log that was cut below the offset and has grown past it since is taken for the
+//! one that was read. So the brokers are asked: whoever leads a log that reaches the offset does so under an epoch that belongs to it.
+//! Must not: hold up a record, or name an epoch where a partition is halted, since its log may be another.
+
+use super::*;
+use crate::clients::kafka::{Ends, Monitor};
+
+impl<S: Store> Supervisor<S> {
+    /// For partitions that run and had nothing to write for a while, in the background, one round at a time.
+    pub(super) fn complete_epochs(&mut self, rows: Vec<(Row, Known)>) {
+        if self.completing.as_ref().is_some_and(|round| !round.is_finished()) {
+            return;
+        }
+        let runs = |row: &Row, known: &Known| {
+            known.fence == Some(row.fence)
+                && self.partitions.get(&row.place).is_some_and(|partition| partition.state() == "running")
+        };
+        let rows: Vec<Row> =
+            rows.into_iter().filter(|(row, known)| runs(row, known)).map(|(row, _)| row).collect();
+        let (store, monitor) = (Arc::clone(&self.store), self.claimer.monitor.clone());
+        let round = async move { complete(&*store, &monitor, rows).await };
+        self.completing = Some(tokio::spawn(tokio::time::timeout(NOTE_MAX, round)).abort_handle());
+    }
+}
+
+/// Stores the epochs that are missing in these rows, as far as the brokers tell them and nobody has touched the row since.
+pub(super) async fn complete<S: Store>(store: &S, monitor: &Monitor, mut rows: Vec<Row>) {
+    rows.retain(|row| row.leader_epoch.is_none() && row.offset > 0);
+    let places: Vec<TopicPartition> = rows.iter().map(|row| row.place.clone()).collect();
+    // What is not told now is asked for with the next look.
+    let Ok(ends) = monitor.ends(&places).await else { return };
+    for (row, ends) in rows.iter().zip(ends) {
+        let Some(leader_epoch) = ends.ok().and_then(|ends| epoch_of(row.offset, &ends)) else { continue };
+        if let Err(failure) = store.note_epoch(row, leader_epoch).await {
+            tracing::debug!("{}: the leader epoch of its offset could not be stored: {failure}", row.place);
+            return;
+        }
+    }
+}
+
+fn epoch_of(offset: i64, ends: &Ends) -> Option<i32> {
+    ends.leader_epoch.filter(|_| offset <= ends.high_watermark)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_log_that_does_not_reach_the_offset_says_nothing_of_it() {
+        let ends = Ends { log_start: 0, high_watermark: 9, last_stable: 7, leader_epoch: Some(4) };
+        assert_eq!([8, 9, 10].map(|offset| epoch_of(offset, &ends)), [Some(4), Some(4), None]);
+    }
+}

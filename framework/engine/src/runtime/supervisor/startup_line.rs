@@ -1,0 +1,122 @@
+//! Describes a sink's guarantee: in full for `check`, and briefly for the start of `run`.
+
+use std::fmt;
+
+use crate::model::settings::OnBadRecord;
+
+const RECREATED: &str = "a topic that is deleted and created again, since these brokers send no topic ids";
+
+/// Whether the brokers tell the ids of topics.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TopicIds {
+    /// Of all that exist.
+    Told,
+    /// Not of each: they are older than Kafka 2.8, or still speak as such. A topic that is created again cannot be told from the one before.
+    Untold,
+}
+
+/// The guarantee of a sink, as `check` prints it.
+#[derive(Clone, Copy, Debug)]
+pub struct Promise<'p> {
+    /// The sink's name.
+    pub sink: &'p str,
+    /// Its group.
+    pub group: &'p str,
+    /// The table of the stored offsets.
+    pub offsets: &'p str,
+    /// Where the topics' rows go.
+    pub targets: &'p [&'p str],
+    /// What becomes of a bad record.
+    pub policy: OnBadRecord,
+    /// Whether a topic that is created again is noticed.
+    pub ids: TopicIds,
+}
+
+impl Promise<'_> {
+    /// Returns the short line that `run` logs. It mentions only what differs from the defaults.
+    pub(crate) fn summary(&self) -> String {
+        let mut line = format!("{}: exactly once into {}", self.sink, tables(self.targets));
+        if self.policy != OnBadRecord::Stop {
+            line += &format!("; {}", self.bad_records());
+        }
+        if self.ids == TopicIds::Untold {
+            line += &format!(". Not covered: {RECREATED}");
+        }
+        line
+    }
+
+    fn is_to_kafka(&self) -> bool {
+        self.offsets == crate::clients::kafka::GROUP_OFFSETS
+    }
+
+    fn bad_records(&self) -> String {
+        match self.policy {
+            OnBadRecord::Stop => "a bad record stops its partition".to_owned(),
+            OnBadRecord::DeadLetter if self.is_to_kafka() => {
+                format!("a bad record is kept in {}", crate::clients::kafka::dead_letter_topic(self.sink))
+            }
+            OnBadRecord::DeadLetter => "a bad record is kept in oncesink_dead_letters".to_owned(),
+            OnBadRecord::Skip => "a bad record is SKIPPED, and only counted and logged".to_owned(),
+        }
+    }
+}
+
+impl fmt::Display for Promise<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { sink, group, offsets, .. } = self;
+        let bad = self.bad_records();
+        let recreated = match self.ids {
+            TopicIds::Told => String::new(),
+            TopicIds::Untold => format!("; {RECREATED}"),
+        };
+        if self.is_to_kafka() {
+            return write!(
+                f,
+                "{sink}: exactly once into {}. Records and offsets commit in one Kafka transaction \
+                 (consumer group {group}); {bad}. Not covered: consumers without isolation.level = \
+                 read_committed{recreated}",
+                tables(self.targets)
+            );
+        }
+        write!(
+            f,
+            "{sink}: exactly once into {}. Rows and offsets commit in one transaction ({offsets}, \
+             consumer group {group}); {bad}. Not covered: side effects outside the database, such as \
+             those of a trigger{recreated}",
+            tables(self.targets)
+        )
+    }
+}
+
+fn tables(targets: &[&str]) -> String {
+    let mut tables = targets.to_vec();
+    tables.sort_unstable();
+    tables.dedup();
+    match tables.as_slice() {
+        [first, second, third, rest @ ..] if !rest.is_empty() => {
+            format!("{first}, {second}, {third} and {} more", rest.len())
+        }
+        few => few.join(", "),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn brokers_without_topic_ids_take_something_out_of_the_promise() {
+        let of = |ids| {
+            let (offsets, targets) = ("public.kafka_offsets", &["public.orders"][..]);
+            Promise { sink: "s", group: "g", offsets, targets, policy: OnBadRecord::Stop, ids }.to_string()
+        };
+        let (told, untold) = (of(TopicIds::Told), of(TopicIds::Untold));
+        assert!(!told.contains("created again"), "{told}");
+        assert_eq!(
+            untold,
+            format!(
+                "{told}; a topic that is deleted and created again, since these brokers send no topic ids"
+            )
+        );
+    }
+}

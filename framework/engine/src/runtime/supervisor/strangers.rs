@@ -1,0 +1,126 @@
+//! Partitions that the group gave to a member that is no sink: nobody claims their rows, nobody reads for the table, and no process of ours has them.
+//!
+//! Must not: decide anything, or take another process of the same sink for a stranger: that one claims within seconds, and its row then moves.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::sync::mpsc::UnboundedSender;
+
+use crate::clients::kafka::{Ends, Holder, Monitor};
+use crate::model::record::TopicPartition;
+use crate::model::store::{Fence, Store};
+use crate::runtime::supervisor::subscription::Subscription;
+use crate::runtime::supervisor::watch::{Looked, Observation};
+
+const EVERY: Duration = Duration::from_secs(5);
+/// A look that hangs is given up; the next one comes.
+const LOOK_MAX: Duration = Duration::from_secs(10);
+/// A process of ours has claimed by then.
+const UNCLAIMED_AFTER: Duration = Duration::from_secs(10);
+
+/// A partition in a stranger's hands that has records waiting.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Estranged {
+    pub(crate) place: TopicPartition,
+    /// Who has it, for people.
+    pub(crate) holder: Arc<str>,
+    pub(crate) stored: i64,
+    pub(crate) ends: Ends,
+}
+
+/// What the look works with.
+pub(crate) struct Strangers<S> {
+    pub(crate) store: Arc<S>,
+    pub(crate) monitor: Monitor,
+    pub(crate) group: Arc<str>,
+    /// Our own `client.id`, which every process of this configuration bears.
+    pub(crate) client: String,
+    pub(crate) subscription: Subscription,
+    pub(crate) looked: Looked,
+    pub(crate) seen: UnboundedSender<Observation>,
+}
+
+/// Rows that did not move, and since when.
+#[derive(Debug, Default)]
+struct Still(HashMap<TopicPartition, (Fence, i64, Instant)>);
+
+impl Still {
+    /// Takes a row in; answers whether nobody has claimed or moved it for long enough.
+    fn lasts(&mut self, place: &TopicPartition, fence: Fence, offset: i64, now: Instant) -> bool {
+        let known = self.0.entry(place.clone()).or_insert((fence, offset, now));
+        if (known.0, known.1) != (fence, offset) {
+            *known = (fence, offset, now);
+        }
+        now.saturating_duration_since(known.2) >= UNCLAIMED_AFTER
+    }
+}
+
+impl<S: Store> Strangers<S> {
+    /// Looks until the supervisor has gone.
+    pub(crate) async fn watch(self) {
+        let mut still = Still::default();
+        while !self.seen.is_closed() {
+            tokio::time::sleep(EVERY).await;
+            if let Ok(Some(estranged)) = tokio::time::timeout(LOOK_MAX, self.look(&mut still)).await {
+                let _ = self.seen.send(Observation::Estranged(estranged));
+            }
+        }
+    }
+
+    /// None when somebody did not answer.
+    async fn look(&self, still: &mut Still) -> Option<Vec<Estranged>> {
+        let mut holders: HashMap<TopicPartition, Arc<str>> = HashMap::new();
+        let mut first_of_sinks = None;
+        for Holder { client, host, places } in self.monitor.holders(&self.group).await.ok()? {
+            if client != self.client {
+                let holder: Arc<str> = format!("{client} at {host}").into();
+                let ours = places.into_iter().filter(|place| self.subscription.contains(&place.topic));
+                holders.extend(ours.map(|place| (place, Arc::clone(&holder))));
+            } else {
+                first_of_sinks = first_of_sinks.into_iter().chain(places).min();
+            }
+        }
+        // One of several processes tells of them, so that sums over them are right.
+        if first_of_sinks.is_some_and(|first| !self.looked.get().places.contains_key(&first)) {
+            holders.clear();
+        }
+        still.0.retain(|place, _| holders.contains_key(place));
+        if holders.is_empty() {
+            return Some(Vec::new());
+        }
+        let places: Vec<TopicPartition> = holders.keys().cloned().collect();
+        let now = Instant::now();
+        let mut rows = self.store.rows(&places).await.ok()?;
+        rows.retain(|row| still.lasts(&row.place, row.fence, row.offset, now));
+        let places: Vec<TopicPartition> = rows.iter().map(|row| row.place.clone()).collect();
+        let ends = self.monitor.ends(&places).await.ok()?;
+        let estranged = rows.into_iter().zip(ends).filter_map(|(row, ends)| {
+            let ends = ends.ok().filter(|ends| ends.high_watermark > row.offset)?;
+            let holder = holders.get(&row.place).cloned()?;
+            Some(Estranged { place: row.place, holder, stored: row.offset, ends })
+        });
+        Some(estranged.collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use uuid::Uuid;
+
+    use super::*;
+
+    #[test]
+    fn a_row_that_is_claimed_or_moves_is_in_good_hands() {
+        let (mut still, began) = (Still::default(), Instant::now());
+        let place = TopicPartition::new("t", 0);
+        let at = |seconds| began + Duration::from_secs(seconds);
+        let fence = |epoch| Fence { epoch, token: Uuid::nil() };
+        assert!(!still.lasts(&place, fence(1), 5, at(0)));
+        assert!(still.lasts(&place, fence(1), 5, at(10)));
+        assert!(!still.lasts(&place, fence(2), 5, at(11)), "claimed");
+        assert!(!still.lasts(&place, fence(2), 6, at(20)), "moved");
+        assert!(still.lasts(&place, fence(2), 6, at(30)));
+    }
+}

@@ -1,0 +1,257 @@
+//! Notices when a sink's table is filled from the same topic by another consumer group.
+//!
+//! This happens when a table is rebuilt beside the live one and then renamed into its place. The stored
+//! offsets of a group describe the table that the group has filled, whatever that table is called now.
+//! As soon as two groups read one topic, the identity of each group's tables is therefore recorded.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::clients::kafka::Monitor;
+use crate::model::error::{Failure, SinkError};
+use crate::model::settings::SinkSettings;
+use crate::model::sink::Sink;
+use crate::model::store::Store;
+use crate::model::tables::{FilledTable, TableOwners, target_tables};
+
+/// The time between two checks of a running sink.
+const INTERVAL: Duration = Duration::from_secs(10);
+/// A check that takes longer is abandoned.
+const CHECK_MAX: Duration = Duration::from_secs(20);
+
+/// A table of this sink that another group fills, or has filled, from the same topic.
+#[derive(Debug, PartialEq, Eq)]
+struct Conflict {
+    topic: String,
+    table: String,
+    other_group: String,
+    /// Our offsets belong to a table that had this name before.
+    is_swapped: bool,
+    /// The other group has written records that we have not read yet.
+    is_ahead: bool,
+}
+
+impl Conflict {
+    fn swapped_message(&self, group: &str) -> String {
+        let Self { topic, table, other_group, .. } = self;
+        format!(
+            "{table} has been replaced by a table that consumer group {other_group:?} filled from topic \
+             {topic}. The stored offsets of group {group:?} belong to the previous table, so using them \
+             loses or duplicates rows. Continue with group {other_group:?}, or rename the tables back. See \
+             docs/operations/rebuilding.md"
+        )
+    }
+
+    fn shared_message(&self, sink: &str) -> String {
+        let Self { topic, table, other_group, .. } = self;
+        format!(
+            "consumer group {other_group:?} also writes topic {topic} into {table}, so rows would be written \
+             twice. Use that group instead. If the two groups write different rows on purpose, set \
+             sinks.{sink}.into_rows = \"accept\""
+        )
+    }
+}
+
+/// Refuses a start that would lose or duplicate rows because of another group. `targets` has the target of
+/// each topic. Nothing is written unless `may_record` is set.
+pub(super) async fn refuse_conflicts<S: Store, K: Sink<S>>(
+    settings: &SinkSettings,
+    store: &S,
+    monitor: &Monitor,
+    sink: &K,
+    targets: &[(Arc<str>, String)],
+    may_record: bool,
+) -> Result<(), Failure> {
+    let name = &settings.name;
+    for conflict in conflicts(store, &settings.group, targets, may_record).await? {
+        if conflict.is_swapped {
+            let message = conflict.swapped_message(&settings.group);
+            return Err(Failure::configuration(format!("sinks.{name}: {message}")));
+        }
+        // Without permission to describe the other group, only its offsets can show that it is in use.
+        let is_running = async { monitor.members(&conflict.other_group).await.is_ok_and(|count| count > 0) };
+        if !settings.into_rows
+            && (conflict.is_ahead || is_running.await)
+            && would_duplicate(store, sink, &conflict.topic).await?
+        {
+            return Err(Failure::configuration(format!("sinks.{name}: {}", conflict.shared_message(name))));
+        }
+    }
+    Ok(())
+}
+
+async fn would_duplicate<S: Store, K: Sink<S>>(store: &S, sink: &K, topic: &str) -> Result<bool, Failure> {
+    let mut tx = store.begin(store.connect().await?, K::STATEMENTS).await?;
+    let holds_rows = sink.holds_rows(&mut tx, topic).await;
+    store.rollback(tx).await;
+    holds_rows.map_err(|error| match error {
+        SinkError::Failed(failure) => failure.context("cannot check whether the table holds rows"),
+        SinkError::Bad(_) => {
+            Failure::fatal("the connector reported bad records instead of checking its table")
+        }
+    })
+}
+
+/// Records the tables of a running sink, and warns once about each table that was swapped.
+pub(super) struct SwapWatcher<S> {
+    store: Arc<S>,
+    sink: Arc<str>,
+    group: Arc<str>,
+}
+
+impl<S: Store> SwapWatcher<S> {
+    pub(super) fn new(settings: &SinkSettings, store: &Arc<S>) -> Self {
+        Self {
+            store: Arc::clone(store),
+            sink: Arc::clone(&settings.name),
+            group: Arc::clone(&settings.group),
+        }
+    }
+
+    /// Runs until it is aborted.
+    pub(super) async fn watch(self) {
+        let mut reported = BTreeSet::new();
+        loop {
+            tokio::time::sleep(INTERVAL).await;
+            self.check(&mut reported).await;
+        }
+    }
+
+    /// Checks once more at the end of a run, which may have created its tables only a moment ago.
+    pub(super) async fn finish(self) {
+        self.check(&mut BTreeSet::new()).await;
+    }
+
+    async fn check(&self, reported: &mut BTreeSet<String>) {
+        // The writers report an unavailable database, and the next check or start repeats this one.
+        let found =
+            match tokio::time::timeout(CHECK_MAX, conflicts(&*self.store, &self.group, &[], true)).await {
+                Ok(Ok(found)) => found,
+                Ok(Err(failure)) => return tracing::debug!("cannot check for swapped tables: {failure}"),
+                Err(_) => return tracing::debug!("the check for swapped tables timed out"),
+            };
+        let swapped = found.iter().filter(|conflict| conflict.is_swapped);
+        let messages: BTreeSet<String> = swapped.map(|found| found.swapped_message(&self.group)).collect();
+        for message in messages.difference(reported) {
+            tracing::warn!("{}: {message}", self.sink);
+        }
+        *reported = messages;
+    }
+}
+
+async fn conflicts<S: Store>(
+    store: &S,
+    group: &str,
+    targets: &[(Arc<str>, String)],
+    may_record: bool,
+) -> Result<Vec<Conflict>, Failure> {
+    let Some(tables) = store.tables() else { return Ok(Vec::new()) };
+    let configured: Vec<(String, String)> = targets
+        .iter()
+        .flat_map(|(topic, target)| target_tables(target).map(|table| (topic.to_string(), table.to_owned())))
+        .collect();
+    let owners = tables.owners(&configured).await?;
+    let (conflicts, mut new) = judge(group, &owners);
+    // A start that may be refused must not leave a claim on another group's table behind.
+    if !targets.is_empty() {
+        let is_disputed = |filled: &FilledTable| conflicts.iter().any(|found| found.table == filled.table);
+        new.retain(|filled| filled.group != group || !is_disputed(filled));
+    }
+    if may_record && !new.is_empty() {
+        tables.record_owners(&new).await?;
+    }
+    Ok(conflicts)
+}
+
+/// Returns the conflicts of `group`, and the tables of all groups that have to be recorded.
+fn judge(group: &str, owners: &TableOwners) -> (Vec<Conflict>, Vec<FilledTable>) {
+    // Later records replace earlier ones.
+    let mut known: BTreeMap<(&str, &str, &str), &str> =
+        owners.recorded.iter().map(|filled| (filled.key(), &*filled.table_id)).collect();
+    let mut new = Vec::new();
+    for filled in owners.current.iter().filter(|filled| !known.contains_key(&filled.key())) {
+        new.push(filled.clone());
+    }
+    known
+        .extend(owners.current.iter().filter(|now| new.contains(now)).map(|now| (now.key(), &*now.table_id)));
+    let mut conflicts = Vec::new();
+    for filled in &owners.current {
+        let holders: BTreeSet<&str> = known
+            .iter()
+            .filter(|((_, topic, _), id)| *topic == filled.topic && **id == filled.table_id)
+            // Identities are not unique in every database. A table that still has its name is another table.
+            .filter(|((.., name), id)| *name == filled.table || owners.id_of(name) != Some(**id))
+            .map(|((holder, ..), _)| *holder)
+            .collect();
+        let others: Vec<&str> = holders.iter().copied().filter(|holder| *holder != filled.group).collect();
+        let is_swapped = !others.is_empty() && !holders.contains(&*filled.group);
+        if !is_swapped && known.get(&filled.key()) != Some(&&*filled.table_id) {
+            new.push(filled.clone());
+        }
+        conflicts.extend(others.into_iter().filter(|_| filled.group == group).map(|other| Conflict {
+            topic: filled.topic.clone(),
+            table: filled.table.clone(),
+            other_group: other.to_owned(),
+            is_swapped,
+            is_ahead: owners.ahead.contains(&(other.to_owned(), filled.topic.clone())),
+        }));
+    }
+    (conflicts, new)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    type Entry = (&'static str, &'static str, &'static str);
+
+    /// Each entry has a group, the name of a table and its identity.
+    fn owners(recorded: &[Entry], current: &[Entry]) -> TableOwners {
+        let filled = |(group, table, id): &Entry| FilledTable::new(group, "t", table, id);
+        TableOwners {
+            recorded: recorded.iter().map(filled).collect(),
+            current: current.iter().map(filled).collect(),
+            ahead: BTreeSet::new(),
+        }
+    }
+
+    fn rivals(group: &str, owners: &TableOwners) -> Vec<(String, bool)> {
+        judge(group, owners).0.into_iter().map(|found| (found.other_group, found.is_swapped)).collect()
+    }
+
+    const BEFORE: [Entry; 2] = [("live", "visits", "1"), ("next", "visits_v2", "2")];
+
+    #[test]
+    fn the_tables_of_both_groups_are_recorded_once() {
+        let first = owners(&[], &BEFORE);
+        assert_eq!(judge("next", &first), (Vec::new(), first.current.clone()));
+        assert_eq!(judge("next", &owners(&BEFORE, &BEFORE)), (Vec::new(), Vec::new()));
+    }
+
+    #[test]
+    fn after_a_swap_only_the_group_that_filled_the_table_may_write_it() {
+        let swapped = owners(&BEFORE, &[("live", "visits", "2"), ("next", "visits", "2")]);
+        assert_eq!(rivals("live", &swapped), [("next".to_owned(), true)]);
+        assert_eq!(rivals("next", &swapped), []);
+        assert_eq!(judge("live", &swapped).1, [FilledTable::new("next", "t", "visits", "2")]);
+
+        let recorded = [BEFORE[0], BEFORE[1], ("next", "visits", "2")];
+        let renamed_back = owners(&recorded, &[("live", "visits", "1"), ("next", "visits", "1")]);
+        assert_eq!(rivals("live", &renamed_back), []);
+        assert_eq!(rivals("next", &renamed_back), [("live".to_owned(), true)]);
+    }
+
+    #[test]
+    fn a_restore_that_changes_all_identities_is_not_a_swap() {
+        let restored = owners(&BEFORE, &[("live", "visits", "8"), ("next", "visits_v2", "9")]);
+        assert_eq!(judge("live", &restored), (Vec::new(), restored.current.clone()));
+    }
+
+    #[test]
+    fn equal_identities_under_two_names_are_two_tables() {
+        assert_eq!(rivals("a", &owners(&[], &[("a", "one", "1"), ("b", "two", "1")])), []);
+        let shared = owners(&[], &[("a", "one", "1"), ("b", "one", "1")]);
+        assert_eq!(rivals("a", &shared), [("b".to_owned(), false)]);
+    }
+}

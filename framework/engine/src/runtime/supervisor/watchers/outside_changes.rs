@@ -1,0 +1,111 @@
+//! Words from outside: whether a look at a row shows what nobody here has written.
+//!
+//! Pure. Invariant: what a writer of ours settles is no word from outside, however early a look sees it.
+
+use std::collections::HashMap;
+
+use uuid::Uuid;
+
+use crate::model::store::{Fence, Row};
+use crate::runtime::supervisor::state::Partition;
+use crate::runtime::supervisor::watch::Known;
+
+/// What our writers write into rows without having said so yet.
+#[derive(Debug, Default)]
+pub(crate) struct OutsideChanges {
+    /// By writer: the token of its latest settle.
+    settles: HashMap<usize, Uuid>,
+}
+
+impl OutsideChanges {
+    /// A writer is about to settle what is in doubt, by this token.
+    pub(crate) fn settles(&mut self, writer: usize, token: Uuid) {
+        self.settles.insert(writer, token);
+    }
+
+    /// An epoch or a token other than the last one that was read or written is a word from outside, and so is an offset that went back under my own fence, as
+    /// after a failover that lost the last commits.
+    pub(crate) fn spoke(&self, partition: &Partition, known: Known, row: &Row) -> bool {
+        // What was claimed or stored since then is newer than this look.
+        if partition.seen != known.fence || !partition.is_settled() {
+            return false;
+        }
+        if known.fence == Some(row.fence) {
+            return known.stored.is_some_and(|stored| row.offset < stored);
+        }
+        let token = partition.writer().and_then(|writer| self.settles.get(&writer));
+        let settled =
+            known.fence.zip(token).map(|(fence, token)| Fence { epoch: fence.epoch + 1, token: *token });
+        settled != Some(row.fence)
+    }
+
+    /// Whether a claim that met this fence and offset under its lock has found a rewind: below the offset that was certain, and not by anybody else's word.
+    pub(crate) fn went_back(&self, partition: &Partition, previous: Fence, offset: i64) -> bool {
+        let (Some(fence), Some(stored)) = (partition.fence, partition.stored) else { return false };
+        // A writer that has let go of the partition meanwhile does not report the fence of its settle.
+        let settled = self.settles.values().any(|token| *token == previous.token);
+        let ours = previous.token == fence.token || previous.epoch < fence.epoch || settled;
+        ours && offset < stored
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::clients::kafka::Tenure;
+    use crate::model::record::TopicPartition;
+    use crate::runtime::supervisor::state::{Effect, Event, Partitions, Start};
+
+    const MINE: Fence = Fence { epoch: 4, token: Uuid::from_u128(4) };
+
+    /// A partition that runs at offset 5.
+    fn running() -> Partitions {
+        let place = TopicPartition::new("t", 0);
+        let mut partitions = Partitions::new(1);
+        let effects = partitions.step(Event::Assigned { places: vec![place.clone()], tenure: Tenure(1) });
+        let [Effect::Claim { claim, .. }] = *effects.as_slice() else { panic!("{effects:?}") };
+        let start = Start { offset: 5, leader_epoch: None };
+        partitions.step(Event::Claimed { place: place.clone(), claim, fence: MINE, start });
+        partitions.step(Event::HandedOver { place: place.clone(), claim });
+        partitions.step(Event::Positioned { place, claim });
+        partitions
+    }
+
+    #[test]
+    fn a_settle_of_ours_is_no_word_from_outside_before_its_writer_has_said_so() {
+        let place = TopicPartition::new("t", 0);
+        let partitions = running();
+        let partition = partitions.get(&place).unwrap();
+        let known = Known { fence: Some(MINE), stored: Some(5) };
+        let row = |epoch, token, offset| Row {
+            place: place.clone(),
+            fence: Fence { epoch, token: Uuid::from_u128(token) },
+            offset,
+            leader_epoch: None,
+        };
+        let mut outside = OutsideChanges::default();
+        assert!(!outside.spoke(partition, known, &row(4, 4, 5)), "nothing has changed");
+        assert!(outside.spoke(partition, known, &row(4, 4, 3)), "it went back");
+        assert!(outside.spoke(partition, known, &row(5, 9, 5)), "somebody raised it");
+        outside.settles(0, Uuid::from_u128(9));
+        assert!(!outside.spoke(partition, known, &row(5, 9, 5)), "that is us");
+        assert!(outside.spoke(partition, known, &row(5, 8, 5)), "that is not");
+        assert!(outside.spoke(partition, known, &row(3, 9, 5)), "a settle of ours from before a failover");
+        outside.settles(0, MINE.token);
+        assert!(outside.spoke(partition, known, &row(4, 4, 3)), "it went back behind a settle");
+    }
+
+    #[test]
+    fn a_claim_finds_a_rewind_behind_a_settle_that_was_never_reported() {
+        let partitions = running();
+        let partition = partitions.get(&TopicPartition::new("t", 0)).unwrap();
+        let fence = |epoch, token| Fence { epoch, token: Uuid::from_u128(token) };
+        let mut outside = OutsideChanges::default();
+        outside.settles(0, Uuid::from_u128(9));
+        assert!(outside.went_back(partition, MINE, 3));
+        assert!(outside.went_back(partition, fence(3, 7), 3), "my claim was lost, too");
+        assert!(outside.went_back(partition, fence(5, 9), 3), "settled on the server that took over");
+        assert!(!outside.went_back(partition, fence(5, 9), 5), "nothing was lost");
+        assert!(!outside.went_back(partition, fence(5, 8), 3), "a person has reset it");
+    }
+}

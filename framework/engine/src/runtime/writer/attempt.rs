@@ -1,0 +1,288 @@
+//! One attempt to write a batch. It runs as a task beside the writer's thread, and connects, opens the sink,
+//! encodes the batch if necessary and runs one transaction.
+
+use std::collections::BTreeSet;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use crate::model::batch::Batch;
+use crate::model::error::{Class, Failure, SinkError};
+use crate::model::inbox::DedupePlan;
+use crate::model::schemas::are_unfetched;
+use crate::model::settings::OnBadRecord;
+use crate::model::sink::Sink;
+use crate::model::store::{Step, Store};
+use crate::runtime::writer::gate::Gate;
+use crate::runtime::writer::inbox::Inbox;
+use crate::runtime::writer::transaction::{Outcome, Took, transaction};
+
+/// After encoding for at least this long, the session is checked. No server closes an idle session sooner.
+pub(super) const LONG_ENCODE: Duration = Duration::from_secs(1);
+
+/// A function that builds a sink's configuration. It is called for every connection, so that secrets are read
+/// again.
+pub type ConfigSource<C> = Arc<dyn Fn() -> Result<C, Failure> + Send + Sync>;
+
+/// A database session, and the sink that was opened on it.
+#[doc(hidden)]
+pub struct Connection<S: Store, K> {
+    pub session: S::Session,
+    pub sink: Opened<K>,
+}
+
+/// An open sink, with the topics that it was opened for and a number that distinguishes it from earlier
+/// instances.
+#[doc(hidden)]
+pub struct Opened<K> {
+    pub sink: Arc<K>,
+    pub topics: Arc<BTreeSet<String>>,
+    pub number: u64,
+}
+
+impl<K> Clone for Opened<K> {
+    fn clone(&self) -> Self {
+        Self { sink: Arc::clone(&self.sink), topics: Arc::clone(&self.topics), number: self.number }
+    }
+}
+
+impl<K> Opened<K> {
+    /// Encodes a batch. If this instance has already encoded it, returns the earlier result.
+    pub fn encode<S: Store>(&self, batch: &mut Batch) -> Result<(), SinkError>
+    where
+        K: Sink<S>,
+    {
+        if let Some((_, verdict)) = batch.encoded_by.as_ref().filter(|(by, _)| *by == self.number) {
+            return verdict.clone().map_err(SinkError::Bad);
+        }
+        // An uncaught panic on the writer's thread would end more than this sink, and would not name the
+        // connector.
+        let encoding = AssertUnwindSafe(|| self.sink.encode(batch));
+        let encoded = catch_unwind(encoding).unwrap_or_else(|_| {
+            Err(Failure::fatal(format!("the connector {:?} panicked while it encoded a batch", K::KIND))
+                .into())
+        });
+        if are_unfetched(batch.parts()) {
+            return Err(Failure::new(Class::Transient, "a schema has not been fetched yet").into());
+        }
+        let verdict = match encoded {
+            Ok(encoded) => {
+                batch.set_encoded(encoded);
+                Ok(())
+            }
+            Err(SinkError::Bad(records)) => Err(records),
+            Err(failed) => return Err(failed),
+        };
+        batch.encoded_by = Some((self.number, verdict.clone()));
+        verdict.map_err(SinkError::Bad)
+    }
+}
+
+/// Everything that one transaction needs, except for the connection.
+#[doc(hidden)]
+pub struct Attempt<S: Store, K: Sink<S>> {
+    pub store: Arc<S>,
+    pub config: ConfigSource<K::Config>,
+    pub batch: Batch,
+    pub steps: Vec<Step>,
+    pub gate: Arc<Gate>,
+    pub policy: OnBadRecord,
+    /// The deduplication state, if the sink has `dedupe`.
+    pub inbox: Option<Arc<Inbox>>,
+    /// Whether the sink must be opened again, even if the connection is reused.
+    pub reread: bool,
+    /// The client-side timeout for each call. It is longer than the server's statement timeout.
+    pub call_max: Duration,
+    /// The number to give to a sink that this attempt opens.
+    pub next_number: u64,
+    /// The sink that the attempt used. The writer encodes the next batch with it.
+    pub sink: Option<Opened<K>>,
+    /// The duration of each phase of the transaction.
+    pub took: Took,
+}
+
+/// A finished attempt, its connection if that can be reused, and its outcome.
+#[doc(hidden)]
+pub type Ended<S, K> = (Attempt<S, K>, Option<Connection<S, K>>, Outcome);
+
+impl<S: Store, K: Sink<S>> Attempt<S, K> {
+    pub async fn run(mut self, connection: Option<Connection<S, K>>) -> Ended<S, K> {
+        let gate = Arc::clone(&self.gate);
+        let connected = tokio::select! {
+            biased;
+            connected = self.connected(connection) => connected.map_err(Outcome::RolledBack),
+            () = gate.withdrawn() => Err(Outcome::Withdrawn),
+        };
+        let ready = async { self.with_tables(connected?).await };
+        let Connection { session, sink } = match ready.await {
+            Ok(connection) => connection,
+            Err(outcome) => return (self, None, outcome),
+        };
+        self.sink = Some(sink.clone());
+        let (outcome, session) = match self.inbox.clone() {
+            None => self.encode_and_write(&sink, session, &DedupePlan::default()).await,
+            Some(inbox) => self.without_duplicates(&inbox, &sink, session).await,
+        };
+        (self, session.map(|session| Connection { session, sink }), outcome)
+    }
+
+    pub(super) async fn encode_and_write(
+        &mut self,
+        sink: &Opened<K>,
+        session: S::Session,
+        sifted: &DedupePlan,
+    ) -> (Outcome, Option<S::Session>) {
+        let began = Instant::now();
+        match sink.encode::<S>(&mut self.batch) {
+            Ok(()) => {}
+            Err(_) if are_unfetched(self.batch.parts()) => return (Outcome::Unfetched, Some(session)),
+            Err(SinkError::Bad(records)) => return (Outcome::Bad(records), Some(session)),
+            Err(SinkError::Failed(failure)) => return (Outcome::RolledBack(failure.context("encode")), None),
+        }
+        let session = match self.outlasted(session, began.elapsed()).await {
+            Ok(session) => session,
+            Err(failure) => return (Outcome::RolledBack(failure), None),
+        };
+        let mut took = Took::default();
+        let ended = transaction(self, &*sink.sink, session, &sifted.new, &mut took).await;
+        self.took = took;
+        match ended {
+            (Outcome::Bad(refused), session) => (Outcome::Bad(sifted.certain(refused)), session),
+            ended => ended,
+        }
+    }
+
+    /// Returns the session if it is still open after encoding. Otherwise returns a timeout, so that the batch
+    /// is halved. A plain retry would open a new sink, which would take just as long to encode the batch.
+    async fn outlasted(&self, session: S::Session, encoding: Duration) -> Result<S::Session, Failure> {
+        if encoding < LONG_ENCODE {
+            return Ok(session);
+        }
+        self.rested(session).await.ok_or_else(|| {
+            let why = format!(
+                "encoding the batch took {} s, and the server closed the idle session meanwhile; lower batch.rows",
+                encoding.as_secs()
+            );
+            Failure::new(Class::Timeout, why)
+        })
+    }
+
+    pub(super) fn topics(&self) -> BTreeSet<String> {
+        self.batch.parts().iter().map(|part| part.topic_partition().topic.to_string()).collect()
+    }
+
+    /// Returns the given connection or a new one, with the sink opened for all topics of the batch.
+    pub(super) async fn connected(
+        &self,
+        connection: Option<Connection<S, K>>,
+    ) -> Result<Connection<S, K>, Failure> {
+        let mut wanted = self.topics();
+        if let Some(Connection { session, sink }) = connection
+            && let Some(session) = self.rested(session).await
+        {
+            if !self.reread && wanted.is_subset(&sink.topics) {
+                return Ok(Connection { session, sink });
+            }
+            wanted.extend(sink.topics.iter().cloned());
+            let before = (!self.reread).then_some(&*sink.sink);
+            if let Ok(connection) = self.open(Some(session), before, &wanted).await {
+                return Ok(connection);
+            }
+        }
+        match self.open(None, None, &wanted).await {
+            // A missing table must not block the topics of other tables.
+            Err(failure) if failure.class == Class::SickObject && wanted.len() > self.topics().len() => {
+                self.open(None, None, &self.topics()).await
+            }
+            answer => answer,
+        }
+    }
+
+    /// Returns the session unless the server has closed it since it was last used.
+    async fn rested(&self, session: S::Session) -> Option<S::Session> {
+        tokio::time::timeout(self.call_max, self.store.rested(session)).await.ok().flatten()
+    }
+
+    /// Opens the sink on this session, or on a new one. If `before` is given, the new sink may reuse what
+    /// that one knows.
+    async fn open(
+        &self,
+        session: Option<S::Session>,
+        before: Option<&K>,
+        topics: &BTreeSet<String>,
+    ) -> Result<Connection<S, K>, Failure> {
+        let opening = async {
+            let session = match session {
+                Some(session) => session,
+                None => self.store.connect().await.map_err(refused_while_running)?,
+            };
+            let config = (self.config)().map_err(refused_while_running)?;
+            open_behind::<S, K>(&self.store, session, before, config, topics)
+                .await
+                .map_err(sick_while_running)
+        };
+        let (session, sink) = match tokio::time::timeout(self.call_max, opening).await {
+            Ok(answer) => answer?,
+            Err(_) => {
+                return Err(Failure::new(Class::Timeout, "connect: the database did not answer in time"));
+            }
+        };
+        let sink =
+            Opened { sink: Arc::new(sink), topics: Arc::new(topics.clone()), number: self.next_number };
+        Ok(Connection { session, sink })
+    }
+}
+
+/// Opens a sink within a transaction that is rolled back.
+pub async fn open_on<S: Store, K: Sink<S>>(
+    store: &Arc<S>,
+    session: S::Session,
+    config: K::Config,
+    topics: &BTreeSet<String>,
+) -> Result<(S::Session, K), Failure> {
+    open_behind(store, session, None, config, topics).await
+}
+
+async fn open_behind<S: Store, K: Sink<S>>(
+    store: &Arc<S>,
+    session: S::Session,
+    before: Option<&K>,
+    config: K::Config,
+    topics: &BTreeSet<String>,
+) -> Result<(S::Session, K), Failure> {
+    let mut tx = store.begin(session, K::STATEMENTS).await?;
+    let topics: Vec<String> = topics.iter().cloned().collect();
+    let opened = match before {
+        Some(before) => before.open_more(config, &topics, &mut tx).await,
+        None => K::open(config, &topics, &mut tx).await,
+    };
+    let session = store.rollback(tx).await;
+    let sink = opened.map_err(|error| match error {
+        SinkError::Failed(failure) => failure,
+        SinkError::Bad(_) => Failure::fatal("the connector reported bad records while it was being opened"),
+    })?;
+    let session = session.ok_or_else(|| {
+        Failure::new(Class::Transient, "the connection was lost while the sink was being opened")
+    })?;
+    Ok((session, sink))
+}
+
+/// Turns a fatal connection failure into a transient one. A running sink waits when the server rejects it or
+/// a secret cannot be read, because both worked at startup.
+fn refused_while_running(failure: Failure) -> Failure {
+    match failure.class {
+        Class::Fatal => Failure { class: Class::Transient, refused: true, ..failure },
+        _ => failure,
+    }
+}
+
+/// Turns a failure that would prevent a start into `SickObject`. A running sink waits for the affected table,
+/// and other tables continue.
+fn sick_while_running(failure: Failure) -> Failure {
+    match failure.class {
+        Class::Fatal | Class::StaleCatalog | Class::BadRecord => {
+            Failure { class: Class::SickObject, ..failure }
+        }
+        _ => failure,
+    }
+}

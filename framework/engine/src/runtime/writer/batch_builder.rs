@@ -1,0 +1,239 @@
+//! Collects the records that arrived since the last batch was closed. It has one slice builder per partition,
+//! and limits on rows and bytes.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use crate::model::batch::{Part, SliceBuilder};
+use crate::model::record::TopicPartition;
+use crate::model::settings::BatchLimits;
+use crate::runtime::writer::buffered::First;
+
+/// The minimum time between transactions that only advance offsets and write no rows.
+const PROGRESS_EVERY: Duration = Duration::from_secs(1);
+
+/// Timers count in whole milliseconds and fire about one millisecond late.
+const TIMER_STEP: Duration = Duration::from_millis(1);
+
+/// Builds the next batch while the previous one commits.
+pub(crate) struct BatchBuilder {
+    limits: BatchLimits,
+    builders: Vec<SliceBuilder>,
+    /// The index of each partition's builder in `builders`.
+    slots: HashMap<TopicPartition, usize>,
+    topics: HashSet<Arc<str>>,
+    last: Option<TopicPartition>,
+    /// The index used for the previous record. Consecutive records usually belong to the same partition.
+    last_slot: usize,
+    /// The average records and bytes per partition in the previous batch. New slices reserve this capacity,
+    /// so that they need not grow step by step.
+    room: (usize, usize),
+    rows: usize,
+    bytes: usize,
+    first_record: Option<Instant>,
+    /// The earliest time for a transaction that only advances offsets. It starts in the past.
+    progress_from: Instant,
+}
+
+impl BatchBuilder {
+    pub(crate) fn new(limits: BatchLimits) -> Self {
+        Self {
+            limits,
+            builders: Vec::new(),
+            slots: HashMap::new(),
+            topics: HashSet::new(),
+            last: None,
+            last_slot: 0,
+            room: (0, 0),
+            rows: 0,
+            bytes: 0,
+            first_record: None,
+            progress_from: Instant::now(),
+        }
+    }
+
+    /// Returns an owned `TopicPartition`. It does not allocate if the topic has been seen before.
+    pub(crate) fn place(&mut self, topic: &str, partition: i32) -> TopicPartition {
+        if let Some(last) = &self.last
+            && last.partition == partition
+            && &*last.topic == topic
+        {
+            return last.clone();
+        }
+        let name = match self.topics.get(topic) {
+            Some(name) => Arc::clone(name),
+            None => {
+                let name: Arc<str> = topic.into();
+                self.topics.insert(Arc::clone(&name));
+                name
+            }
+        };
+        let place = TopicPartition { topic: name, partition };
+        self.last = Some(place.clone());
+        place
+    }
+
+    /// Returns the builder of a partition. A new builder starts at offset `from`.
+    fn builder(&mut self, place: &TopicPartition, from: i64) -> &mut SliceBuilder {
+        if self.builders.get(self.last_slot).is_none_or(|builder| builder.place() != place) {
+            self.last_slot = self.slots.get(place).copied().unwrap_or(self.builders.len());
+        }
+        if self.last_slot == self.builders.len() {
+            self.slots.insert(place.clone(), self.last_slot);
+            self.builders.push(SliceBuilder::new(place.clone(), from).with_room(self.room));
+        }
+        &mut self.builders[self.last_slot]
+    }
+
+    /// Returns the builder of a partition, which must end at offset `from`. If it ends elsewhere, an accepted
+    /// record never reached it, and the error holds the offset at which it does end.
+    pub(crate) fn follow(&mut self, place: &TopicPartition, from: i64) -> Result<&mut SliceBuilder, i64> {
+        let builder = self.builder(place, from);
+        if builder.to() == from { Ok(builder) } else { Err(builder.to()) }
+    }
+
+    /// Counts a record that was pushed.
+    pub(crate) fn pushed(&mut self, bytes: usize, now: Instant) {
+        self.rows += 1;
+        self.bytes += bytes;
+        self.first_record.get_or_insert(now);
+    }
+
+    /// Drops the collected records of a partition, and returns their number.
+    pub(crate) fn discard(&mut self, place: &TopicPartition) -> usize {
+        let Some(slot) = self.slots.remove(place) else { return 0 };
+        let builder = self.builders.swap_remove(slot);
+        // `swap_remove` has moved the last builder into this slot.
+        if let Some(moved) = self.builders.get(slot) {
+            self.slots.insert(moved.place().clone(), slot);
+        }
+        self.rows -= builder.len();
+        self.bytes = self.bytes.saturating_sub(builder.bytes());
+        if self.rows == 0 {
+            self.first_record = None;
+        }
+        builder.len()
+    }
+
+    /// Returns whether the batch has reached its limit of rows or bytes.
+    pub(crate) fn is_full(&self) -> bool {
+        self.rows >= self.limits.rows || self.bytes >= self.limits.bytes
+    }
+
+    /// Returns when the batch should be written if no transaction is running, or `None` if there is nothing
+    /// to write.
+    pub(crate) fn due(&self) -> Option<Instant> {
+        if let Some(first) = self.first_record {
+            return Some(if self.is_full() {
+                first
+            } else {
+                first + self.limits.linger.saturating_sub(TIMER_STEP)
+            });
+        }
+        if self.builders.iter().all(SliceBuilder::is_untouched) {
+            return None;
+        }
+        Some(self.progress_from)
+    }
+
+    /// Closes the batch, and returns each partition's slice as one part.
+    pub(crate) fn take_parts(&mut self, now: Instant) -> Vec<Part> {
+        self.progress_from = now + PROGRESS_EVERY;
+        self.first_record = None;
+        let count = self.builders.len().max(1);
+        self.room = (self.rows.div_ceil(count), self.bytes.div_ceil(count));
+        (self.rows, self.bytes) = (0, 0);
+        self.slots.clear();
+        let mut parts: Vec<Part> = self
+            .builders
+            .drain(..)
+            .filter(|builder| !builder.is_untouched())
+            .map(|builder| Part::whole(Arc::new(builder.build())))
+            .collect();
+        parts.sort_by(|a, b| a.topic_partition().cmp(b.topic_partition()));
+        parts
+    }
+
+    /// Iterates over the partitions, each with its number of collected records and the first of them.
+    pub(crate) fn held(&self) -> impl Iterator<Item = (&TopicPartition, usize, Option<First>)> {
+        self.builders.iter().map(|builder| {
+            let first = builder.first().map(|(from, timestamp)| First { from, timestamp });
+            (builder.place(), builder.len(), first)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Adds the records `from..to` of a partition.
+    fn gather(gathering: &mut BatchBuilder, partition: i32, from: i64, to: i64) {
+        let place = gathering.place("t", partition);
+        for offset in from..to {
+            gathering.builder(&place, from).push(offset, None, None, None, Some(b"v"), []);
+            gathering.pushed(1, Instant::now());
+        }
+    }
+
+    #[test]
+    fn c111_a_record_that_was_taken_and_did_not_arrive_is_missed_by_the_next() {
+        let limits = BatchLimits { rows: 10, bytes: 100, linger: Duration::ZERO };
+        let mut gathering = BatchBuilder::new(limits);
+        gather(&mut gathering, 0, 0, 10);
+        let place = gathering.place("t", 0);
+        assert!(gathering.follow(&place, 10).is_ok());
+        assert_eq!(gathering.follow(&place, 20).err(), Some(10), "10 to 19 were taken");
+        assert_eq!(closed(&mut gathering), [(0, 0, 10, 10)], "what stands before them is whole");
+    }
+
+    #[test]
+    fn gathering_costs_no_allocation_for_a_record() {
+        let mut gathering =
+            BatchBuilder::new(BatchLimits { rows: 10_000, bytes: 1 << 20, linger: Duration::ZERO });
+        let mut batch = |from: i64| {
+            for offset in from..from + 1000 {
+                (0..2).for_each(|partition| gather(&mut gathering, partition, offset, offset + 1));
+            }
+            gathering.take_parts(Instant::now());
+        };
+        batch(0);
+        let count = allocation_counter::measure(|| batch(1000)).count_total;
+        assert!(count <= 10, "{count} for 2,000 records: each slice has the room of the one before");
+    }
+
+    #[test]
+    fn a_timer_that_is_late_does_not_lengthen_the_linger() {
+        let linger = Duration::from_millis(5);
+        let mut gathering = BatchBuilder::new(BatchLimits { rows: 10, bytes: 100, linger });
+        let first = Instant::now();
+        gathering.pushed(1, first);
+        assert_eq!(gathering.due().map(|due| due + TIMER_STEP), Some(first + linger));
+    }
+
+    fn closed(gathering: &mut BatchBuilder) -> Vec<(i32, i64, i64, usize)> {
+        let told = |part: &Part| {
+            let interval = part.interval();
+            (part.topic_partition().partition, interval.from, interval.to, part.len())
+        };
+        gathering.take_parts(Instant::now()).iter().map(told).collect()
+    }
+
+    #[test]
+    fn what_was_discarded_does_not_come_back() {
+        let limits = BatchLimits { rows: 10, bytes: 100, linger: Duration::ZERO };
+        let mut gathering = BatchBuilder::new(limits);
+        gather(&mut gathering, 0, 5, 10);
+        gather(&mut gathering, 1, 0, 4);
+        let place = gathering.place("t", 0);
+        assert_eq!(gathering.discard(&place), 5);
+        assert!(!gathering.is_full());
+        // The partition comes back at the offset where it was.
+        gather(&mut gathering, 0, 5, 8);
+        // The other partition continues where it was, although its builder has moved.
+        gather(&mut gathering, 1, 4, 6);
+        assert_eq!(closed(&mut gathering), [(0, 5, 8, 3), (1, 0, 6, 6)]);
+        assert_eq!(closed(&mut gathering), []);
+    }
+}

@@ -1,0 +1,28 @@
+//! A writer, which writes any number of partitions over one connection, one transaction at a time.
+//!
+//! [`state`] makes the decisions and [`run`] carries them out. [`transaction`] is the only function that
+//! commits a transaction.
+
+mod attempt;
+mod backlog;
+mod bad_record_log;
+mod batch_builder;
+mod buffered;
+mod examination;
+mod gate;
+mod inbox;
+mod run;
+mod schema_wait;
+pub(crate) mod state;
+mod tables;
+mod transaction;
+
+pub use attempt::{Attempt, ConfigSource, Connection, Ended as EndedAttempt, open_on};
+#[cfg(test)]
+pub(crate) use buffered::BufferedCounts;
+pub(crate) use buffered::{Buffered, First};
+pub use gate::Gate;
+pub use inbox::Inbox;
+pub(crate) use run::{Instruction, WriterHandle, WriterMessage, WriterSettings, start};
+pub(crate) use state::{Break, Gone, Report};
+pub use transaction::{Outcome, Took};

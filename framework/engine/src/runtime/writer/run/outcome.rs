@@ -1,0 +1,257 @@
+//! Handles the outcome of an attempt: updates the metrics, logs it, and turns it into an event for the state
+//! machine.
+
+use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use super::*;
+use crate::Account;
+use crate::model::record::Record;
+
+impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
+    pub(super) fn ended(&mut self, ended: Result<Ended<S, K>, tokio::task::JoinError>) {
+        self.attempt = None;
+        let (attempt, connection, outcome) = match ended {
+            Ok(ended) => ended,
+            Err(error) if self.gate.passed() => {
+                tracing::error!("the task that ran the transaction failed after COMMIT was sent: {error}");
+                return self.step(Event::InDoubt);
+            }
+            Err(error) => return self.panicked(&error),
+        };
+        self.connection = connection;
+        if attempt.sink.is_some() {
+            self.sink = attempt.sink;
+        }
+        let batch = attempt.batch;
+        self.count_outcome(&outcome, &batch, &attempt.took);
+        let event = match outcome {
+            Outcome::InDoubt(failure, books) => {
+                tracing::warn!(
+                    "commit in doubt: {failure}; reading the stored offset to find out whether it was applied"
+                );
+                self.doubtful = books.map(|books| (batch, books));
+                Event::InDoubt
+            }
+            Outcome::Bad(records) => self.bad(records, &batch),
+            Outcome::Unfetched => return self.wait_for_schemas(),
+            outcome => self.event_of(outcome),
+        };
+        self.step(event);
+    }
+
+    /// Ends the sink because the task that ran the connector has failed.
+    pub(super) fn panicked(&mut self, error: &tokio::task::JoinError) {
+        self.fatal(Failure::fatal(format!("the connector {:?} panicked or was cancelled: {error}", K::KIND)));
+        self.step(Event::RolledBack { class: Class::Fatal });
+    }
+
+    /// Starts waiting for the schemas of the parts that are still to be written.
+    fn wait_for_schemas(&mut self) {
+        self.step(Event::RolledBack { class: Class::Transient });
+        if let Some(parts) = self.state.backing_off() {
+            (self.schema_wait, self.wake_at) = (Some(SchemaWait::new(parts)), Some(Instant::now()));
+        }
+    }
+
+    /// Tells the supervisor which partitions can continue by themselves once the registry has their schema.
+    fn report_unknown_schemas(&self, batch: &Batch, records: &[BadRecord]) {
+        for part in batch.parts() {
+            let place = part.topic_partition();
+            let first = records.iter().filter(|bad| bad.place == *place).min_by_key(|bad| bad.offset);
+            if let Some(first) = first {
+                let schemas = AwaitedSchemas::of(&self.settings.schemas, part)
+                    .filter(|_| first.code() == BadRecord::UNKNOWN_SCHEMA);
+                self.say(WriterMessage::Awaits { place: place.clone(), schemas });
+            }
+        }
+    }
+
+    pub(super) fn count_outcome(&mut self, outcome: &Outcome, batch: &Batch, took: &Took) {
+        let group = Arc::clone(&self.settings.group);
+        match outcome {
+            Outcome::Committed(books) => {
+                emit::transaction(&group, "committed");
+                for (phase, lasted) in took.phases() {
+                    emit::took(&group, phase, lasted);
+                }
+                self.count_written(batch, books);
+            }
+            Outcome::Unfetched => {}
+            Outcome::InDoubt(..) => emit::transaction(&group, "in_doubt"),
+            Outcome::Bad(records) => {
+                emit::transaction(&group, "rolled_back");
+                if self.settings.policy == OnBadRecord::Stop {
+                    self.report_unknown_schemas(batch, records);
+                    self.holdings.bad(batch.parts(), records);
+                    self.publish();
+                }
+            }
+            Outcome::Unkept(records) => {
+                emit::transaction(&group, "rolled_back");
+                self.holdings.bad(batch.parts(), records);
+                self.publish();
+            }
+            _ => emit::transaction(&group, "rolled_back"),
+        }
+    }
+
+    pub(super) fn count_written(&mut self, batch: &Batch, books: &[TopicBooks]) {
+        emit::batch(&self.settings.group, batch);
+        self.count_records(batch, books);
+        let now = Instant::now();
+        for part in batch.parts() {
+            for (_, bad) in part.bad_records() {
+                let policy = part.policy_at(bad.offset, self.settings.policy);
+                self.settings.told.aside(policy, std::iter::once(bad), now);
+            }
+        }
+        self.account(batch);
+        self.well();
+    }
+
+    /// Periodically compares a batch's records with the configured field paths, and logs missing and unmapped
+    /// fields. Such fields do not make a record bad, so they would otherwise go unnoticed.
+    fn account(&self, batch: &Batch) {
+        /// A field that is missing from fewer records than this is not reported.
+        const RECORDS_MIN: usize = 10;
+        const RECORDS_MAX: usize = 1_000;
+        let Some(opened) = &self.sink else { return };
+        if !self.settings.told.looks(batch.len() >= RECORDS_MIN, Instant::now()) {
+            return;
+        }
+        let mut topics: BTreeMap<&str, Vec<Record<'_>>> = BTreeMap::new();
+        for part in batch.parts() {
+            let records = topics.entry(&part.topic_partition().topic).or_default();
+            records.extend(part.records().take(RECORDS_MAX.saturating_sub(records.len())));
+        }
+        for (topic, records) in topics.iter().filter(|(_, records)| !records.is_empty()) {
+            let account = AssertUnwindSafe(|| opened.sink.account(topic, records));
+            let mut account = catch_unwind(account).ok().flatten().unwrap_or_default();
+            if are_unfetched(batch.parts()) {
+                return;
+            }
+            if records.len() < RECORDS_MIN {
+                account = Account::new(Vec::new(), account.left_out);
+            }
+            account.left_out.retain(|field| self.settings.told.is_new_field(topic, field));
+            for (name, text) in account.remarks() {
+                self.settings.told.remark(topic, &name, &text);
+            }
+        }
+    }
+
+    pub(super) fn verdict(&mut self, verdict: Verdict) {
+        emit::settled(&self.settings.group, verdict.label());
+        tracing::info!("settled: {}", verdict.label().replace('_', " "));
+        if let Some((batch, books)) = self.doubtful.take()
+            && verdict == Verdict::Applied
+        {
+            self.count_written(&batch, &books);
+        }
+    }
+
+    /// Adds a committed batch to the metrics of its topics.
+    pub(super) fn count_records(&mut self, batch: &Batch, books: &[TopicBooks]) {
+        for part in batch.parts() {
+            self.meter(&part.topic_partition().topic).latency(part);
+        }
+        for of_topic in books {
+            self.meter(&of_topic.topic).committed(of_topic);
+        }
+    }
+
+    /// Turns a connector's bad records into an event. The sink ends if none of them is in the batch, because
+    /// the writer would otherwise search for them forever.
+    pub(super) fn bad(&mut self, records: Vec<BadRecord>, batch: &Batch) -> Event {
+        let known = |bad: &BadRecord| {
+            batch.parts().iter().any(|part| *part.topic_partition() == bad.place && part.holds(bad.offset))
+        };
+        if records.iter().any(known) {
+            return Event::Bad { records };
+        }
+        let named = records.first().map_or_else(|| "none".to_owned(), ToString::to_string);
+        self.fatal(Failure::fatal(format!(
+            "the connector {:?} reported bad records that are not in its batch: {named}",
+            K::KIND
+        )));
+        Event::RolledBack { class: Class::Fatal }
+    }
+
+    pub(super) fn event_of(&mut self, outcome: Outcome) -> Event {
+        match outcome {
+            Outcome::Committed(_) => Event::Committed,
+            Outcome::NotMine(matched) => Event::NotMine { matched },
+            Outcome::Contended(locked) => Event::Contended { locked },
+            Outcome::Bad(records) => Event::Bad { records },
+            Outcome::Unkept(records) => Event::Unkept { records },
+            Outcome::Withdrawn => Event::Withdrawn,
+            Outcome::Seen => self.rolled_back(crate::model::inbox::overtaken()),
+            // The caller handles this outcome, because it needs the batch.
+            Outcome::InDoubt(..) => Event::InDoubt,
+            Outcome::Unfetched => Event::RolledBack { class: Class::Transient },
+            Outcome::RolledBack(failure) => self.rolled_back(failure),
+        }
+    }
+
+    pub(super) fn rolled_back(&mut self, failure: Failure) -> Event {
+        let class = failure.class;
+        if class != Class::Fatal {
+            emit::retry(&self.settings.group, class);
+            if let Some((suspicion, code)) = failure.suspicion() {
+                let code = code.to_owned();
+                return self.suspect(failure, suspicion, code);
+            }
+        }
+        match class {
+            Class::BadRecord => Event::BadSomewhere { description: describe(failure) },
+            Class::Fatal => {
+                self.fatal(failure);
+                Event::RolledBack { class }
+            }
+            // The problem is one object and not the server. It is reported for each affected partition once
+            // that partition fails alone.
+            Class::SickObject | Class::StaleCatalog => {
+                tracing::debug!(class = class.label(), "{failure}");
+                self.sick = failure.to_string();
+                self.sick_state.clone_from(&failure.sql_state);
+                Event::RolledBack { class }
+            }
+            Class::Transient | Class::WrongServer | Class::Timeout => {
+                self.ill(&failure);
+                Event::RolledBack { class }
+            }
+        }
+    }
+
+    /// Logs and reports a database failure once per kind, not once per attempt. A different response from the
+    /// server is a new kind, because an outage can turn into denied access, which an operator must fix.
+    pub(super) fn ill(&mut self, failure: &Failure) {
+        let kind = (failure.class, failure.refused, failure.sql_state.clone());
+        let (_, said) = self.trouble.get_or_insert_with(|| (Instant::now(), Vec::new()));
+        if !said.contains(&kind) {
+            tracing::warn!(class = failure.class.label(), "{failure}; rolled back, trying again");
+            said.push(kind);
+            self.say(WriterMessage::Ill(failure.to_string()));
+        }
+    }
+
+    pub(super) fn well(&mut self) {
+        if let Some((since, said)) = self.trouble.take() {
+            self.say(WriterMessage::Well);
+            tracing::info!(
+                class = said.last().map(|(class, ..)| class.label()),
+                "committing again after {:.1} s",
+                since.elapsed().as_secs_f64()
+            );
+        }
+    }
+}
+
+/// Converts a server's data error into the description of a bad record that has yet to be identified.
+pub(super) fn describe(failure: Failure) -> BadDescription {
+    let Failure { message, sql_state, data, .. } = failure;
+    let unknown = || DataError { reason: Reason::ServerData, table: None, column: None };
+    let DataError { reason, table, column } = data.map_or_else(unknown, |data| *data);
+    BadDescription { reason, message, sql_state, table, column }
+}

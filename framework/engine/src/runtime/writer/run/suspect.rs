@@ -1,0 +1,58 @@
+//! The writer loop's side of the rule for suspicious errors: it starts examinations and logs the size limit.
+
+use super::*;
+use crate::model::suspicion::Suspicion;
+use crate::runtime::writer::examination::examine;
+use crate::runtime::writer::state::SuspectError;
+
+impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
+    /// Logs an error that a record may have caused, and turns it into an event.
+    pub(super) fn suspect(&mut self, failure: Failure, suspicion: Suspicion, code: String) -> Event {
+        (self.sick, self.sick_state) = (failure.to_string(), failure.sql_state.clone());
+        // The search provokes the error many times, and each of its results is logged separately.
+        if suspicion == Suspicion::Unexplained && self.logged_errors.insert(code.clone()) {
+            tracing::warn!(class = failure.class.label(), "{failure}; rolled back, looking for the cause");
+        } else {
+            tracing::debug!(class = failure.class.label(), "{failure}");
+        }
+        let description = BadDescription { message: self.sick.clone(), ..outcome::describe(failure) };
+        Event::Suspect(SuspectError { suspicion, code, description })
+    }
+
+    pub(super) fn start_examination(&mut self, parts: Vec<Part>, steps: Vec<Step>, mut others: Vec<Part>) {
+        // Every record that has been read can serve as a control.
+        if self.gathering.due().is_some() {
+            self.prepare();
+        }
+        others.extend(self.backlog.parts().cloned());
+        let attempt = self.new_attempt(Batch::new(parts), steps);
+        self.examination = Some(self.runtime.spawn(examine(attempt, self.connection.take(), others)));
+    }
+
+    pub(super) fn examined(&mut self, examined: Result<Examined<S, K>, tokio::task::JoinError>) {
+        self.examination = None;
+        match examined {
+            Ok((connection, findings)) => {
+                self.connection = connection;
+                self.step(Event::Examined { findings });
+            }
+            Err(error) => self.panicked(&error),
+        }
+    }
+
+    /// Logs when a size limit outlasts its batch, and when it is lifted.
+    pub(super) fn log_size_limit(&mut self) {
+        let limit = self.state.size_limit();
+        if !self.state.is_idle() || limit.is_some() == self.is_limited {
+            return;
+        }
+        self.is_limited = limit.is_some();
+        match limit {
+            Some(records) => tracing::warn!(
+                "larger transactions failed and smaller ones committed, so this writer now commits at most \
+                 {records} records at a time and raises that limit gradually. If this recurs, lower batch.rows"
+            ),
+            None => tracing::info!("this writer commits batches of the full size again"),
+        }
+    }
+}

@@ -1,0 +1,63 @@
+//! A writer's wait for schemas from the registry. It is a back-off that lasts until the schemas arrive, so no
+//! transaction is open and partitions can be released at once.
+
+use std::time::{Duration, Instant};
+
+use crate::clients::schemas::{FetchProgress, Schemas};
+use crate::model::batch::Part;
+use crate::model::record::TopicPartition;
+
+/// A wait that is shorter than this is not reported.
+const USUAL: Duration = Duration::from_secs(1);
+/// The maximum number of different reasons that are logged for one wait.
+const LOGGED_MAX: usize = 8;
+
+pub(super) struct SchemaWait {
+    parts: Vec<Part>,
+    since: Instant,
+    logged: Vec<String>,
+    /// When the wait was last reported to the supervisor.
+    told: Option<Instant>,
+}
+
+pub(super) enum Waited {
+    Over,
+    /// The wait continues. The reason is included periodically, because partitions that were assigned or
+    /// received records in the meantime are blocked too.
+    GoesOn(Option<String>),
+}
+
+impl SchemaWait {
+    pub(super) fn new(parts: Vec<Part>) -> Self {
+        Self { parts, since: Instant::now(), logged: Vec::new(), told: None }
+    }
+
+    pub(super) fn discard(&mut self, place: &TopicPartition) {
+        self.parts.retain(|part| part.topic_partition() != place);
+    }
+
+    pub(super) fn poll(&mut self, schemas: &Schemas) -> Waited {
+        let why = match schemas.poll(&Vec::from_iter(self.parts.iter().map(Part::lookups))) {
+            FetchProgress::Done => {
+                if self.told.is_some() {
+                    tracing::info!(
+                        "the schemas are available after a wait of {:.1} s",
+                        self.since.elapsed().as_secs_f64()
+                    );
+                }
+                return Waited::Over;
+            }
+            FetchProgress::Pending(_) if self.since.elapsed() < USUAL => return Waited::GoesOn(None),
+            FetchProgress::Pending(why) | FetchProgress::Trouble(why) => why,
+        };
+        if self.told.is_some_and(|told| told.elapsed() < USUAL) {
+            return Waited::GoesOn(None);
+        }
+        if self.logged.len() < LOGGED_MAX && !self.logged.contains(&why) {
+            tracing::warn!("{why}; the records that need the schema are waiting");
+            self.logged.push(why.clone());
+        }
+        self.told = Some(Instant::now());
+        Waited::GoesOn(Some(why))
+    }
+}

@@ -1,0 +1,586 @@
+//! The writer's state machine. It tracks the writer's partitions and pending transactions, and decides what
+//! each outcome means.
+//!
+//! It uses no clock, I/O or randomness. Time, tokens and everything else arrive as events. Its invariants
+//! are:
+//! - A record is accepted only for a partition that was handed over and not released since, and only at or
+//!   above the partition's next offset.
+//! - The parts of a partition are written in offset order, and none is written after one whose outcome is
+//!   open.
+//! - The parts of a partition follow each other without a gap. After a gap, no further part is written.
+//! - A record's offset is committed only with its part, in which the record is either written or marked as
+//!   bad. It is marked as bad only because of an error in that record itself.
+//! - An outcome counts only for the claim under which its part was written.
+//! - A commit in doubt is resolved before anything else of its partitions is written.
+
+mod bad;
+use bad::Streak;
+mod size_limit;
+use size_limit::SizeLimit;
+mod suspect;
+mod transactions;
+use transactions::{Held, PendingTransaction, split};
+mod words;
+pub(crate) use words::{
+    BadDescription, Break, Effect, Event, Evidence, Finding, Gone, Phase, Report, SuspectError, Taken,
+    Verdict,
+};
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use crate::clients::kafka::ClaimNumber;
+use crate::model::batch::Part;
+use crate::model::error::Class;
+use crate::model::position::{Interval, after};
+use crate::model::record::TopicPartition;
+use crate::model::settings::{BadRecordsMax, OnBadRecord};
+use crate::model::store::{Fence, Settled, Step};
+
+/// After a commit in doubt has turned out this often not to be applied, the transaction is split by
+/// partition.
+const UNDONE_MAX: u32 = 3;
+/// After this many timeouts a transaction is considered too large and is halved. Its halves are split again
+/// at their first timeout.
+const OVERDUE_MAX: u32 = 2;
+
+/// The writer's state for one partition that was handed over to it.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Intake {
+    claim: ClaimNumber,
+    fence: Fence,
+    /// The next offset to accept from the queue.
+    next: i64,
+    /// The end of the last part that was put into a transaction. The next part must begin there.
+    gathered: i64,
+    /// Whether the partition gets its own transactions until it has committed once, because it failed before.
+    alone: bool,
+    /// Whether records are accepted. A queue error closes the partition until it is handed over again.
+    open: bool,
+    /// The offset that has been committed so far.
+    stored: i64,
+    /// Why the partition was closed. This is reported once all records accepted before are committed.
+    broken: Option<Break>,
+    /// Records below this offset have already waited for the rows that their foreign keys refer to.
+    waited: i64,
+    /// Bad records before this offset are saved as dead letters, whatever the policy is.
+    dead_letter_until: i64,
+    /// The series of bad records at the end of what has been committed.
+    streak: Streak,
+}
+
+/// The state of one writer.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) struct WriterState {
+    /// What to do with bad records.
+    policy: OnBadRecord,
+    /// The number of bad records at which a partition stops, because they indicate an outage.
+    bad_records_max: Option<BadRecordsMax>,
+    intakes: BTreeMap<TopicPartition, Intake>,
+    queue: VecDeque<PendingTransaction>,
+    phase: Phase,
+    /// The releases to acknowledge when the running transaction has ended.
+    leaving: BTreeSet<(TopicPartition, ClaimNumber)>,
+    size_limit: SizeLimit,
+}
+
+impl WriterState {
+    /// Creates the state of a writer that has no partitions.
+    pub(crate) fn new(policy: OnBadRecord) -> Self {
+        Self { policy, ..Self::default() }
+    }
+
+    /// Sets the number of bad records at which a partition stops.
+    pub(crate) fn stopping_at(self, bad_records_max: Option<BadRecordsMax>) -> Self {
+        Self { bad_records_max, ..self }
+    }
+
+    /// Returns whether no transaction is running or waiting.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.phase == Phase::Idle
+    }
+
+    /// Returns the number of records that a transaction may hold, if larger ones have failed.
+    pub(crate) fn size_limit(&self) -> Option<usize> {
+        self.size_limit.records()
+    }
+
+    /// During a back-off, returns the parts that will be retried after it.
+    pub(crate) fn backing_off(&self) -> Option<Vec<Part>> {
+        let run = self.queue.front().filter(|_| self.phase == Phase::BackingOff)?;
+        Some(run.held.iter().map(|held| held.part.clone()).collect())
+    }
+
+    /// Decides whether to accept the record at `offset`. If so, the result holds the offset at which a slice
+    /// that begins with this record starts.
+    pub(crate) fn take(&mut self, place: &TopicPartition, offset: i64) -> Taken {
+        match self.intakes.get_mut(place) {
+            Some(intake) if intake.open && offset >= intake.next => {
+                let from = intake.next;
+                intake.next = after(offset);
+                Taken::From(from)
+            }
+            Some(intake) if intake.open => Taken::Below,
+            _ => Taken::Unwanted,
+        }
+    }
+
+    /// Returns the claim under which the partition's records are accepted, or `None` if they are not
+    /// accepted.
+    pub(crate) fn claim(&self, place: &TopicPartition) -> Option<ClaimNumber> {
+        self.intakes.get(place).filter(|intake| intake.open).map(|intake| intake.claim)
+    }
+
+    /// Advances to `end`, the end of the partition, without a record. The result is as for
+    /// [`WriterState::take`].
+    pub(crate) fn pass(&mut self, place: &TopicPartition, end: i64) -> Taken {
+        match self.intakes.get_mut(place) {
+            Some(intake) if intake.open && end > intake.next => {
+                let from = intake.next;
+                intake.next = end;
+                Taken::From(from)
+            }
+            Some(intake) if intake.open => Taken::Below,
+            _ => Taken::Unwanted,
+        }
+    }
+
+    /// Handles one event, and returns the effects that the writer's loop must carry out.
+    pub(crate) fn step(&mut self, event: Event) -> Vec<Effect> {
+        let mut effects = Vec::new();
+        match event {
+            Event::HandedOver { place, claim, fence, start, alone, waited, dead_letter_until } => {
+                effects.push(Effect::Discard { place: place.clone() });
+                effects.push(Effect::AcknowledgeHandOver { place: place.clone(), claim });
+                let (next, gathered, stored) = (start, start, start);
+                let intake = Intake {
+                    claim,
+                    fence,
+                    next,
+                    gathered,
+                    alone,
+                    open: true,
+                    stored,
+                    broken: None,
+                    waited,
+                    dead_letter_until,
+                    streak: Streak::default(),
+                };
+                self.intakes.insert(place, intake);
+            }
+            Event::Released { place, claim, finish } => self.release(&place, claim, finish, &mut effects),
+            Event::Broken { place, why } => self.broken(place, why, &mut effects),
+            Event::Gathered { parts } => self.gathered(parts, &mut effects),
+            Event::BackedOff if matches!(self.phase, Phase::BackingOff | Phase::SettleBackingOff) => {
+                self.go_on(&mut effects);
+            }
+            // This back-off is obsolete.
+            Event::BackedOff => {}
+            Event::Settled { verdicts } => self.settled(&verdicts, &mut effects),
+            Event::SettleFailed => self.settle_failed(&mut effects),
+            outcome => self.outcome(outcome, &mut effects),
+        }
+        effects
+    }
+
+    fn release(
+        &mut self,
+        place: &TopicPartition,
+        claim: ClaimNumber,
+        finish: bool,
+        effects: &mut Vec<Effect>,
+    ) {
+        if self.intakes.get(place).is_some_and(|intake| intake.claim == claim) {
+            self.intakes.remove(place);
+            effects.push(Effect::Discard { place: place.clone() });
+        }
+        let mut in_transaction = false;
+        for (index, run) in self.queue.iter_mut().enumerate() {
+            let answer_pending = index == 0 && matches!(self.phase, Phase::Running | Phase::Settling);
+            if !answer_pending {
+                run.held.retain(|held| held.claim != claim || held.place() != place);
+                continue;
+            }
+            // Keep the part until the result arrives, because the result lists the parts by position.
+            for held in run.held.iter_mut().filter(|held| held.claim == claim && held.place() == place) {
+                held.released = true;
+                in_transaction = self.phase == Phase::Running;
+            }
+        }
+        if !in_transaction {
+            // If a commit is in doubt, the next owner's claim finds out its outcome.
+            effects.push(Effect::AcknowledgeRelease { place: place.clone(), claim });
+            return;
+        }
+        self.leaving.insert((place.clone(), claim));
+        if !finish {
+            effects.push(Effect::Withdraw);
+        }
+    }
+
+    /// Stops accepting records of a partition. The records before a damaged batch are good and are committed
+    /// first, because they would otherwise be read and dropped forever. If the log itself has changed, the
+    /// records already read are dropped.
+    fn broken(&mut self, place: TopicPartition, why: Break, effects: &mut Vec<Effect>) {
+        if let Some(intake) = self.intakes.get_mut(&place).filter(|intake| intake.open) {
+            intake.open = false;
+            if why == Break::Error && intake.stored < intake.next {
+                intake.broken = Some(why);
+                return;
+            }
+            let claim = intake.claim;
+            effects.push(Effect::Report(Report::Gone { place, claim, why: Gone::Broken(why) }));
+        }
+    }
+
+    fn gathered(&mut self, parts: Vec<Part>, effects: &mut Vec<Effect>) {
+        self.size_limit.begin_batch();
+        let mut together = Vec::new();
+        for mut part in parts {
+            let Some(intake) = self.intakes.get_mut(part.topic_partition()) else { continue };
+            let Intake { claim, fence, alone, waited, gathered, .. } = *intake;
+            let Interval { from, to } = part.interval();
+            intake.gathered = to;
+            // A part after the range stays equal to the one that was encoded ahead.
+            if from < intake.dead_letter_until {
+                part.dead_letter_until(intake.dead_letter_until);
+            }
+            let held = Held { part, claim, fence, behind: None, waited, released: false };
+            if from != gathered {
+                self.give_up(held, Gone::Broken(Break::Missing { from: gathered, to: from }), effects);
+                continue;
+            }
+            if alone {
+                self.queue.push_back(PendingTransaction::of(vec![held]));
+            } else {
+                together.push(held);
+            }
+        }
+        if !together.is_empty() {
+            together.sort_by(|a, b| a.place().cmp(b.place()));
+            self.queue.push_front(PendingTransaction::of(together));
+        }
+        self.go_on(effects);
+    }
+
+    /// Starts the transaction at the front of the queue, or resumes resolving it if it is in doubt.
+    fn go_on(&mut self, effects: &mut Vec<Effect>) {
+        while self.queue.front().is_some_and(|run| run.held.is_empty()) {
+            // All partitions of the waiting or doubtful transaction have left, so the next one starts from
+            // scratch.
+            self.queue.pop_front();
+            self.phase = Phase::Idle;
+        }
+        if self.phase != Phase::SettleBackingOff {
+            self.apply_size_limit();
+        }
+        let Some(run) = self.queue.front() else {
+            self.phase = Phase::Idle;
+            return;
+        };
+        let steps = run.held.iter().map(Held::step).collect();
+        if self.phase == Phase::SettleBackingOff {
+            self.phase = Phase::Settling;
+            effects.push(Effect::Settle { steps });
+        } else {
+            self.phase = Phase::Running;
+            let parts = run.held.iter().map(|held| held.part.clone()).collect();
+            effects.push(Effect::Run { parts, steps, suspected: run.reopened });
+        }
+    }
+
+    /// Cuts the next transaction down to the size limit.
+    fn apply_size_limit(&mut self) {
+        let Some(limit) = self.size_limit.records() else { return };
+        let Some(mut run) = self.queue.pop_front() else { return };
+        let rest = run.split_off(limit);
+        if rest.is_some() {
+            // Larger transactions have failed before, so one timeout is enough to halve this one.
+            run.overdue = run.overdue.max(OVERDUE_MAX - 1);
+        }
+        self.requeue(run, rest);
+    }
+
+    /// Puts a transaction at the front of the queue, followed by the rest that was split from it.
+    fn requeue(&mut self, first: PendingTransaction, rest: Option<PendingTransaction>) {
+        if let Some(rest) = rest {
+            self.queue.push_front(rest);
+        }
+        self.queue.push_front(first);
+    }
+
+    fn outcome(&mut self, outcome: Event, effects: &mut Vec<Effect>) {
+        if self.phase != Phase::Running {
+            return;
+        }
+        let Some(mut run) = self.queue.pop_front() else { return };
+        let committed = matches!(outcome, Event::Committed);
+        self.acknowledge_leaving(effects);
+        if committed {
+            self.size_limit.committed(run.size());
+            for held in run.held.drain(..) {
+                self.stored(held, effects);
+            }
+            self.phase = Phase::Idle;
+            return self.go_on(effects);
+        }
+        if let Event::NotMine { matched } = &outcome {
+            let mut matched = matched.iter();
+            let unmatched: Vec<Held> =
+                run.held.extract_if(.., |_| !matched.next().copied().unwrap_or(false)).collect();
+            for held in unmatched {
+                self.give_up(held, Gone::NotMine, effects);
+            }
+        }
+        let held = run.held.len();
+        run.held.retain(|held| !held.released);
+        let some_left = run.held.len() < held;
+        self.phase = Phase::Idle;
+        match outcome {
+            Event::InDoubt => return self.in_doubt(run, effects),
+            Event::Contended { locked } => {
+                let contended: Vec<Held> =
+                    run.held.extract_if(.., |held| locked.contains(held.place())).collect();
+                let freed = contended.is_empty();
+                for held in contended {
+                    self.give_up(held, Gone::Contended, effects);
+                }
+                if freed {
+                    return self.back_off(run, effects);
+                }
+                self.queue.push_front(run);
+            }
+            Event::Suspect(_) if some_left => self.queue.push_front(run),
+            Event::Suspect(error) => return self.suspect(run, error, effects),
+            // An examination that was withdrawn has not seen all records.
+            Event::Examined { .. } if some_left => self.queue.push_front(run),
+            Event::Examined { findings } => {
+                self.queue.push_front(PendingTransaction { findings: Some(findings), ..run });
+            }
+            Event::Bad { records } => self.bad(run, records, effects),
+            Event::Unkept { records } => self.unkept(run, records, effects),
+            // The cause may have been a record of a partition that has since been released. Retry the rest
+            // before drawing any conclusion.
+            Event::BadSomewhere { .. } if some_left => self.queue.push_front(run),
+            Event::BadSomewhere { description } => self.search(run, description, effects),
+            Event::RolledBack { class } => match class {
+                Class::Fatal => {
+                    // A connector that has violated its contract gets no more records.
+                    self.queue.clear();
+                    self.intakes.clear();
+                    effects.push(Effect::Report(Report::Fatal));
+                }
+                Class::StaleCatalog if !run.reopened => self.reopen(run, Effect::Reopen, effects),
+                Class::StaleCatalog | Class::SickObject => self.sick(run, effects),
+                Class::Timeout => return self.overdue(run, effects),
+                Class::Transient | Class::WrongServer | Class::BadRecord => {
+                    return self.back_off(run, effects);
+                }
+            },
+            _ => self.queue.push_front(run),
+        }
+        self.go_on(effects);
+    }
+
+    fn acknowledge_leaving(&mut self, effects: &mut Vec<Effect>) {
+        for (place, claim) in std::mem::take(&mut self.leaving) {
+            effects.push(Effect::AcknowledgeRelease { place, claim });
+        }
+    }
+
+    /// Records that a part was committed. If the partition was to leave after this part, reports why.
+    fn stored(&mut self, held: Held, effects: &mut Vec<Effect>) {
+        let (place, claim, offset) = (held.place().clone(), held.claim, held.part.interval().to);
+        let mut broken = None;
+        if let Some(intake) = self.intakes.get_mut(&place).filter(|intake| intake.claim == claim) {
+            intake.alone = false;
+            intake.fence = held.fence;
+            intake.stored = offset;
+            intake.streak.pass(&held.part, self.bad_records_max);
+            broken = intake.broken.filter(|_| offset == intake.next);
+        }
+        effects.push(Effect::Report(Report::Stored {
+            place: place.clone(),
+            claim,
+            offset,
+            fence: held.fence,
+            records: held.part.read(),
+        }));
+        if let Some(why) = broken {
+            let place = place.clone();
+            effects.push(Effect::Report(Report::Gone { place, claim, why: Gone::Broken(why) }));
+        }
+        if let Some(why) = held.behind {
+            effects.push(Effect::Report(Report::Gone { place, claim, why }));
+        }
+    }
+
+    /// Drops a partition with its collected and queued records, and reports why.
+    fn give_up(&mut self, held: Held, why: Gone, effects: &mut Vec<Effect>) {
+        let (place, claim) = (held.place().clone(), held.claim);
+        self.forget(&place, claim, effects);
+        if !held.released {
+            effects.push(Effect::Report(Report::Gone { place, claim, why }));
+        }
+    }
+
+    fn forget(&mut self, place: &TopicPartition, claim: ClaimNumber, effects: &mut Vec<Effect>) {
+        for run in &mut self.queue {
+            run.held.retain(|held| held.claim != claim || held.place() != place);
+        }
+        if self.intakes.get(place).is_some_and(|intake| intake.claim == claim) {
+            self.intakes.remove(place);
+            effects.push(Effect::Discard { place: place.clone() });
+        }
+    }
+
+    fn back_off(&mut self, mut run: PendingTransaction, effects: &mut Vec<Effect>) {
+        if run.held.is_empty() {
+            return self.go_on(effects);
+        }
+        run.attempts = run.attempts.saturating_add(1);
+        effects.push(Effect::BackOff { attempts: run.attempts });
+        self.queue.push_front(run);
+        self.phase = Phase::BackingOff;
+    }
+
+    /// Halves a transaction that keeps running out of time, and keeps the smaller size for later ones.
+    fn overdue(&mut self, mut run: PendingTransaction, effects: &mut Vec<Effect>) {
+        run.overdue = run.overdue.saturating_add(1);
+        if run.overdue >= OVERDUE_MAX {
+            match split(&run) {
+                Some((left, right)) => {
+                    self.size_limit.lower(run.size(), left.size().max(right.size()));
+                    self.queue.push_front(right);
+                    run = left;
+                }
+                None => self.size_limit.restore(),
+            }
+        }
+        self.back_off(run, effects);
+    }
+
+    fn reopen(&mut self, mut run: PendingTransaction, how: Effect, effects: &mut Vec<Effect>) {
+        run.reopened = true;
+        effects.push(how);
+        self.queue.push_front(run);
+    }
+
+    /// Handles a failing table by splitting the transaction by partition, so that healthy partitions can
+    /// commit. A partition that fails alone is given up.
+    fn sick(&mut self, mut run: PendingTransaction, effects: &mut Vec<Effect>) {
+        if run.held.len() > 1 {
+            let right = run.held.split_off(run.held.len() / 2);
+            self.queue.push_front(PendingTransaction { held: right, ..run.clone() });
+            self.queue.push_front(run);
+            return;
+        }
+        for held in run.held {
+            self.give_up(held, Gone::Sick, effects);
+        }
+    }
+
+    fn in_doubt(&mut self, run: PendingTransaction, effects: &mut Vec<Effect>) {
+        if run.held.is_empty() {
+            return self.go_on(effects);
+        }
+        effects.push(Effect::Settle { steps: run.held.iter().map(Held::step).collect() });
+        self.queue.push_front(run);
+        self.phase = Phase::Settling;
+    }
+
+    fn settle_failed(&mut self, effects: &mut Vec<Effect>) {
+        if self.phase != Phase::Settling {
+            return;
+        }
+        let Some(run) = self.queue.front_mut() else { return };
+        run.held.retain(|held| !held.released);
+        run.attempts = run.attempts.saturating_add(1);
+        effects.push(Effect::BackOff { attempts: run.attempts });
+        self.phase = Phase::SettleBackingOff;
+    }
+
+    /// Handles the offsets that were read to resolve a commit in doubt. The partitions that this writer still
+    /// owns determine the outcome, and they must agree.
+    fn settled(&mut self, verdicts: &[Settled], effects: &mut Vec<Effect>) {
+        if self.phase != Phase::Settling {
+            return;
+        }
+        let Some(mut run) = self.queue.pop_front() else { return };
+        self.phase = Phase::Idle;
+        let (mut mine, mut released, mut fenced) = (Vec::new(), Vec::new(), Vec::new());
+        for (mut held, verdict) in run.held.drain(..).zip(verdicts) {
+            match *verdict {
+                Settled::Fenced if held.released => {}
+                Settled::Fenced => fenced.push(held),
+                Settled::Mine { offset, .. } if held.released => released.push((held, offset)),
+                Settled::Mine { offset, fence } => {
+                    self.adopt(&mut held, fence, effects);
+                    mine.push((held, offset));
+                }
+            }
+        }
+        // Released partitions need no further action, but the outcome of the transaction is still reported.
+        let verdict = verdict(if mine.is_empty() { &released } else { &mine });
+        effects.push(Effect::Verdict(verdict));
+        for held in fenced {
+            self.give_up(held, Gone::NotMine, effects);
+        }
+        // The transaction was atomic. If one of its parts is stored, no other part may be retried as not
+        // applied.
+        let contradicted = mine.iter().any(|(held, offset)| *offset == held.part.interval().to);
+        for (held, found) in mine {
+            let from = held.part.interval().from;
+            if verdict == Verdict::Applied {
+                self.stored(held, effects);
+            } else if found == from && !contradicted {
+                run.held.push(held);
+            } else if found < from {
+                self.give_up(held, Gone::Rewound { found }, effects);
+            } else {
+                self.give_up(held, Gone::Odd { found }, effects);
+            }
+        }
+        run.undone += 1;
+        if !run.held.is_empty() && run.undone >= UNDONE_MAX && run.held.len() > 1 {
+            run.undone = 0;
+            let right = run.held.split_off(run.held.len() / 2);
+            self.queue.push_front(PendingTransaction { held: right, ..run.clone() });
+        }
+        self.queue.push_front(run);
+        self.go_on(effects);
+    }
+
+    /// Applies the new fence that resolving a commit wrote to everything that belongs to the same claim.
+    fn adopt(&mut self, held: &mut Held, fence: Fence, effects: &mut Vec<Effect>) {
+        held.fence = fence;
+        let (place, claim) = (held.place().clone(), held.claim);
+        effects.push(Effect::Report(Report::Refenced { place: place.clone(), claim, fence }));
+        if let Some(intake) = self.intakes.get_mut(&place).filter(|intake| intake.claim == claim) {
+            intake.fence = fence;
+        }
+        for other in self.queue.iter_mut().flat_map(|run| &mut run.held) {
+            if other.claim == claim && other.place() == &place {
+                other.fence = fence;
+            }
+        }
+    }
+}
+
+/// Derives the outcome of a commit in doubt from the offsets found for the parts that this writer still owns.
+fn verdict(mine: &[(Held, i64)]) -> Verdict {
+    let all = |end: fn(&Part) -> i64| mine.iter().all(|(held, found)| *found == end(&held.part));
+    if mine.is_empty() {
+        Verdict::Fenced
+    } else if all(|part| part.interval().to) {
+        Verdict::Applied
+    } else if all(|part| part.interval().from) {
+        Verdict::NotApplied
+    } else {
+        Verdict::Rewound
+    }
+}
+
+#[cfg(test)]
+mod numbers;
+#[cfg(test)]
+mod tests;

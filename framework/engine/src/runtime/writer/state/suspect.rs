@@ -1,0 +1,102 @@
+//! The rule for errors that do not say whether the server, the batch size or a record is at fault.
+//!
+//! 1. After the first such error the transaction runs again on a new connection.
+//! 2. If it fails with the same error again, it is split, and the writer keeps the smaller size.
+//! 3. When only a few records are left, they are [examined](crate::runtime::writer::examination) together with other
+//!    records in transactions that are rolled back.
+//! 4. A record is bad only if the examination found it at fault and it then fails alone on top of everything
+//!    before it. Otherwise its partition leaves the writer and is retried later.
+//!
+//! Invariant: `on_bad_record = "skip"` never drops a record by this rule, and a row that lacks an object is
+//! never bad under any policy.
+
+use super::*;
+use crate::model::suspicion::Suspicion;
+
+/// A failing transaction is examined when it has at most this many records. The examination comes before the
+/// last splits, so that the last record of a partition can still be compared with those before it.
+const EXAMINED_MAX: usize = 4;
+
+impl WriterState {
+    /// Applies the rule to a transaction that failed with a suspicious error.
+    pub(super) fn suspect(
+        &mut self,
+        mut run: PendingTransaction,
+        error: SuspectError,
+        effects: &mut Vec<Effect>,
+    ) {
+        if !run.errors.contains(&error.code) {
+            run.errors.push(error.code);
+            run.reopened = true;
+            effects.push(Effect::Reopen);
+            return self.back_off(run, effects);
+        }
+        let is_unexplained = error.suspicion == Suspicion::Unexplained;
+        if run.size() > EXAMINED_MAX && self.is_retried(&run) {
+            // The partition probably still fails at its first record, which one transaction can show.
+            let rest = run.split_off(1);
+            self.requeue(run, rest);
+        } else if is_unexplained && run.size() <= EXAMINED_MAX && run.findings.is_none() {
+            return self.examine(run, effects);
+        } else if let Some((left, right)) = split(&run) {
+            if is_unexplained {
+                self.size_limit.lower(run.size(), left.size().max(right.size()));
+            }
+            self.requeue(left, Some(right));
+        } else {
+            self.size_limit.restore();
+            self.fails_alone(run, error, effects);
+        }
+        self.go_on(effects);
+    }
+
+    /// Whether the transaction is the first one of a partition that had left the writer because of an error.
+    fn is_retried(&self, run: &PendingTransaction) -> bool {
+        let is_alone = |held: &Held| self.intakes.get(held.place()).is_some_and(|intake| intake.alone);
+        matches!(run.held.as_slice(), [held] if is_alone(held))
+    }
+
+    fn examine(&mut self, run: PendingTransaction, effects: &mut Vec<Effect>) {
+        let parts = run.held.iter().map(|held| held.part.clone()).collect();
+        let steps = run.held.iter().map(Held::step).collect();
+        let queued = self.queue.iter().flat_map(|later| &later.held).map(|held| held.part.clone()).collect();
+        effects.push(Effect::Examine { parts, steps, queued });
+        self.queue.push_front(run);
+        self.phase = Phase::Running;
+    }
+
+    /// Decides about a transaction that cannot be split any further.
+    fn fails_alone(&mut self, mut run: PendingTransaction, error: SuspectError, effects: &mut Vec<Effect>) {
+        let Some(held) = run.held.pop() else { return };
+        let only = held.part.records().next().map(|record| record.offset());
+        let Some(offset) = only else { return self.give_up(held, Gone::Sick, effects) };
+        let mut findings = run.findings.iter().flatten();
+        let evidence = findings
+            .find(|found| found.place == *held.place() && found.offset == offset && found.code == error.code)
+            .map(|found| found.evidence);
+        let mut bad = error.description.of(held.place().clone(), offset);
+        let rest = match (error.suspicion, evidence) {
+            (Suspicion::Unexplained, Some(Evidence::OthersPass)) => {
+                bad.message.push_str("; this record fails alone while other records are accepted");
+                if held.part.policy_at(offset, self.policy) == OnBadRecord::Skip {
+                    bad.message.push_str(
+                        ". on_bad_record = \"skip\" does not drop it, because the database did not report \
+                         a data error",
+                    );
+                    self.stop_before(held, bad, effects)
+                } else {
+                    self.decide(held, vec![bad], effects)
+                }
+            }
+            (Suspicion::Unexplained, Some(Evidence::NoComparison)) => {
+                bad.message.push_str("; no other record has shown yet whether this record is the cause");
+                self.leave_before(held, offset, Gone::Waiting { bad }, effects)
+            }
+            (Suspicion::MissingObject, _) => self.leave_before(held, offset, Gone::Waiting { bad }, effects),
+            // Other records fail too, or this one does not fail every time.
+            (Suspicion::Unexplained, None) => return self.give_up(held, Gone::Sick, effects),
+        };
+        run.held.extend(rest);
+        self.queue.push_front(run);
+    }
+}

@@ -1,0 +1,54 @@
+//! Creates and extends a sink's managed tables before an attempt begins its transaction.
+
+use super::attempt::{Attempt, Connection, Opened};
+use super::transaction::Outcome;
+use crate::model::store::Store;
+use crate::model::tables::{self, Managed, Rounds};
+use crate::{Class, Sink, SinkError};
+
+impl<S: Store, K: Sink<S>> Attempt<S, K> {
+    /// Returns the connection once the sink's tables exist and have all columns that the batch needs.
+    pub(super) async fn with_tables(
+        &mut self,
+        mut connection: Connection<S, K>,
+    ) -> Result<Connection<S, K>, Outcome> {
+        let mut rounds = Rounds::default();
+        while !self.is_ready(&connection.sink, &mut rounds).await? {
+            // All sinks that one attempt opens have the same number, so the cached encoding must be cleared.
+            (self.reread, self.batch.encoded_by) = (true, None);
+            connection =
+                self.call("connect", self.connected(Some(connection))).await?.map_err(Outcome::RolledBack)?;
+        }
+        Ok(connection)
+    }
+
+    async fn is_ready(&mut self, sink: &Opened<K>, rounds: &mut Rounds) -> Result<bool, Outcome> {
+        let mut managed: Vec<Managed> =
+            sink.topics.iter().flat_map(|topic| sink.sink.managed(topic)).collect();
+        if managed.is_empty() {
+            return Ok(true);
+        }
+        let (is_new, topics) = (sink.number == self.next_number, self.topics());
+        // An existing table is recorded once per new sink. A missing table must not block other topics.
+        managed.retain(|table| if table.exists { is_new } else { topics.contains(&table.topic) });
+        let needed = match sink.encode::<S>(&mut self.batch) {
+            Err(SinkError::Failed(failure))
+                if matches!(failure.class, Class::StaleCatalog | Class::SickObject) =>
+            {
+                // Usually another writer has already altered the table. Reading its definition again takes no
+                // lock.
+                if !is_new {
+                    return Ok(false);
+                }
+                let foreseen =
+                    sink.sink.foresee(&Vec::from_iter(self.batch.records())).map_err(Outcome::RolledBack)?;
+                foreseen.map(|foreseen| foreseen.alterations).unwrap_or_default()
+            }
+            _ => Vec::new(),
+        };
+        let tables = tables::of(&*self.store).map_err(Outcome::RolledBack)?;
+        self.call("making tables", rounds.is_ready(&*tables, &managed, needed))
+            .await?
+            .map_err(Outcome::RolledBack)
+    }
+}

@@ -1,0 +1,58 @@
+//! Changes the paths from which a sink's event ids are read, for `oncesink dedupe`.
+
+use crate::clients::kafka::Monitor;
+use crate::model::error::{Class, Failure};
+use crate::model::inbox::{self, Dedupe};
+use crate::model::store::Store;
+use crate::model::store::operator_rules::VerbError;
+
+/// What happens to the stored ids when `dedupe` changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StoredIds {
+    /// The new paths hold the same ids.
+    Keep,
+    /// The new paths hold other ids.
+    Forget,
+}
+
+/// Records the configured paths on an operator's order, and returns how many ids it deleted. It is safe to
+/// run again after an interruption.
+///
+/// # Errors
+///
+/// It is refused while the sink runs, because a running process would keep storing ids from the old paths.
+pub async fn change_paths<S: Store>(
+    store: &S,
+    monitor: &Monitor,
+    group: &str,
+    dedupe: &Dedupe,
+    stored: StoredIds,
+    reason: &str,
+) -> Result<u64, VerbError> {
+    let (ids, new) = (inbox::of(store)?, dedupe.paths());
+    let Some(paths) = ids.paths() else {
+        return Err(VerbError::Unsupported("its store does not record where event ids come from".to_owned()));
+    };
+    let members = monitor.members(group).await;
+    if members.map_err(|error| Failure::new(Class::Transient, format!("Kafka: {error}")))? > 0 {
+        return Err(VerbError::Refused(format!(
+            "group {group} has members; nothing was changed. Stop every process of the sink first. A killed \
+             process stays a member until its session times out"
+        )));
+    }
+    let old = paths.recorded().await?;
+    let deleted = match (stored, old) {
+        (StoredIds::Forget, _) => paths.delete_ids().await?,
+        (StoredIds::Keep, Some(old)) if old.len() != new.len() => {
+            return Err(VerbError::Refused(format!(
+                "the stored ids of {} can never match those of {}; nothing was changed. Use forget-ids",
+                old.join(" + "),
+                new.join(" + ")
+            )));
+        }
+        (StoredIds::Keep, _) => 0,
+    };
+    let action = if stored == StoredIds::Keep { "keep-ids" } else { "forget-ids" };
+    paths.record(&new, Some(&format!("{action}: {reason}"))).await?;
+    Ok(deleted)
+}

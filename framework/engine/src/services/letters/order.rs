@@ -1,0 +1,177 @@
+//! Which letters would undo a newer record: decided while the records of the log go by. Pure.
+//!
+//! Invariant: a letter whose order matters is free only when its own record was met in the log. Retention, compaction and a topic that was created again all take
+//! that away, and with it the knowledge of what came behind. Must not: keep anything for records that are no letters.
+
+use std::collections::{BTreeMap, HashMap};
+use std::hash::{BuildHasher, RandomState};
+
+use super::Obstacle;
+use crate::model::answers::Touches;
+use crate::model::record::Record;
+
+/// The letters of a partition whose order matters.
+#[derive(Default)]
+pub(super) struct Order {
+    letters: BTreeMap<i64, State>,
+    /// Those that were met, by what would supersede them.
+    watched: HashMap<Deed, Vec<i64>>,
+    hasher: RandomState,
+}
+
+enum State {
+    /// Not met yet; the hash of its key and value.
+    Expected(u64),
+    Free,
+    Superseded(i64),
+}
+
+/// What a record does.
+#[derive(PartialEq, Eq, Hash)]
+enum Deed {
+    Anything,
+    Everything,
+    Overwrites(Vec<u8>),
+    Adds(Vec<u8>),
+    /// Something to rows that are known, with this key in Kafka.
+    Known(Vec<u8>),
+    /// Nobody knows what, with this key in Kafka.
+    Unknown(Vec<u8>),
+}
+
+fn deeds(touches: &Touches, key: Option<&[u8]>) -> Vec<Deed> {
+    let key = key.map(<[u8]>::to_vec);
+    let mut deeds: Vec<Deed> = match touches {
+        Touches::Keys(rows) | Touches::Sums(rows) if rows.is_empty() => Vec::new(),
+        Touches::Keys(rows) => {
+            rows.iter().cloned().map(Deed::Overwrites).chain(key.map(Deed::Known)).collect()
+        }
+        Touches::Sums(rows) => rows.iter().cloned().map(Deed::Adds).chain(key.map(Deed::Known)).collect(),
+        Touches::Everything => vec![Deed::Everything],
+        Touches::Unknown => key.map(Deed::Unknown).into_iter().collect(),
+    };
+    deeds.push(Deed::Anything);
+    deeds
+}
+
+/// The deeds behind which a record must not be written.
+fn conflicts(touches: &Touches, key: Option<&[u8]>) -> Vec<Deed> {
+    let of = |deed| match deed {
+        Deed::Anything => Vec::new(),
+        // Also a record that only made a new row would be undone.
+        Deed::Everything => vec![Deed::Anything],
+        Deed::Overwrites(row) => vec![Deed::Overwrites(row.clone()), Deed::Adds(row)],
+        Deed::Adds(row) => vec![Deed::Overwrites(row)],
+        Deed::Known(key) => vec![Deed::Unknown(key)],
+        Deed::Unknown(key) => vec![Deed::Unknown(key.clone()), Deed::Known(key)],
+    };
+    let mut conflicts: Vec<Deed> = deeds(touches, key).into_iter().flat_map(of).collect();
+    if !conflicts.is_empty() {
+        conflicts.push(Deed::Everything);
+    }
+    conflicts
+}
+
+impl Order {
+    /// Takes a letter in, if its order matters.
+    pub(super) fn expect(&mut self, letter: &Record<'_>, touches: &Touches) {
+        if !conflicts(touches, letter.key()).is_empty() {
+            self.letters.insert(letter.offset(), State::Expected(self.hash(letter)));
+        }
+    }
+
+    /// The first such letter at this offset or behind it.
+    pub(super) fn first_from(&self, offset: i64) -> Option<i64> {
+        self.letters.range(offset..).next().map(|(offset, _)| *offset)
+    }
+
+    /// Takes the next record of the log.
+    pub(super) fn meet(&mut self, record: &Record<'_>, touches: &Touches, was_applied: bool) {
+        let offset = record.offset();
+        if was_applied {
+            for deed in deeds(touches, record.key()) {
+                let letters = self.watched.remove(&deed).into_iter().flatten();
+                self.letters.extend(letters.map(|letter| (letter, State::Superseded(offset))));
+            }
+        }
+        if matches!(self.letters.get(&offset), Some(State::Expected(hash)) if *hash == self.hash(record)) {
+            self.letters.insert(offset, State::Free);
+            for deed in conflicts(touches, record.key()) {
+                self.watched.entry(deed).or_default().push(offset);
+            }
+        }
+    }
+
+    /// What stands against a letter, by the records met so far.
+    pub(super) fn obstacle(&self, offset: i64) -> Option<Obstacle> {
+        match self.letters.get(&offset)? {
+            State::Free => None,
+            State::Expected(_) => Some(Obstacle::LogGone),
+            State::Superseded(by) => Some(Obstacle::Superseded(*by)),
+        }
+    }
+
+    fn hash(&self, record: &Record<'_>) -> u64 {
+        self.hasher.hash_one((record.key(), record.value()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Touches::{Everything, Keys, Sums, Unknown};
+    use crate::{Slice, SliceBuilder, TopicPartition};
+
+    fn log(keys: &[&str]) -> Slice {
+        let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
+        for (offset, key) in (0..).zip(keys) {
+            slice.push(offset, None, None, Some(key.as_bytes()).filter(|key| !key.is_empty()), None, []);
+        }
+        slice.build()
+    }
+
+    fn rows(names: &str) -> Vec<Vec<u8>> {
+        names.bytes().map(|name| vec![name]).collect()
+    }
+
+    #[test]
+    fn a_letter_is_superseded_by_what_was_applied_to_its_rows() {
+        let (same, other, none) = (["k", "k"], ["k", "l"], ["", ""]);
+        for (letter, later, keys, superseded) in [
+            (Keys(rows("ab")), Keys(rows("bc")), other, true),
+            (Keys(rows("a")), Keys(rows("b")), same, false),
+            (Keys(rows("a")), Sums(rows("a")), none, true),
+            (Sums(rows("a")), Keys(rows("a")), none, true),
+            (Sums(rows("a")), Sums(rows("a")), same, false),
+            (Sums(rows("a")), Everything, none, true),
+            (Everything, Keys(rows("")), none, true),
+            (Keys(rows("")), Unknown, same, false),
+            (Keys(rows("a")), Unknown, same, true),
+            (Keys(rows("a")), Unknown, other, false),
+            (Unknown, Sums(rows("a")), same, true),
+            (Unknown, Keys(rows("")), same, false),
+            (Unknown, Unknown, same, true),
+            (Unknown, Unknown, other, false),
+            (Unknown, Unknown, none, false),
+        ] {
+            for was_applied in [true, false] {
+                let (log, mut order) = (log(&keys), Order::default());
+                order.expect(&log.record(0).unwrap(), &letter);
+                order.meet(&log.record(0).unwrap(), &letter, false);
+                order.meet(&log.record(1).unwrap(), &later, was_applied);
+                let expected = (superseded && was_applied).then_some(Obstacle::Superseded(1));
+                assert_eq!(order.obstacle(0), expected, "{letter:?} before {later:?}, {keys:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn only_a_letter_whose_order_matters_needs_its_own_record_in_the_log() {
+        let (kept, mut order) = (log(&["k", "k"]), Order::default());
+        order.expect(&kept.record(0).unwrap(), &Keys(Vec::new()));
+        order.expect(&kept.record(1).unwrap(), &Unknown);
+        assert_eq!(order.first_from(0), Some(1));
+        order.meet(&log(&["k", "another"]).record(1).unwrap(), &Unknown, false);
+        assert_eq!([order.obstacle(0), order.obstacle(1)], [None, Some(Obstacle::LogGone)]);
+    }
+}

@@ -1,0 +1,356 @@
+//! A replay, partition by partition: which letters may be written, and in which transactions.
+//!
+//! Invariant: whatever fails, a partition begins anew from what the database says; nothing that was decided before is used again. Must not: claim a partition,
+//! move an offset or join the group, so that a sink can run beside it.
+
+use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use super::order::Order;
+use super::{EVERY_OFFSET, History, Letter, NEW, Obstacle, REPLAYED, Replayable, Report, Selection, records};
+use crate::clients::kafka::{LogReader, Monitor, TopicState};
+use crate::clients::schemas::Schemas;
+use crate::model::answers::Touches;
+use crate::model::batch::Part;
+use crate::model::error::{Class, Failure};
+use crate::model::inbox::{self, Dedupe};
+use crate::model::position::{Interval, after};
+use crate::model::record::{Record, TopicPartition};
+use crate::model::settings::SinkSettings;
+use crate::model::sink::Sink;
+use crate::model::store::Store;
+use crate::model::tables::{self, Rounds};
+use crate::runtime::writer::{ConfigSource, open_on};
+use crate::util::back_off::back_off;
+use crate::util::partition_log::log_partition;
+
+/// Letters of one transaction, at most: a sink waits for the partition's row meanwhile.
+const BATCH_MAX: usize = 1000;
+/// Letters that are listed at once.
+const PAGE: usize = 10_000;
+/// Failures in a row after which a person is told.
+const TRIES: u32 = 6;
+const AGAIN_AFTER: Duration = Duration::from_millis(100);
+
+/// What a person accepts.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Permissions {
+    /// Letters are written over newer records; the log is not read.
+    pub force: bool,
+    /// Letters are written that the sink may write, or may have written, after a reset.
+    pub write_again: bool,
+}
+
+/// How the sink reads its records: what is set on its [`SinkTask`](crate::SinkTask).
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Reading {
+    /// Where records have their event ids.
+    pub dedupe: Option<Dedupe>,
+    /// Where they get their schemas.
+    pub schemas: Schemas,
+    /// Receives the number of dead letters that have been written or left so far.
+    #[doc(hidden)]
+    pub handled: Arc<AtomicU64>,
+}
+
+/// Writes the new letters of a selection through the sink as it is configured now. Safe to end at any moment, and to run again.
+pub async fn replay<S: Store, K: Sink<S>>(
+    settings: &SinkSettings,
+    reading: &Reading,
+    store: &Arc<S>,
+    letters: &dyn Replayable<S::Tx>,
+    config: &ConfigSource<K::Config>,
+    selection: &Selection,
+    permissions: Permissions,
+) -> Report {
+    let mut replay = Replay::<S, K> {
+        settings,
+        dedupe: reading.dedupe.as_ref(),
+        schemas: &reading.schemas,
+        handled: &reading.handled,
+        store,
+        letters,
+        config,
+        selection: Selection { status: Some(NEW.to_owned()), ..selection.clone() },
+        permissions,
+        session: None,
+        in_doubt: Vec::new(),
+        report: Report::default(),
+    };
+    let failure = replay.all().await.err().map(|failure| failure.of_sink(&settings.name));
+    replay.publish_progress();
+    Report { failure, ..replay.report }
+}
+
+pub(super) struct Replay<'r, S: Store, K: Sink<S>> {
+    pub(super) settings: &'r SinkSettings,
+    pub(super) dedupe: Option<&'r Dedupe>,
+    pub(super) schemas: &'r Schemas,
+    handled: &'r AtomicU64,
+    pub(super) store: &'r Arc<S>,
+    pub(super) letters: &'r dyn Replayable<S::Tx>,
+    config: &'r ConfigSource<K::Config>,
+    selection: Selection,
+    pub(super) permissions: Permissions,
+    pub(super) session: Option<S::Session>,
+    /// The letters of a COMMIT without an answer.
+    pub(super) in_doubt: Vec<i64>,
+    pub(super) report: Report,
+}
+
+/// One pass over the letters of a partition.
+pub(super) struct Pass<K> {
+    pub(super) place: TopicPartition,
+    pub(super) sink: K,
+    /// What the decisions rest on.
+    pub(super) history: History,
+    pub(super) order: Order,
+    /// The log and how far it was read; none where it has nothing to tell.
+    log: Option<(LogReader, i64)>,
+}
+
+impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
+    async fn all(&mut self) -> Result<(), Failure> {
+        if let Some(dedupe) = self.dedupe {
+            self.timed(inbox::require_same_paths(&**self.store, &self.settings.name, dedupe, true)).await?;
+        }
+        let counts = self.timed(self.letters.count(&self.selection)).await?;
+        let places: BTreeSet<TopicPartition> = counts.into_iter().map(|count| count.place).collect();
+        for place in places {
+            self.partition(&place).await.map_err(|failure| failure.context(&place.to_string()))?;
+        }
+        Ok(())
+    }
+
+    async fn partition(&mut self, place: &TopicPartition) -> Result<(), Failure> {
+        let mut failures = 0;
+        loop {
+            let before = self.report.replayed;
+            let Err(failure) = self.pass(place).await else { return Ok(()) };
+            self.session = None;
+            failures = if self.report.replayed > before { 1 } else { failures + 1 };
+            if failure.class == Class::Fatal || failures == TRIES {
+                return Err(failure);
+            }
+            log_partition!(info, place, "{place}: {failure}; trying again");
+            tokio::time::sleep(back_off(AGAIN_AFTER, failures)).await;
+        }
+    }
+
+    async fn pass(&mut self, place: &TopicPartition) -> Result<(), Failure> {
+        self.settle(place).await?;
+        self.report.left.retain(|(of, _), _| of != place);
+        // Before the stored offset is read, or a letter that is kept in between would seem to be ahead of it.
+        let mut letters = self.list(&self.selection, place, EVERY_OFFSET).await?;
+        if self.timed(self.letters.is_paused(place)).await? {
+            letters.iter().for_each(|letter| self.leave(place, letter.offset, Obstacle::Paused));
+            return Ok(());
+        }
+        let Some(mut pass) = self.open(place).await? else {
+            letters.iter().for_each(|letter| self.leave(place, letter.offset, Obstacle::OtherSink));
+            return Ok(());
+        };
+        if !self.permissions.write_again {
+            letters.retain(|letter| {
+                let obstacle = doubled(letter, &pass.history);
+                obstacle.map(|obstacle| self.leave(place, letter.offset, obstacle)).is_none()
+            });
+        }
+        let batches = self.batches(&letters);
+        for offsets in &batches {
+            self.make_tables(&mut pass, offsets).await?;
+        }
+        if !self.permissions.force {
+            for offsets in &batches {
+                let part = self.records(place, offsets).await?;
+                for (letter, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
+                    pass.order.expect(&letter, &touches);
+                }
+            }
+            pass.log = self.log(&pass).await?;
+            let stored = pass.history.offset;
+            self.read_log(&mut pass, stored).await?;
+        }
+        for offsets in &batches {
+            // What a sink wrote meanwhile is read before the lock is taken, so that little is left to read under it.
+            if pass.log.is_some()
+                && let Some(now) = self.timed(self.letters.history(place)).await?
+            {
+                self.read_log(&mut pass, now.offset).await?;
+            }
+            let contents = self.timed(self.letters.contents(place, offsets)).await?;
+            self.write(&mut pass, contents).await?;
+            self.publish_progress();
+        }
+        Ok(())
+    }
+
+    fn publish_progress(&self) {
+        self.handled.store(self.report.replayed as u64 + self.report.left.len() as u64, Ordering::Relaxed);
+    }
+
+    /// Opens the sink, if the partition is its own.
+    async fn open(&mut self, place: &TopicPartition) -> Result<Option<Pass<K>>, Failure> {
+        let is_read = self.settings.selection()?.select(&place.topic);
+        let history = self.timed(self.letters.history(place)).await?;
+        let Some(history) = history.filter(|_| is_read) else { return Ok(None) };
+        let sink = self.sink(place).await?;
+        let identity = self.settings.with_name(&sink.target(&place.topic));
+        let is_ours = history.sink.as_deref().is_none_or(|stored| stored == &*identity);
+        Ok(is_ours.then(|| Pass { place: place.clone(), sink, history, order: Order::default(), log: None }))
+    }
+
+    async fn sink(&mut self, place: &TopicPartition) -> Result<K, Failure> {
+        let (session, topics) = (self.connect().await?, BTreeSet::from([place.topic.to_string()]));
+        let (session, sink) =
+            self.timed(open_on::<S, K>(self.store, session, (self.config)()?, &topics)).await?;
+        self.session = Some(session);
+        Ok(sink)
+    }
+
+    /// Makes and extends tables for these letters, where the sink does so. Before their order is judged, which goes by the table's key.
+    async fn make_tables(&mut self, pass: &mut Pass<K>, offsets: &[i64]) -> Result<(), Failure> {
+        if pass.sink.managed(&pass.place.topic).is_empty() {
+            return Ok(());
+        }
+        let (tables, part) = (tables::of(&**self.store)?, self.records(&pass.place, offsets).await?);
+        let (letters, mut rounds) = (Vec::from_iter(part.records()), Rounds::default());
+        loop {
+            let foreseen = self.schemas.answer(&letters, || pass.sink.foresee(&letters)).await??;
+            let needed = foreseen.map(|foreseen| foreseen.alterations).unwrap_or_default();
+            if self.timed(rounds.is_ready(&*tables, &pass.sink.managed(&pass.place.topic), needed)).await? {
+                return Ok(());
+            }
+            pass.sink = self.sink(&pass.place).await?;
+        }
+    }
+
+    /// The log from the first letter on that needs it, if it is still the one that was read.
+    async fn log(&self, pass: &Pass<K>) -> Result<Option<(LogReader, i64)>, Failure> {
+        if pass.order.first_from(0).is_none() {
+            return Ok(None);
+        }
+        let monitor = Monitor::new(&self.settings.properties().map_err(unread)?).map_err(unread)?;
+        for topic in monitor.topics(&[Arc::clone(&pass.place.topic)]).await.map_err(unread)? {
+            let stored = &pass.history.topic_id;
+            match topic.state {
+                TopicState::Exists { id, .. } if stored.is_none() || id == *stored => {}
+                TopicState::Exists { .. } | TopicState::Unknown => return Ok(None),
+                TopicState::Error(reason) => return Err(unread(reason)),
+            }
+        }
+        let mut ends = monitor.ends(std::slice::from_ref(&pass.place)).await.map_err(unread)?;
+        let ends = ends.pop().transpose().map_err(unread)?;
+        let uncut = ends.filter(|ends| ends.high_watermark >= pass.history.offset);
+        let Some(first) = uncut.and_then(|ends| pass.order.first_from(ends.log_start)) else {
+            return Ok(None);
+        };
+        Ok(Some((monitor.log_reader(&self.settings.group, &pass.place).map_err(unread)?, first)))
+    }
+
+    /// Reads on, up to an offset that is stored.
+    pub(super) async fn read_log(&self, pass: &mut Pass<K>, to: i64) -> Result<(), Failure> {
+        let Some((log, from)) = pass.log.as_mut().filter(|(_, from)| *from < to) else { return Ok(()) };
+        let mut within = Interval { from: *from, to };
+        let mut letters = self.list(&Selection::default(), &pass.place, within).await?;
+        letters.retain(|letter| letter.status != REPLAYED && !pass.history.went_back_before(letter));
+        let unapplied: HashSet<i64> = letters.into_iter().map(|letter| letter.offset).collect();
+        log.begin(within.from).map_err(unread)?;
+        while let Some(part) = log.next(&mut within).await.map_err(unread)? {
+            for (record, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
+                pass.order.meet(&record, &touches, !unapplied.contains(&record.offset()));
+            }
+        }
+        *from = to;
+        Ok(())
+    }
+
+    async fn touches(&self, sink: &K, part: &Part) -> Result<Vec<Touches>, Failure> {
+        let records: Vec<Record<'_>> = part.records().collect();
+        let ask = || records.iter().map(|record| sink.touches(record)).collect();
+        self.schemas.answer(&records, ask).await
+    }
+
+    /// The offsets of each transaction.
+    fn batches(&self, letters: &[Letter]) -> Vec<Vec<i64>> {
+        let limits = self.settings.batch;
+        let (mut batches, mut bytes) = (Vec::<Vec<i64>>::new(), 0);
+        for letter in letters {
+            bytes += letter.bytes as usize;
+            match batches.last_mut() {
+                Some(last) if last.len() < limits.rows.min(BATCH_MAX) && bytes <= limits.bytes => {
+                    last.push(letter.offset);
+                }
+                _ => {
+                    batches.push(vec![letter.offset]);
+                    bytes = letter.bytes as usize;
+                }
+            }
+        }
+        batches
+    }
+
+    pub(super) async fn list(
+        &self,
+        selection: &Selection,
+        place: &TopicPartition,
+        mut within: Interval,
+    ) -> Result<Vec<Letter>, Failure> {
+        let mut letters = Vec::new();
+        loop {
+            let page = self.timed(self.letters.list(selection, place, within, PAGE)).await?;
+            let last = page.get(PAGE - 1).map(|last| last.offset);
+            letters.extend(page);
+            let Some(last) = last else { return Ok(letters) };
+            within.from = after(last);
+        }
+    }
+
+    async fn records(&self, place: &TopicPartition, offsets: &[i64]) -> Result<Part, Failure> {
+        records(place, &self.timed(self.letters.contents(place, offsets)).await?)
+    }
+
+    pub(super) fn leave(&mut self, place: &TopicPartition, offset: i64, obstacle: Obstacle) {
+        self.report.left.insert((place.clone(), offset), obstacle);
+    }
+
+    /// The session at hand, unless the server closed it while the log was read.
+    pub(super) async fn connect(&mut self) -> Result<S::Session, Failure> {
+        let (session, store) = (self.session.take(), self.store);
+        self.timed(async {
+            if let Some(session) = session
+                && let Some(session) = store.rested(session).await
+            {
+                return Ok(session);
+            }
+            store.connect().await
+        })
+        .await
+    }
+
+    /// Races a call against our timer, which drops it and with it its session.
+    pub(super) async fn timed<T, E: From<Failure>>(
+        &self,
+        call: impl Future<Output = Result<T, E>>,
+    ) -> Result<T, E> {
+        let most = self.settings.call_max();
+        let late = |_| Failure::new(Class::Timeout, format!("no answer within {} s", most.as_secs()));
+        tokio::time::timeout(most, call).await.map_err(late)?
+    }
+}
+
+/// Why the sink itself may write the record of a letter, or may have.
+fn doubled(letter: &Letter, history: &History) -> Option<Obstacle> {
+    if letter.offset >= history.offset {
+        return Some(Obstacle::Ahead(history.offset));
+    }
+    history.went_back_before(letter).then_some(Obstacle::ReadAgain)
+}
+
+fn unread(why: impl std::fmt::Display) -> Failure {
+    Failure::fatal(format!("the topic cannot be read to check for newer records with the same keys: {why}"))
+}

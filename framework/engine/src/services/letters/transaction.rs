@@ -1,0 +1,267 @@
+//! The transactions of a replay: lock the offset's row, look at what was applied up to it, mark the letters, store their event ids, write the rows, guard, commit.
+//!
+//! Invariants: rows are written only when every one of their letters went from new to replayed in the same transaction; COMMIT is sent once, and where it has no
+//! answer the letters tell what became of it.
+
+use std::collections::HashMap;
+
+use super::replay::{Pass, Replay};
+use super::{Content, Obstacle, REPLAYED, Selection, records};
+use crate::model::batch::Batch;
+use crate::model::error::{BadRecord, Class, CommitFailure, DataError, Failure, Reason, SinkError};
+use crate::model::inbox::{self, BatchIds, DedupePlan};
+use crate::model::position::{Interval, after};
+use crate::model::record::TopicPartition;
+use crate::model::schemas::are_unfetched;
+use crate::model::settings::OnBadRecord;
+use crate::model::sink::{Sink, Statements};
+use crate::model::store::Store;
+
+impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
+    /// Writes letters in their order. Those that the server refuses without naming them are found by halves.
+    pub(super) async fn write(&mut self, pass: &mut Pass<K>, letters: Vec<Content>) -> Result<(), Failure> {
+        let (mut waiting, mut suspected) = (vec![letters], false);
+        while let Some(mut letters) = waiting.pop() {
+            self.take_out(&pass.place, &mut letters, |offset| pass.order.obstacle(offset));
+            let Some(first) = letters.first().map(|first| first.offset) else { continue };
+            let bad = match self.transaction(pass, &letters, suspected).await {
+                Ok(true) => continue,
+                Ok(false) => {
+                    waiting.push(letters);
+                    continue;
+                }
+                Err(SinkError::Bad(bad)) => bad,
+                Err(SinkError::Failed(failure)) if failure.class != Class::BadRecord => return Err(failure),
+                Err(SinkError::Failed(failure)) if letters.len() == 1 => {
+                    vec![refused(&pass.place, first, failure)]
+                }
+                Err(SinkError::Failed(_)) => {
+                    waiting.extend([letters.split_off(letters.len() / 2), letters]);
+                    suspected = true;
+                    continue;
+                }
+            };
+            let mut bad: HashMap<i64, Obstacle> =
+                bad.into_iter().map(|bad| (bad.offset, Obstacle::StillBad(Box::new(bad)))).collect();
+            let before = letters.len();
+            self.take_out(&pass.place, &mut letters, |offset| bad.remove(&offset));
+            if letters.len() == before {
+                let message =
+                    format!("the connector {:?} reported bad records that are not in the batch", K::KIND);
+                return Err(Failure::fatal(message));
+            }
+            waiting.push(letters);
+        }
+        Ok(())
+    }
+
+    fn take_out(
+        &mut self,
+        place: &TopicPartition,
+        letters: &mut Vec<Content>,
+        mut obstacle: impl FnMut(i64) -> Option<Obstacle>,
+    ) {
+        letters.retain(|letter| {
+            obstacle(letter.offset).map(|found| self.leave(place, letter.offset, found)).is_none()
+        });
+    }
+
+    /// Whether they were committed; if not, one of them was superseded at the last moment.
+    async fn transaction(
+        &mut self,
+        pass: &mut Pass<K>,
+        letters: &[Content],
+        suspected: bool,
+    ) -> Result<bool, SinkError> {
+        let mut batch = Batch::new(vec![records(&pass.place, letters)?]);
+        if suspected {
+            batch.suspect();
+        }
+        let sifted = self.sift(&batch).await?;
+        batch.leave_out(&sifted.duplicates);
+        let committed = batch.is_empty() || self.apply(pass, batch, &sifted).await?;
+        // Until then the first of their id may have turned out bad.
+        if committed {
+            for offset in sifted.duplicates.values().flatten() {
+                self.leave(&pass.place, *offset, Obstacle::Duplicate);
+            }
+        }
+        Ok(committed)
+    }
+
+    async fn sift(&mut self, batch: &Batch) -> Result<DedupePlan, SinkError> {
+        let Some(dedupe) = self.dedupe else { return Ok(DedupePlan::default()) };
+        let ids = BatchIds::of(batch, dedupe, &self.settings.group).map_err(SinkError::Bad)?;
+        let mut tx = self.begin(Statements::Known).await?;
+        let known =
+            self.timed(inbox::of(&**self.store)?.look(&mut tx, &ids.0)).await.map_err(inbox::of_the_table)?;
+        self.roll_back(tx).await?;
+        Ok(ids.sift(&known))
+    }
+
+    async fn apply(
+        &mut self,
+        pass: &mut Pass<K>,
+        mut batch: Batch,
+        sifted: &DedupePlan,
+    ) -> Result<bool, SinkError> {
+        // A sink may look up its schemas only while it writes.
+        loop {
+            let records = Vec::from_iter(batch.records());
+            let encoded = self.schemas.answer(&records, || pass.sink.encode(&batch)).await??;
+            batch.set_encoded(encoded);
+            let written = self.apply_encoded(pass, &batch, sifted).await;
+            if !are_unfetched(batch.parts()) {
+                return written;
+            }
+        }
+    }
+
+    async fn apply_encoded(
+        &mut self,
+        pass: &mut Pass<K>,
+        batch: &Batch,
+        sifted: &DedupePlan,
+    ) -> Result<bool, SinkError> {
+        let offsets: Vec<i64> = batch.records().map(|letter| letter.offset()).collect();
+        let mut tx = self.begin(pass.sink.statements()).await?;
+        let written = match self.take(pass, &mut tx, &offsets).await.map_err(of_our_tables)? {
+            true => {
+                self.rows(&pass.sink, &mut tx, batch, sifted).await.map(|()| !are_unfetched(batch.parts()))
+            }
+            false => Ok(false),
+        };
+        match &written {
+            Ok(true) => {
+                self.commit(tx, offsets).await?;
+                pass.history.replays += 1;
+            }
+            // Half an answer may be left on the connection: it is closed, which rolls back.
+            Err(SinkError::Failed(failure)) if !failure.session_alive => drop(tx),
+            _ => self.roll_back(tx).await?,
+        }
+        written
+    }
+
+    /// Makes the letters this transaction's own, unless one is superseded by now.
+    async fn take(&self, pass: &mut Pass<K>, tx: &mut S::Tx, offsets: &[i64]) -> Result<bool, Failure> {
+        let changed =
+            || Failure::new(Class::Transient, "a reset, a discard or another replay ran at the same time");
+        let now = self.timed(self.letters.lock(tx, &pass.place)).await?.ok_or_else(changed)?;
+        let known = &pass.history;
+        if now.offset < known.offset || now.resets != known.resets || now.replays != known.replays {
+            return Err(changed());
+        }
+        self.read_log(pass, now.offset).await?;
+        if offsets.iter().any(|offset| pass.order.obstacle(*offset).is_some()) {
+            return Ok(false);
+        }
+        let marked = self.timed(self.letters.mark(tx, &pass.place, offsets, &self.note(offsets))).await?;
+        if marked != offsets.len() as u64 {
+            return Err(changed());
+        }
+        Ok(true)
+    }
+
+    /// For those who read the events later.
+    fn note(&self, offsets: &[i64]) -> String {
+        let force = if self.permissions.force { ", --force" } else { "" };
+        let again = if self.permissions.write_again { ", --write-again" } else { "" };
+        format!("{} of the dead letters in {}{force}{again}", offsets.len(), span(offsets))
+    }
+
+    async fn rows(
+        &self,
+        sink: &K,
+        tx: &mut S::Tx,
+        batch: &Batch,
+        sifted: &DedupePlan,
+    ) -> Result<(), SinkError> {
+        if !sifted.new.is_empty() {
+            let noted = self.timed(inbox::of(&**self.store)?.note(tx, &sifted.new)).await;
+            if !noted.map_err(inbox::of_the_table)? {
+                return Err(inbox::overtaken().into());
+            }
+        }
+        let written = self.timed(sink.write(tx, batch)).await.map_err(|error| match error {
+            SinkError::Bad(refused) => SinkError::Bad(sifted.certain(refused)),
+            SinkError::Failed(failure) => of_the_letters(failure).into(),
+        })?;
+        self.timed(self.store.guard(tx)).await.map_err(of_the_letters)?;
+        written.books(batch, OnBadRecord::Stop).map(drop).map_err(|difference| {
+            Failure::fatal(format!(
+                "the record counts do not add up: the connector {:?} {difference}",
+                K::KIND
+            ))
+            .into()
+        })
+    }
+
+    async fn commit(&mut self, tx: S::Tx, offsets: Vec<i64>) -> Result<(), Failure> {
+        match self.timed(async { Ok(self.store.commit(tx).await) }).await {
+            Ok(Ok(session)) => {
+                self.session = Some(session);
+                self.report.replayed += offsets.len();
+                Ok(())
+            }
+            Ok(Err(CommitFailure::RolledBack(failure))) => Err(failure),
+            Ok(Err(CommitFailure::InDoubt(failure))) | Err(failure) => {
+                self.in_doubt = offsets;
+                Err(Failure { class: Class::Transient, ..failure })
+            }
+        }
+    }
+
+    /// Counts the letters of a COMMIT without an answer. Its transaction has ended when the lock is to be had.
+    pub(super) async fn settle(&mut self, place: &TopicPartition) -> Result<(), Failure> {
+        if self.in_doubt.is_empty() {
+            return Ok(());
+        }
+        let mut tx = self.begin(Statements::Known).await?;
+        self.timed(self.letters.lock(&mut tx, place)).await?;
+        self.roll_back(tx).await?;
+        let mut letters = self.list(&Selection::default(), place, span(&self.in_doubt)).await?;
+        letters.retain(|letter| letter.status == REPLAYED && self.in_doubt.contains(&letter.offset));
+        self.report.replayed += letters.len();
+        self.in_doubt.clear();
+        Ok(())
+    }
+
+    async fn begin(&mut self, statements: Statements) -> Result<S::Tx, Failure> {
+        let session = self.connect().await?;
+        self.timed(self.store.begin(session, statements)).await
+    }
+
+    async fn roll_back(&mut self, tx: S::Tx) -> Result<(), Failure> {
+        self.session = self.timed(async { Ok::<_, Failure>(self.store.rollback(tx).await) }).await?;
+        Ok(())
+    }
+}
+
+/// From the first to the last of offsets in order.
+fn span(offsets: &[i64]) -> Interval {
+    Interval { from: offsets.first().copied().unwrap_or(0), to: offsets.last().copied().map_or(0, after) }
+}
+
+/// Treats an error that a record may have caused as a data error, so that the other dead letters are still
+/// replayed. No proof is needed here, because a dead letter that fails stays as it is.
+fn of_the_letters(failure: Failure) -> Failure {
+    let failure = failure.caused_by_writing();
+    if failure.suspicion().is_some() { Failure { class: Class::BadRecord, ..failure } } else { failure }
+}
+
+/// No record is at fault when a table of ours refuses.
+fn of_our_tables(failure: Failure) -> Failure {
+    match failure.class {
+        Class::BadRecord => Failure { class: Class::Fatal, ..failure.context("marking the dead letters") },
+        _ => failure,
+    }
+}
+
+/// A letter that the server refused alone.
+fn refused(place: &TopicPartition, offset: i64, failure: Failure) -> BadRecord {
+    let Failure { message, sql_state, data, .. } = failure;
+    let unknown = DataError { reason: Reason::ServerData, table: None, column: None };
+    let DataError { reason, table, column } = data.map_or(unknown, |data| *data);
+    BadRecord { place: place.clone(), offset, reason, message, sql_state, table, column }
+}

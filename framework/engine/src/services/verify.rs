@@ -1,0 +1,132 @@
+//! Reads again the records that a sink has already written, so that they can be compared with its target.
+//!
+//! Invariant: every offset of a requested range is either delivered or reported as removed. The reader never
+//! joins the consumer group.
+
+use std::sync::Arc;
+
+use tokio::sync::mpsc;
+
+use crate::clients::kafka::{Ends, LogReader, Monitor, MonitorError};
+use crate::model::batch::{Batch, Part};
+use crate::model::error::{BadRecord, Failure};
+use crate::model::inbox::{BatchIds, Dedupe, Sighting};
+use crate::model::position::Interval;
+use crate::model::record::TopicPartition;
+use crate::model::settings::SinkSettings;
+
+/// The number of pieces that are read ahead of the caller. It bounds the memory.
+const READ_AHEAD: usize = 2;
+
+/// The topics of a sink.
+pub struct Logs {
+    monitor: Monitor,
+    group: Arc<str>,
+    brokers: String,
+}
+
+/// A part of a requested range.
+pub enum Piece {
+    /// The committed records of some offsets.
+    Records(Part),
+    /// Offsets that retention removed before they could be read.
+    Removed(TopicPartition, Interval),
+}
+
+/// Delivers ranges in order. Dropping it stops the reading.
+pub struct Pieces(mpsc::Receiver<Result<Option<Piece>, Failure>>);
+
+impl Logs {
+    /// Creates a client without contacting the brokers.
+    ///
+    /// # Errors
+    /// The Kafka properties are invalid.
+    pub fn new(settings: &SinkSettings) -> Result<Self, Failure> {
+        let properties = settings.properties().map_err(Failure::fatal)?;
+        let monitor = Monitor::new(&properties).map_err(|error| Failure::fatal(error.to_string()))?;
+        let brokers = properties.get("bootstrap.servers").cloned().unwrap_or_default();
+        Ok(Self { monitor, group: Arc::clone(&settings.group), brokers })
+    }
+
+    /// Returns the client for metadata requests.
+    pub fn monitor(&self) -> &Monitor {
+        &self.monitor
+    }
+
+    /// Converts the error of a metadata request, and adds the fix.
+    pub fn failure(&self, error: &MonitorError) -> Failure {
+        Failure::fatal(self.monitor.explain(error, &self.brokers))
+    }
+
+    /// Starts to read the ranges in the background.
+    ///
+    /// # Errors
+    /// The Kafka properties are invalid.
+    pub fn read(&self, ranges: Vec<(TopicPartition, Interval)>) -> Result<Pieces, Failure> {
+        let (sender, receiver) = mpsc::channel(READ_AHEAD);
+        let reader = ranges.first().map(|(place, _)| self.monitor.bulk_log_reader(&self.group, place));
+        let reader = reader.transpose().map_err(|error| Failure::fatal(error.to_string()))?;
+        let monitor = self.monitor.clone();
+        tokio::spawn(async move {
+            let mut end = Ok(None);
+            if let Some(mut reader) = reader {
+                for (place, range) in ranges {
+                    if let Err(error) = read_range(&monitor, &mut reader, &place, range, &sender).await {
+                        end = Err(Failure::fatal(format!("cannot read {place} from Kafka: {error}")));
+                        break;
+                    }
+                }
+            }
+            // The receiver may be gone, and then nobody needs the result.
+            let _ = sender.send(end).await;
+        });
+        Ok(Pieces(receiver))
+    }
+}
+
+async fn read_range(
+    monitor: &Monitor,
+    reader: &mut LogReader,
+    place: &TopicPartition,
+    mut left: Interval,
+    sender: &mpsc::Sender<Result<Option<Piece>, Failure>>,
+) -> Result<(), String> {
+    reader.switch_to(place);
+    reader.begin(left.from)?;
+    loop {
+        let piece = match reader.next(&mut left).await {
+            Ok(Some(part)) => Piece::Records(part),
+            Ok(None) => return Ok(()),
+            Err(error) => {
+                let ends = monitor.ends(std::slice::from_ref(place)).await.ok();
+                let ends = ends.and_then(|mut ends| ends.pop()?.ok());
+                let Some(Ends { log_start, .. }) = ends.filter(|ends| ends.log_start > left.from) else {
+                    return Err(error);
+                };
+                let removed = Interval { from: left.from, to: log_start.min(left.to) };
+                left.from = removed.to;
+                reader.begin(left.from)?;
+                Piece::Removed(place.clone(), removed)
+            }
+        };
+        sender.send(Ok(Some(piece))).await.map_err(|error| error.to_string())?;
+    }
+}
+
+impl Pieces {
+    /// Returns the next piece, or `None` once every range has been delivered.
+    ///
+    /// # Errors
+    /// A range could not be read to its end.
+    pub async fn next(&mut self) -> Result<Option<Piece>, Failure> {
+        self.0.recv().await.unwrap_or_else(|| Err(Failure::fatal("the Kafka reader ended unexpectedly")))
+    }
+}
+
+/// Returns the event IDs of the records of a part, sorted by ID and then by offset.
+///
+/// # Errors
+/// The records that have no event ID.
+pub fn event_ids(part: &Part, dedupe: &Dedupe, group: &str) -> Result<Vec<Sighting>, Vec<BadRecord>> {
+    BatchIds::of(&Batch::new(vec![part.clone()]), dedupe, group).map(|ids| ids.0)
+}
