@@ -45,7 +45,7 @@ pub use librdkafka::Librdkafka;
 pub use located::Located;
 pub use relay::{RELAY_REFERENCE, RelaySection};
 pub use resolved::{Resolved, ResolvedKey};
-pub(crate) use settings::Options;
+pub(crate) use settings::SinkConfig;
 pub use sink::{BatchSection, SinkSection, parse_policy};
 pub use target::{Durability, Kind, TargetSection};
 #[doc(hidden)]

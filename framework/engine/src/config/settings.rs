@@ -1,11 +1,109 @@
-//! Converts a sink's section into the settings that the sink runs with.
+//! The complete configuration that a sink runs with, and the conversions into it.
 
+use std::collections::BTreeMap;
+use std::ops::Deref;
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::{KafkaSection, SinkSection};
+use crate::clients::kafka;
 use crate::clients::schemas::Schemas;
 use crate::model::inbox::Dedupe;
 use crate::model::settings::{BadRecordsMax, BatchLimits, SinkSettings, defaults, owner};
+use crate::model::store::controls::DeadLetterRanges;
+
+/// Partitions that a writer of a sink with patterns is prepared for at least: topics come while it runs, and the client's limits are set once.
+const MATCHES_EXPECTED: usize = 16;
+
+/// Everything that a running sink is configured with. A new option becomes a field here, because programs
+/// construct [`SinkSettings`] with a struct literal, so that it cannot get another field.
+#[derive(Clone, Debug)]
+pub(crate) struct SinkConfig {
+    /// The options of the public struct. They can be read as if they were fields of this one.
+    pub(crate) base: SinkSettings,
+    pub(crate) bad_records_max: Option<BadRecordsMax>,
+    pub(crate) dedupe: Option<Dedupe>,
+    pub(crate) start_group: Option<String>,
+    pub(crate) mirror_offsets: bool,
+    pub(crate) schemas: Schemas,
+    pub(crate) dead_letter_ranges: Option<Arc<dyn DeadLetterRanges>>,
+}
+
+impl SinkConfig {
+    /// Takes every option of a sink's section.
+    pub(crate) fn from_section(kafka: &KafkaSection, sink: &SinkSection) -> Self {
+        Self {
+            base: SinkSettings::for_store(kafka, sink),
+            bad_records_max: sink.bad_records_max,
+            dedupe: sink.dedupe.clone(),
+            start_group: sink.start_group.clone(),
+            mirror_offsets: sink.mirror_offsets,
+            schemas: sink.schemas.clone(),
+            dead_letter_ranges: None,
+        }
+    }
+
+    /// Returns the names of the options that are set, and for which [`SinkSettings`] has no field.
+    fn keys_beyond_settings(&self) -> Vec<&'static str> {
+        let keys = [
+            ("bad_records_max", self.bad_records_max != Some(defaults::BAD_RECORDS_MAX)),
+            ("dedupe", self.dedupe.is_some()),
+            ("start", self.start_group.is_some()),
+            ("mirror_offsets", self.mirror_offsets),
+            ("[schema_registry]", self.schemas.has_registry()),
+        ];
+        keys.into_iter().filter_map(|(key, is_set)| is_set.then_some(key)).collect()
+    }
+
+    /// A consumer of these topics, which have so many partitions now.
+    pub(crate) fn consumer(
+        &self,
+        topics: &[Arc<str>],
+        partitions: usize,
+        properties: &BTreeMap<String, String>,
+    ) -> kafka::ConsumerSettings {
+        let names = topics.iter().map(|topic| topic.to_string()).collect();
+        let mut settings = kafka::ConsumerSettings::new("", &self.group, names);
+        settings.properties = properties.clone();
+        settings.protocol = self.protocol;
+        settings.take_group_properties();
+        let kilobytes = u32::try_from(self.payload_share() / 1000).unwrap_or(u32::MAX);
+        settings.queue_kilobytes = kilobytes.clamp(64, kafka::QUEUE_KILOBYTES_MAX);
+        let expected =
+            if self.topics.iter().any(|topic| topic.starts_with('^')) { MATCHES_EXPECTED } else { 1 };
+        settings.partitions_per_writer = partitions.div_ceil(self.writers.max(1)).max(expected);
+        settings
+    }
+
+    /// How often topics are looked for that match a pattern: as often as librdkafka looks for new partitions.
+    pub(crate) fn metadata_every(&self) -> Duration {
+        let given = self.kafka.get(kafka::METADATA_INTERVAL).and_then(|text| text.expose().parse().ok());
+        given.map_or(kafka::METADATA_EVERY, Duration::from_millis).max(Duration::from_millis(100))
+    }
+}
+
+impl From<SinkSettings> for SinkConfig {
+    /// Gives the other options their default values.
+    fn from(settings: SinkSettings) -> Self {
+        Self {
+            base: settings,
+            bad_records_max: Some(defaults::BAD_RECORDS_MAX),
+            dedupe: None,
+            start_group: None,
+            mirror_offsets: false,
+            schemas: Schemas::default(),
+            dead_letter_ranges: None,
+        }
+    }
+}
+
+impl Deref for SinkConfig {
+    type Target = SinkSettings;
+
+    fn deref(&self) -> &SinkSettings {
+        &self.base
+    }
+}
 
 impl SinkSettings {
     /// Takes only part of a sink's section: `dedupe`, `start = "group:NAME"`, `mirror_offsets`,
@@ -16,7 +114,8 @@ impl SinkSettings {
                 use SinkTask::from_section to run a sink, or SinkSettings::for_store to create a store"
     )]
     pub fn new(kafka: &KafkaSection, sink: &SinkSection) -> Self {
-        let dropped = Options::from_section(sink).keys_set();
+        let config = SinkConfig::from_section(kafka, sink);
+        let dropped = config.keys_beyond_settings();
         if !dropped.is_empty() {
             tracing::warn!(
                 "{}: SinkSettings::new ignores {}. Create the task with SinkTask::from_section, or set each of them on it",
@@ -24,7 +123,7 @@ impl SinkSettings {
                 dropped.join(", ")
             );
         }
-        Self::for_store(kafka, sink)
+        config.base
     }
 
     /// The settings that a store such as [`Kafka`](crate::kafka::Kafka) needs from a sink's section. They are not enough to
@@ -56,56 +155,17 @@ impl SinkSettings {
     }
 }
 
-/// What is set on the [`SinkTask`](crate::SinkTask).
-#[derive(Clone, Debug)]
-pub(crate) struct Options {
-    pub(crate) bad_records_max: Option<BadRecordsMax>,
-    pub(crate) dedupe: Option<Dedupe>,
-    pub(crate) start_group: Option<String>,
-    pub(crate) mirror_offsets: bool,
-    pub(crate) schemas: Schemas,
-    /// Overrides [`SinkSettings::until_end`].
-    pub(crate) until_end: Option<bool>,
-    pub(crate) dead_letter_ranges: Option<Arc<dyn crate::model::store::controls::DeadLetterRanges>>,
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-impl Options {
-    /// Takes everything from the section that [`SinkSettings`] has no field for.
-    pub(crate) fn from_section(sink: &SinkSection) -> Self {
-        Self {
-            bad_records_max: sink.bad_records_max,
-            dedupe: sink.dedupe.clone(),
-            start_group: sink.start_group.clone(),
-            mirror_offsets: sink.mirror_offsets,
-            schemas: sink.schemas.clone(),
-            until_end: None,
-            dead_letter_ranges: None,
-        }
-    }
-
-    /// Returns the configuration keys of the options that differ from their defaults.
-    fn keys_set(&self) -> Vec<&'static str> {
-        let keys = [
-            ("bad_records_max", self.bad_records_max != Self::default().bad_records_max),
-            ("dedupe", self.dedupe.is_some()),
-            ("start", self.start_group.is_some()),
-            ("mirror_offsets", self.mirror_offsets),
-            ("[schema_registry]", self.schemas.has_registry()),
-        ];
-        keys.into_iter().filter_map(|(key, is_set)| is_set.then_some(key)).collect()
-    }
-}
-
-impl Default for Options {
-    fn default() -> Self {
-        Self {
-            bad_records_max: Some(defaults::BAD_RECORDS_MAX),
-            dedupe: None,
-            start_group: None,
-            mirror_offsets: false,
-            schemas: Schemas::default(),
-            until_end: None,
-            dead_letter_ranges: None,
-        }
+    #[test]
+    fn much_memory_for_one_writer_is_more_than_its_queue_takes() {
+        let mut settings = SinkSettings::of("s", "127.0.0.1:1", &["t"]);
+        (settings.memory, settings.writers) = (32 << 30, 1);
+        let settings = SinkConfig::from(settings);
+        let consumer = settings.consumer(&["t".into()], 1, &settings.properties().unwrap());
+        assert_eq!(consumer.queue_kilobytes, kafka::QUEUE_KILOBYTES_MAX);
+        consumer.client_config().create_native_config().expect("settings that librdkafka takes");
     }
 }

@@ -34,9 +34,9 @@ pub struct Locked {
 impl Locked {
     /// What of the identity differs. A column without a value, as in a row taken over from the old recipe, is filled by the claim.
     fn differs(&self, identity: &Identity, want: &Wanted) -> Option<Refusal> {
-        Refusal::unless_same("cluster", self.cluster_id.as_deref(), &identity.cluster_id)
-            .or_else(|| Refusal::unless_same("topic id", self.topic_id.as_deref(), &want.topic.id))
-            .or_else(|| Refusal::unless_same("sink", self.sink.as_deref(), &want.topic.target))
+        Refusal::unless_same(Refusal::CLUSTER, self.cluster_id.as_deref(), &identity.cluster_id)
+            .or_else(|| Refusal::unless_same(Refusal::TOPIC_ID, self.topic_id.as_deref(), &want.topic.id))
+            .or_else(|| Refusal::unless_same(Refusal::SINK, self.sink.as_deref(), &want.topic.target))
             .map(|refusal| Refusal { fence: Some(self.fence), ..refusal })
     }
 
@@ -84,7 +84,7 @@ pub fn claims<'a>(
 /// # Errors
 /// Transient when the partition is only not registered yet.
 pub fn absent(want: &Wanted, count: Option<i32>, topic_id: Option<&str>) -> Result<Claim, Failure> {
-    if let Some(refusal) = Refusal::unless_same("topic id", topic_id, &want.topic.id) {
+    if let Some(refusal) = Refusal::unless_same(Refusal::TOPIC_ID, topic_id, &want.topic.id) {
         return Ok(Claim::Refused(refusal));
     }
     if count.is_some_and(|count| want.place.partition < count) {

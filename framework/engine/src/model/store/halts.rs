@@ -4,6 +4,8 @@
 //! reason. The prefixes in this module are a stored format. Other processes and later versions read them, so
 //! they must not be reworded.
 
+use super::Refusal;
+
 /// The prefix of the reason for a pause that `bad_records_max` caused.
 pub const TOO_MANY_BAD_RECORDS: &str = "bad_records_max is reached";
 /// The prefix of the reason for a pause that a partly committed Kafka transaction caused.
@@ -94,7 +96,9 @@ impl HaltKind {
             "stuck" => NeededReset::parse(reason).map_or(Self::Other, Self::NeedsReset),
             // The row of a refused claim cannot be written, so the refusal is usually stored as an event.
             "blocked" if !reason.starts_with(REFUSED) => return None,
-            "blocked" | "refused" if reason.trim_start_matches(REFUSED).starts_with("sink ") => Self::Renamed,
+            "blocked" | "refused" if reason.trim_start_matches(REFUSED).starts_with(Refusal::SINK) => {
+                Self::Renamed
+            }
             "blocked" | "refused" => Self::OtherLog,
             _ => return None,
         })

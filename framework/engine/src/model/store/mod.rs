@@ -126,6 +126,14 @@ pub struct Refusal {
 }
 
 impl Refusal {
+    /// The value of `what` if the offset belongs to another Kafka cluster.
+    pub(crate) const CLUSTER: &'static str = "cluster";
+    /// The value of `what` if the offset belongs to an earlier topic of the same name.
+    pub(crate) const TOPIC_ID: &'static str = "topic id";
+    /// The value of `what` if the offset belongs to another sink or target. It is also stored, as the first
+    /// word of a refusal.
+    pub(crate) const SINK: &'static str = "sink";
+
     /// Whether nothing differs as far as is known: what is stored is not told here now. That may pass, as when brokers are upgraded one by one.
     pub fn is_unknown(&self) -> bool {
         self.here.is_empty()
@@ -154,9 +162,9 @@ impl fmt::Display for Refusal {
             f,
             "{what} differs: the stored offset belongs to {stored:?}, but the current one is {here:?}"
         )?;
-        if *what == "topic id" {
+        if *what == Self::TOPIC_ID {
             f.write_str(" (the topic was deleted and created again)")?;
-        } else if *what == "cluster" {
+        } else if *what == Self::CLUSTER {
             f.write_str(
                 " (if this topic is a copy of the one that was read, its first records would be written \
                  again; reset each partition to the matching offset in the copy)",

@@ -307,7 +307,7 @@ impl<S: Store> Claimer<S> {
         let (halt, found) = match answer {
             Claim::Refused(refusal) => {
                 // Cluster and topic were compared before the sink.
-                let renamed = refusal.what == "sink";
+                let renamed = refusal.what == Refusal::SINK;
                 (Halt { renamed, ..Halt::refused(refusal.to_string()) }, Found::Others(refusal.fence))
             }
             _ if self.store.seat().is_some() => (

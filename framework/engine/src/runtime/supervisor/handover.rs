@@ -18,10 +18,9 @@ pub(crate) use self::own_group::OwnGroup;
 pub(super) use self::own_group::{note_mirrored, was_mirrored};
 use crate::clients::kafka::producer::{GroupOffset, Trouble};
 use crate::clients::kafka::{self, ErrorCode, GroupClient, Monitor, PropertySource};
-use crate::config::{Options, handover_conflict};
+use crate::config::{SinkConfig, handover_conflict};
 use crate::model::error::{Class, Failure};
 use crate::model::record::TopicPartition;
-use crate::model::settings::SinkSettings;
 use crate::model::store::Store;
 use crate::runtime::supervisor::preflight::Checked;
 use crate::runtime::supervisor::watch::Observation;
@@ -42,14 +41,13 @@ pub(crate) struct Handover {
 impl Handover {
     /// A group that `was_mirrored` stays guarded after `mirror_offsets` is removed.
     pub(super) fn new<S: Store>(
-        settings: &SinkSettings,
-        options: &Options,
+        settings: &SinkConfig,
         was_mirrored: bool,
         store: &S,
         monitor: &Monitor,
         partitions: &BTreeMap<Arc<str>, i32>,
     ) -> Result<Self, Failure> {
-        let (old, mirrors) = (options.start_group.as_deref(), options.mirror_offsets);
+        let (old, mirrors) = (settings.start_group.as_deref(), settings.mirror_offsets);
         if let Some((key, why)) = handover_conflict(old, mirrors, &settings.group, store.seat().is_some()) {
             return Err(Failure::fatal(format!("sinks.{}.{key}: {why}", settings.name)));
         }
@@ -64,7 +62,7 @@ impl Handover {
     /// Before a start: what there is to take, and how the mirror stands. Changes nothing.
     pub(super) async fn look<S: Store>(
         &self,
-        settings: &SinkSettings,
+        settings: &SinkConfig,
         store: &S,
     ) -> Result<(Heritage, Option<Result<String, String>>), Failure> {
         let (mut heritage, mut mirror) = (Heritage::default(), None);
@@ -123,7 +121,7 @@ type Stored = BTreeMap<TopicPartition, i64>;
 
 impl Group {
     fn new(
-        settings: &SinkSettings,
+        settings: &SinkConfig,
         key: &str,
         name: Arc<str>,
         monitor: &Monitor,

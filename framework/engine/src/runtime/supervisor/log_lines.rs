@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::clients::kafka::Ends;
+use crate::config::SinkConfig;
 use crate::model::record::TopicPartition;
-use crate::model::settings::SinkSettings;
 use crate::runtime::supervisor::catch_up::CatchUp;
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::preflight::Checked;
@@ -40,7 +40,7 @@ pub(crate) struct LogLines {
 }
 
 impl LogLines {
-    pub(crate) fn new(settings: &SinkSettings, checked: &Checked, live: &Arc<LiveSink>) -> Self {
+    pub(crate) fn new(settings: &SinkConfig, checked: &Checked, live: &Arc<LiveSink>) -> Self {
         let prefix = format!("{}: ", settings.name);
         let mut targets: Vec<&str> =
             checked.targets.values().map(|target| target.strip_prefix(&prefix).unwrap_or(target)).collect();

@@ -6,7 +6,6 @@
 mod catch_up;
 mod claimer;
 mod completeness;
-mod consumer_settings;
 mod expiry;
 mod handover;
 mod live;

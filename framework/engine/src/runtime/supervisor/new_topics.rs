@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::UnboundedSender;
 
+use crate::config::SinkConfig;
 use crate::model::error::{Class, Failure};
-use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::topics::Topics;
@@ -38,7 +38,7 @@ pub(super) fn warn_not_read(sink: &str, topic: &str, reason: &str) {
 
 /// What the look works with.
 pub(crate) struct NewTopics<S: Store, K: Sink<S>> {
-    pub(crate) settings: SinkSettings,
+    pub(crate) settings: SinkConfig,
     pub(crate) topics: Topics,
     pub(crate) store: Arc<S>,
     pub(crate) config: ConfigSource<K::Config>,

@@ -19,7 +19,7 @@ use self::matches::{Matches, Writable};
 use self::registration::{First, absent, tell_of_absent};
 use self::takeover::Inherited;
 use crate::clients::kafka::{Monitor, Transactions};
-use crate::config::{KafkaSection, Options, SinkSection};
+use crate::config::{KafkaSection, SinkConfig, SinkSection};
 use crate::model::error::{Class, Failure};
 use crate::model::inbox;
 use crate::model::record::TopicPartition;
@@ -77,7 +77,7 @@ pub async fn check<S: Store, K: Sink<S>>(
     wait: bool,
 ) -> Result<Checked, Failure> {
     let live = wait.then(|| LiveSink::new(Arc::clone(&settings.name), Arc::clone(&settings.group)));
-    check_for::<S, K>(settings, &Options::default(), store, config, live.as_ref()).await
+    check_for::<S, K>(&settings.clone().into(), store, config, live.as_ref()).await
 }
 
 /// The same without waiting, for a sink of the file with its `start` and `mirror_offsets`.
@@ -90,25 +90,17 @@ pub async fn rehearse<S: Store, K: Sink<S>>(
     store: &Arc<S>,
     config: &ConfigSource<K::Config>,
 ) -> Result<Checked, Failure> {
-    check_for::<S, K>(
-        &SinkSettings::for_store(kafka, sink),
-        &Options::from_section(sink),
-        store,
-        config,
-        None,
-    )
-    .await
+    check_for::<S, K>(&SinkConfig::from_section(kafka, sink), store, config, None).await
 }
 
 /// The same; what is waited for is told there, and without it nothing is.
 pub(crate) async fn check_for<S: Store, K: Sink<S>>(
-    settings: &SinkSettings,
-    options: &Options,
+    settings: &SinkConfig,
     store: &Arc<S>,
     config: &ConfigSource<K::Config>,
     live: Option<&LiveSink>,
 ) -> Result<Checked, Failure> {
-    let seen_ids = options.dedupe.as_ref().map(|_| inbox::of(&**store)).transpose()?;
+    let seen_ids = settings.dedupe.as_ref().map(|_| inbox::of(&**store)).transpose()?;
     let wait = live.is_some();
     let patience = Patience { live, until_end: settings.until_end };
     let topics = settings.selection()?;
@@ -127,7 +119,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     let matching = patience
         .wait(Peer::Kafka, || async { monitor.matching(&topics).await.map_err(starts::from_kafka) })
         .await?;
-    let matches = Matches::<S, K> { settings, options, store, config, topics: &topics };
+    let matches = Matches::<S, K> { settings, store, config, topics: &topics };
     let mut is_retry = false;
     let open = || {
         let (is_retry, monitor, matches, listed) =
@@ -161,7 +153,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     if wait {
         patience.wait(Peer::Database, || store.take_possession()).await?;
     }
-    if let Some(dedupe) = &options.dedupe {
+    if let Some(dedupe) = &settings.dedupe {
         patience
             .wait(Peer::Database, || inbox::require_same_paths(&**store, &settings.name, dedupe, wait))
             .await?;
@@ -183,14 +175,14 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
             ids,
         };
         tracing::info!("{}", promise.summary());
-        if let Some(dedupe) = &options.dedupe {
+        if let Some(dedupe) = &settings.dedupe {
             tracing::info!("{}: {dedupe}", settings.name);
         }
     }
     let mirrored = patience.wait(Peer::Database, || was_mirrored(&**store)).await?;
-    let handover = Handover::new(settings, options, mirrored, &**store, &monitor, &watched)?;
+    let handover = Handover::new(settings, mirrored, &**store, &monitor, &watched)?;
     // The note comes before the guard can refuse, so that removing the option cannot lift a refusal.
-    if wait && options.mirror_offsets && !mirrored {
+    if wait && settings.mirror_offsets && !mirrored {
         patience.wait(Peer::Database, || note_mirrored(&**store, &identity)).await?;
     }
     let (heritage, mirror) = patience.wait(Peer::Kafka, || handover.look(settings, &**store)).await?;
@@ -212,7 +204,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         patience.wait(Peer::Database, refuse).await?;
     }
     if let (true, Some(sink)) = (wait, &opened.sink) {
-        samples::look::<S, K>(settings, options, store, &monitor, sink, &partitions).await?;
+        samples::look::<S, K>(settings, store, &monitor, sink, &partitions).await?;
     }
     let targets: BTreeMap<Arc<str>, Arc<str>> =
         opened.tables.into_iter().map(|(topic, table)| (topic, settings.with_name(&table))).collect();
@@ -250,7 +242,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         partitions,
         ends,
         start: handover.old.as_ref().map(|old| old.words(&heritage)),
-        mirror: mirror.filter(|_| options.mirror_offsets),
+        mirror: mirror.filter(|_| settings.mirror_offsets),
         left_out,
         handover,
         begun,
@@ -263,7 +255,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
 /// Opens the sink for topics that have come, which begin at their beginning whatever the policy says, and looks whether their targets may be filled; gives the target
 /// of each.
 pub(crate) async fn look_at_targets<S: Store, K: Sink<S>>(
-    settings: &SinkSettings,
+    settings: &SinkConfig,
     store: &Arc<S>,
     config: &ConfigSource<K::Config>,
     partitions: &BTreeMap<Arc<str>, i32>,
@@ -299,7 +291,7 @@ struct Opened<K> {
 }
 
 async fn opened<S: Store, K: Sink<S>>(
-    settings: &SinkSettings,
+    settings: &SinkConfig,
     store: &Arc<S>,
     config: &ConfigSource<K::Config>,
     names: &BTreeSet<String>,

@@ -21,10 +21,9 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::watch::Receiver;
 
 use crate::clients::kafka::{self, ClaimNumber, Command, ConsumerHandle, FatalKind, TopicState};
-use crate::config::Options;
+use crate::config::SinkConfig;
 use crate::model::error::{BadRecord, Failure};
 use crate::model::record::TopicPartition;
-use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
 use crate::model::store::{Claimed, EventRow, Fence, Row, Store};
 use crate::runtime::metrics::emit;
@@ -63,8 +62,7 @@ const TICK: Duration = Duration::from_millis(250);
 
 /// Runs a sink to its end: a client that dies is replaced, with back-off.
 pub(crate) async fn supervise<S: Store, K: Sink<S>>(
-    settings: SinkSettings,
-    options: Options,
+    settings: SinkConfig,
     store: Arc<S>,
     config: ConfigSource<K::Config>,
     live: Arc<LiveSink>,
@@ -72,7 +70,7 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
 ) -> Ended {
     emit::begin(&settings.group, &settings.owner);
     let checked = tokio::select! {
-        checked = check_for::<S, K>(&settings, &options, &store, &config, Some(&live)) => checked,
+        checked = check_for::<S, K>(&settings, &store, &config, Some(&live)) => checked,
         () = told(&mut shutdown) => return before_it_began(&live),
     };
     let checked = match checked {
@@ -82,15 +80,8 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
     let mut attempts = 0;
     loop {
         let began = Instant::now();
-        let session = Supervisor::<S>::start::<K>(
-            &settings,
-            &options,
-            &store,
-            &config,
-            &live,
-            &checked,
-            shutdown.clone(),
-        );
+        let session =
+            Supervisor::<S>::start::<K>(&settings, &store, &config, &live, &checked, shutdown.clone());
         let over = match session {
             Ok(session) => session.run().await,
             // What made a client once will make another: a secret that cannot be read now, for one.
@@ -104,7 +95,7 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
             Over::Ended(ended @ (Ended::Reached | Ended::Short(_))) => {
                 ending::note_complete(&*store, &checked).await;
                 SwapWatcher::new(&settings, &store).finish().await;
-                if let Some(dedupe) = &options.dedupe {
+                if let Some(dedupe) = &settings.dedupe {
                     tokio::select! {
                         () = Expiry::new(dedupe, &store, &checked).finish() => {}
                         () = told(&mut shutdown) => {}
@@ -166,7 +157,7 @@ struct Inboxes {
 
 /// Everything about one client's life.
 struct Supervisor<S: Store> {
-    settings: SinkSettings,
+    settings: SinkConfig,
     store: Arc<S>,
     live: Arc<LiveSink>,
     shutdown: Receiver<bool>,

@@ -7,12 +7,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::clients::kafka::{Ends, Monitor};
-use crate::config::Options;
+use crate::config::SinkConfig;
 use crate::model::batch::Part;
 use crate::model::error::{BadRecord, Class, Failure, SinkError};
 use crate::model::position::StartPolicy;
 use crate::model::record::{Record, TopicPartition};
-use crate::model::settings::{OnBadRecord, SinkSettings};
+use crate::model::settings::OnBadRecord;
 use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::runtime::supervisor::starts;
@@ -29,19 +29,18 @@ const SCHEMAS_MAX: Duration = Duration::from_secs(8);
 /// # Errors
 /// Where nothing of a topic was read before, and all that was looked at would be set aside, or lacks the schema that the file counts on.
 pub(crate) async fn look<S: Store, K: Sink<S>>(
-    settings: &SinkSettings,
-    options: &Options,
+    settings: &SinkConfig,
     store: &Arc<S>,
     monitor: &Monitor,
     sink: &K,
     partitions: &BTreeMap<Arc<str>, i32>,
 ) -> Result<(), Failure> {
-    let mut patience = if options.schemas.has_registry() { SCHEMAS_MAX } else { Duration::ZERO };
+    let mut patience = if settings.schemas.has_registry() { SCHEMAS_MAX } else { Duration::ZERO };
     // One lost reply must not skip the check. More retries would delay the start during an outage.
     let mut may_retry = true;
     for (topic, count) in partitions {
         let account = sink.account(topic, &[]).unwrap_or_default();
-        if options.start_group.is_some() {
+        if settings.start_group.is_some() {
             account.takeover_warnings.iter().for_each(|text| tracing::warn!(%topic, "{topic}: {text}"));
         }
         let names_places =
@@ -56,11 +55,11 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
             let looked = async {
                 let next = next(settings, store, monitor, places.clone()).await?;
                 let first = records(settings, monitor, &next.logs).await?;
-                fetch::<S, K>(sink, options, topic, &first, &mut patience).await?;
+                fetch::<S, K>(sink, settings, topic, &first, &mut patience).await?;
                 let foreseen = sink.foresee(&Vec::from_iter(first.iter().flat_map(Part::records)))?;
                 let bad = judge::<S, K>(
                     foreseen.as_ref().map_or(sink, |foreseen| &foreseen.sink),
-                    options,
+                    settings,
                     topic,
                     &first,
                 );
@@ -70,7 +69,7 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
                 }
                 // An old topic may begin with records of another kind.
                 let last = records(settings, monitor, &next.tails()).await?;
-                fetch::<S, K>(sink, options, topic, &last, &mut patience).await?;
+                fetch::<S, K>(sink, settings, topic, &last, &mut patience).await?;
                 if let Some(why) = plain.and(without_schema::<S, K>(sink, topic, &last)) {
                     return Ok(Some(Failure::fatal(format!(
                         "sinks.{}: topic {topic}: {why}",
@@ -81,7 +80,7 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
                     sink.foresee(&Vec::from_iter(first.iter().chain(&last).flat_map(Part::records)))?;
                 let sink = foreseen.as_ref().map_or(sink, |foreseen| &foreseen.sink);
                 let bad = bad.filter(|_| {
-                    options.bad_records_max.is_some() && all_bad::<S, K>(sink, options, &last).is_some()
+                    settings.bad_records_max.is_some() && all_bad::<S, K>(sink, settings, &last).is_some()
                 });
                 Ok::<_, Failure>(bad.and_then(|(count, bad)| refuse(settings, topic, count, &bad).err()))
             };
@@ -120,7 +119,7 @@ impl Next {
 }
 
 async fn next<S: Store>(
-    settings: &SinkSettings,
+    settings: &SinkConfig,
     store: &Arc<S>,
     monitor: &Monitor,
     places: Vec<TopicPartition>,
@@ -145,7 +144,7 @@ async fn next<S: Store>(
 }
 
 async fn records(
-    settings: &SinkSettings,
+    settings: &SinkConfig,
     monitor: &Monitor,
     logs: &[(TopicPartition, Ends)],
 ) -> Result<Vec<Part>, Failure> {
@@ -155,19 +154,19 @@ async fn records(
 /// Fetches the schemas that the sink looks up for these records, and takes the time from `patience`.
 async fn fetch<S: Store, K: Sink<S>>(
     sink: &K,
-    options: &Options,
+    settings: &SinkConfig,
     topic: &str,
     parts: &[Part],
     patience: &mut Duration,
 ) -> Result<(), Failure> {
-    options.schemas.serve(parts);
-    if !options.schemas.has_registry() {
+    settings.schemas.serve(parts);
+    if !settings.schemas.has_registry() {
         return Ok(());
     }
     let records: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
-    let ask = || drop((sink.account(topic, &records), all_bad::<S, K>(sink, options, parts)));
+    let ask = || drop((sink.account(topic, &records), all_bad::<S, K>(sink, settings, parts)));
     let began = Instant::now();
-    let fetched = tokio::time::timeout(*patience, options.schemas.answer(&records, ask)).await;
+    let fetched = tokio::time::timeout(*patience, settings.schemas.answer(&records, ask)).await;
     *patience = patience.saturating_sub(began.elapsed());
     fetched.unwrap_or_else(|_| Err(Failure::new(Class::Timeout, "fetching their schemas timed out")))
 }
@@ -175,7 +174,7 @@ async fn fetch<S: Store, K: Sink<S>>(
 /// Tells what was seen; where all are bad, how many they are and the first of them.
 fn judge<S: Store, K: Sink<S>>(
     sink: &K,
-    options: &Options,
+    settings: &SinkConfig,
     topic: &str,
     first: &[Part],
 ) -> Option<(usize, BadRecord)> {
@@ -190,7 +189,7 @@ fn judge<S: Store, K: Sink<S>>(
         tracing::debug!(topic, "{topic}: field paths in its next records: {}", there.join(", "));
     }
     account.remarks().iter().for_each(|(_, text)| tracing::warn!(topic, "{topic}: {text}"));
-    let bad = all_bad::<S, K>(sink, options, first)?;
+    let bad = all_bad::<S, K>(sink, settings, first)?;
     tracing::warn!(topic, "{topic}: all of its next {} records are bad. The first is {bad}", records.len());
     Some((records.len(), bad))
 }
@@ -200,7 +199,7 @@ fn without_schema<S: Store, K: Sink<S>>(sink: &K, topic: &str, parts: &[Part]) -
 }
 
 /// Where bad records are set aside, all of the topic would be.
-fn refuse(settings: &SinkSettings, topic: &str, count: usize, bad: &BadRecord) -> Result<(), Failure> {
+fn refuse(settings: &SinkConfig, topic: &str, count: usize, bad: &BadRecord) -> Result<(), Failure> {
     if settings.on_bad_record == OnBadRecord::Stop || count < SAMPLED {
         return Ok(());
     }
@@ -215,10 +214,10 @@ fn refuse(settings: &SinkSettings, topic: &str, count: usize, bad: &BadRecord) -
 }
 
 /// The first bad record, where there is no other kind.
-fn all_bad<S: Store, K: Sink<S>>(sink: &K, options: &Options, parts: &[Part]) -> Option<BadRecord> {
+fn all_bad<S: Store, K: Sink<S>>(sink: &K, settings: &SinkConfig, parts: &[Part]) -> Option<BadRecord> {
     let mut first = None;
     for record in parts.iter().flat_map(Part::records) {
-        let without_id = options.dedupe.as_ref().and_then(|dedupe| dedupe.refuses(&record));
+        let without_id = settings.dedupe.as_ref().and_then(|dedupe| dedupe.refuses(&record));
         match without_id.map_or_else(|| sink.preview(&record), |bad| Err(bad.into())) {
             Err(SinkError::Bad(bad)) => {
                 first = first.or(bad.into_iter().next());

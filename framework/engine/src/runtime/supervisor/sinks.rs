@@ -7,7 +7,7 @@ use std::sync::Arc;
 use tokio::sync::watch;
 
 use crate::clients::schemas::Schemas;
-use crate::config::{KafkaSection, Options, SinkSection};
+use crate::config::{KafkaSection, SinkConfig, SinkSection};
 use crate::model::error::Failure;
 use crate::model::inbox::Dedupe;
 use crate::model::record::TopicPartition;
@@ -41,8 +41,8 @@ pub enum Ended {
 pub struct SinkTask {
     name: Arc<str>,
     live: Arc<LiveSink>,
-    options: Options,
-    start: Box<dyn FnOnce(Options, watch::Receiver<bool>) -> Running + Send>,
+    settings: SinkConfig,
+    start: Box<dyn FnOnce(SinkConfig, watch::Receiver<bool>) -> Running + Send>,
 }
 
 impl SinkTask {
@@ -52,15 +52,21 @@ impl SinkTask {
         store: Arc<S>,
         config: ConfigSource<K::Config>,
     ) -> Self {
+        Self::from_config::<S, K>(settings.into(), store, config)
+    }
+
+    fn from_config<S: Store, K: Sink<S>>(
+        settings: SinkConfig,
+        store: Arc<S>,
+        config: ConfigSource<K::Config>,
+    ) -> Self {
         let live = Arc::new(LiveSink::new(Arc::clone(&settings.name), Arc::clone(&settings.group)));
         let name = Arc::clone(&settings.name);
         let shared = Arc::clone(&live);
-        let start = Box::new(move |options: Options, shutdown| -> Running {
-            let settings =
-                SinkSettings { until_end: options.until_end.unwrap_or(settings.until_end), ..settings };
-            Box::pin(supervise::<S, K>(settings, options, store, config, shared, shutdown))
+        let start = Box::new(move |settings, shutdown| -> Running {
+            Box::pin(supervise::<S, K>(settings, store, config, shared, shutdown))
         });
-        Self { name, live, options: Options::default(), start }
+        Self { name, live, settings, start }
     }
 
     /// Creates the task for a sink of a configuration file, with every setting of its section. The
@@ -74,56 +80,62 @@ impl SinkTask {
         let config: ConfigSource<K::Config> = Arc::new(move || {
             section.sink_config::<K::Config>().map_err(|error| Failure::configuration(error.to_string()))
         });
-        let task = Self::new::<S, K>(SinkSettings::for_store(kafka, sink), store, config);
-        Self { options: Options::from_section(sink), ..task }
+        Self::from_config::<S, K>(SinkConfig::from_section(kafka, sink), store, config)
     }
 
     /// Sets whether the sink ends once it has stored everything that its topics held when it started.
     #[must_use]
-    pub fn until_end(self, until_end: bool) -> Self {
-        Self { options: Options { until_end: Some(until_end), ..self.options }, ..self }
+    pub fn until_end(mut self, until_end: bool) -> Self {
+        self.settings.base.until_end = until_end;
+        self
     }
 
     /// From when on bad records are an outage and no data; none: never. Without this, the default of the file holds.
     #[must_use]
-    pub fn bad_records_max(self, bad_records_max: Option<BadRecordsMax>) -> Self {
-        Self { options: Options { bad_records_max, ..self.options }, ..self }
+    pub fn bad_records_max(mut self, bad_records_max: Option<BadRecordsMax>) -> Self {
+        self.settings.bad_records_max = bad_records_max;
+        self
     }
 
     /// Of all records with one event id, one is given to the sink to write. The store must [keep ids](Store::seen_ids), in a table that
     /// [`SeenIds::migrate`](crate::inbox::SeenIds::migrate) or the command's `migrate` has made.
     #[must_use]
-    pub fn dedupe(self, dedupe: impl Into<Option<Dedupe>>) -> Self {
-        Self { options: Options { dedupe: dedupe.into(), ..self.options }, ..self }
+    pub fn dedupe(mut self, dedupe: impl Into<Option<Dedupe>>) -> Self {
+        self.settings.dedupe = dedupe.into();
+        self
     }
 
     /// Topics without stored offsets begin at the committed offsets of this group, in place of [`SinkSettings::start`]. The sink is refused, or ends, when
     /// somebody reads in that group.
     #[must_use]
-    pub fn start_group(self, group: impl Into<Option<String>>) -> Self {
-        Self { options: Options { start_group: group.into(), ..self.options }, ..self }
+    pub fn start_group(mut self, group: impl Into<Option<String>>) -> Self {
+        self.settings.start_group = group.into();
+        self
     }
 
     /// Stored offsets are also committed to the sink's Kafka group, about once a second and at the end. No position is taken from there.
     #[must_use]
-    pub fn mirror_offsets(self, mirror_offsets: bool) -> Self {
-        Self { options: Options { mirror_offsets, ..self.options }, ..self }
+    pub fn mirror_offsets(mut self, mirror_offsets: bool) -> Self {
+        self.settings.mirror_offsets = mirror_offsets;
+        self
     }
 
     /// Where records get the schemas that they name; without this they have none.
     #[must_use]
-    pub fn schemas(self, schemas: Schemas) -> Self {
-        Self { options: Options { schemas, ..self.options }, ..self }
+    pub fn schemas(mut self, schemas: Schemas) -> Self {
+        self.settings.schemas = schemas;
+        self
     }
 
     /// Lets the sink follow `resume --dead-letter`.
     #[doc(hidden)]
     #[must_use]
     pub fn dead_letter_ranges(
-        self,
+        mut self,
         ranges: Option<Arc<dyn crate::model::store::controls::DeadLetterRanges>>,
     ) -> Self {
-        Self { options: Options { dead_letter_ranges: ranges, ..self.options }, ..self }
+        self.settings.dead_letter_ranges = ranges;
+        self
     }
 
     /// The same within another task, which is given the sink, the switch that stops it, and the signal to stop.
@@ -132,9 +144,9 @@ impl SinkTask {
         outer: impl FnOnce(Running, watch::Sender<bool>, watch::Receiver<bool>) -> F + Send + 'static,
     ) -> Self {
         let inner = self.start;
-        let start = Box::new(move |options, shutdown| -> Running {
+        let start = Box::new(move |settings, shutdown| -> Running {
             let (stop, stopped) = watch::channel(false);
-            Box::pin(outer(inner(options, stopped), stop, shutdown))
+            Box::pin(outer(inner(settings, stopped), stop, shutdown))
         });
         Self { start, ..self }
     }
@@ -175,7 +187,7 @@ pub async fn run(sinks: Vec<SinkTask>, shutdown: impl Future<Output = ()>) -> Ve
     let mut running = tokio::task::JoinSet::new();
     for sink in sinks {
         let (name, live) = (Arc::clone(&sink.name), Arc::clone(&sink.live));
-        let ended = (sink.start)(sink.options, stopped.clone());
+        let ended = (sink.start)(sink.settings, stopped.clone());
         running.spawn(async move {
             let ended = ended.await;
             live.end(&ended);

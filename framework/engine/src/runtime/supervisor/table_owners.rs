@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::clients::kafka::Monitor;
+use crate::config::SinkConfig;
 use crate::model::error::{Failure, SinkError};
-use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::tables::{FilledTable, TableOwners, target_tables};
@@ -56,7 +56,7 @@ impl Conflict {
 /// Refuses a start that would lose or duplicate rows because of another group. `targets` has the target of
 /// each topic. Nothing is written unless `may_record` is set.
 pub(super) async fn refuse_conflicts<S: Store, K: Sink<S>>(
-    settings: &SinkSettings,
+    settings: &SinkConfig,
     store: &S,
     monitor: &Monitor,
     sink: &K,
@@ -101,7 +101,7 @@ pub(super) struct SwapWatcher<S> {
 }
 
 impl<S: Store> SwapWatcher<S> {
-    pub(super) fn new(settings: &SinkSettings, store: &Arc<S>) -> Self {
+    pub(super) fn new(settings: &SinkConfig, store: &Arc<S>) -> Self {
         Self {
             store: Arc::clone(store),
             sink: Arc::clone(&settings.name),

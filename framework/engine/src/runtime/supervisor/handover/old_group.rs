@@ -9,9 +9,9 @@ use std::sync::Arc;
 use super::{Group, Stored, at_odds, listed};
 use crate::clients::kafka::producer::GroupOffset;
 use crate::clients::kafka::{Ends, MIRRORED, MonitorError, TopicState};
+use crate::config::SinkConfig;
 use crate::model::error::{Class, Failure};
 use crate::model::record::TopicPartition;
-use crate::model::settings::SinkSettings;
 use crate::model::store::{Identity, Starts, Store, TopicIdentity};
 use crate::runtime::supervisor::starts;
 use crate::util::command_hints::quoted;
@@ -46,11 +46,7 @@ impl Heritage {
 
 impl OldGroup {
     /// Changes nothing.
-    pub(super) async fn look<S: Store>(
-        &self,
-        settings: &SinkSettings,
-        store: &S,
-    ) -> Result<Heritage, Failure> {
+    pub(super) async fn look<S: Store>(&self, settings: &SinkConfig, store: &S) -> Result<Heritage, Failure> {
         if !self.new_places(settings, store).await?.is_empty() {
             self.refuse_members().await?;
         }
@@ -73,7 +69,7 @@ impl OldGroup {
     /// Of two processes that do this at once, the store takes the rows of the first. Gives all topics that have rows now.
     pub(in crate::runtime::supervisor) async fn take<S: Store>(
         &self,
-        settings: &SinkSettings,
+        settings: &SinkConfig,
         store: &S,
         identity: &Identity,
         targets: &BTreeMap<Arc<str>, Arc<str>>,
@@ -167,7 +163,7 @@ impl OldGroup {
     /// The partitions that `start` holds for: of topics without a record that are named, or match a pattern at its first start.
     async fn new_places<S: Store>(
         &self,
-        settings: &SinkSettings,
+        settings: &SinkConfig,
         store: &S,
     ) -> Result<Vec<TopicPartition>, Failure> {
         let topics = settings.selection()?;
@@ -191,7 +187,7 @@ impl OldGroup {
     /// Offsets that do not say how far the table is.
     fn refuse_unfit(
         &self,
-        settings: &SinkSettings,
+        settings: &SinkConfig,
         new: &[TopicPartition],
         committed: &[GroupOffset],
     ) -> Result<(), Failure> {

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::config::SinkConfig;
 use crate::model::error::{Class, Failure, SinkError};
 use crate::model::position::StartPolicy;
 use crate::model::record::TopicPartition;
-use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::topics::Topics;
@@ -16,7 +16,7 @@ const DENIED: [&str; 2] = ["42501", "42000"];
 
 /// The topics whose first claim would begin before the end: all of them, but for the policy `latest` only matches that came later than their pattern.
 pub(super) async fn claimed_from_the_past<S: Store>(
-    settings: &SinkSettings,
+    settings: &SinkConfig,
     store: &Arc<S>,
     topics: &Topics,
     tables: &[(Arc<str>, String)],
@@ -39,7 +39,7 @@ pub(super) async fn claimed_from_the_past<S: Store>(
 /// A first claim that does not begin at the end must not fill a target that has rows already: after a group was renamed, or another database was named,
 /// everything would be there twice. `tables` is where the topics go, `past` those whose first claim would not begin at the end.
 pub(super) async fn first_claims<S: Store, K: Sink<S>>(
-    settings: &SinkSettings,
+    settings: &SinkConfig,
     store: &Arc<S>,
     sink: Option<&K>,
     partitions: &BTreeMap<Arc<str>, i32>,

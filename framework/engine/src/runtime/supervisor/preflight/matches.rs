@@ -9,10 +9,9 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use super::{Opened, first_claims, of_our_tables, opened};
-use crate::config::Options;
+use crate::config::SinkConfig;
 use crate::model::error::{Class, Failure};
 use crate::model::position::StartPolicy;
-use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::topics::Topics;
@@ -27,8 +26,7 @@ type Match = (Arc<str>, i32);
 type LeftOut = BTreeMap<Arc<str>, String>;
 
 pub(super) struct Matches<'a, S: Store, K: Sink<S>> {
-    pub(super) settings: &'a SinkSettings,
-    pub(super) options: &'a Options,
+    pub(super) settings: &'a SinkConfig,
     pub(super) store: &'a Arc<S>,
     pub(super) config: &'a ConfigSource<K::Config>,
     pub(super) topics: &'a Topics,
@@ -105,7 +103,7 @@ impl<S: Store, K: Sink<S>> Matches<'_, S, K> {
     /// A topic that is left out is later read from its beginning. At the first start of a pattern that would
     /// ignore any other `start`, so such a start has to wait until every match can be written.
     async fn require_start_positions(&self, left_out: &LeftOut) -> Result<(), Failure> {
-        if self.settings.start == StartPolicy::Earliest && self.options.start_group.is_none() {
+        if self.settings.start == StartPolicy::Earliest && self.settings.start_group.is_none() {
             return Ok(());
         }
         let new_patterns = self.new_patterns().await?;

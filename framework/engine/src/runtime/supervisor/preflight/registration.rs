@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::clients::kafka::{Monitor, TopicFacts, TopicState};
+use crate::config::SinkConfig;
 use crate::model::error::Failure;
-use crate::model::settings::SinkSettings;
 use crate::model::store::{Identity, Starts, Store, TopicIdentity};
 use crate::model::topics::Topics;
 use crate::runtime::supervisor::live::LiveSink;
@@ -15,7 +15,7 @@ use crate::runtime::supervisor::starts;
 
 /// The first start of a pattern.
 pub(super) struct First<'c, S> {
-    pub(super) settings: &'c SinkSettings,
+    pub(super) settings: &'c SinkConfig,
     pub(super) store: &'c Arc<S>,
     pub(super) monitor: &'c Monitor,
     pub(super) identity: &'c Identity,
@@ -66,7 +66,7 @@ impl<S: Store> First<'_, S> {
 
 /// Topics that do not exist are waited for, and what comes of that depends on whether there ever were any of these names.
 pub(super) async fn tell_of_absent<S: Store>(
-    settings: &SinkSettings,
+    settings: &SinkConfig,
     store: &Arc<S>,
     monitor: &Monitor,
     unknown: &[Arc<str>],
@@ -95,7 +95,7 @@ pub(super) async fn tell_of_absent<S: Store>(
 
 /// Records topics that do not exist yet with no partitions: once they are made, they are read from their beginning, whatever the policy.
 pub(super) async fn absent<S: Store>(
-    settings: &SinkSettings,
+    settings: &SinkConfig,
     store: &Arc<S>,
     identity: &Identity,
     unknown: &[Arc<str>],

@@ -10,8 +10,7 @@ impl<S: Store> Supervisor<S> {
     /// # Errors
     /// When a client or a writer cannot be made, as with a secret that cannot be read.
     pub(super) fn start<K: Sink<S>>(
-        settings: &SinkSettings,
-        options: &Options,
+        settings: &SinkConfig,
         store: &Arc<S>,
         config: &ConfigSource<K::Config>,
         live: &Arc<LiveSink>,
@@ -29,7 +28,7 @@ impl<S: Store> Supervisor<S> {
         let properties = settings.properties().map_err(Failure::fatal)?;
         let credentials = Credentials::new(properties.clone());
         let consumer = settings.consumer(&topics, partitions, &properties);
-        let mirror = options.mirror_offsets.then(kafka::MirroredOffsets::default);
+        let mirror = settings.mirror_offsets.then(kafka::MirroredOffsets::default);
         let (consumer, queues) =
             kafka::start_mirrored(&consumer, settings.writers, events, store.seat(), mirror.clone())
                 .map_err(|error| Failure::fatal(error.to_string()))?;
@@ -39,9 +38,9 @@ impl<S: Store> Supervisor<S> {
             call_max: settings.call_max(),
             group: Arc::clone(&settings.group),
             policy: settings.on_bad_record,
-            bad_records_max: options.bad_records_max,
-            schemas: options.schemas.clone(),
-            inbox: options.dedupe.as_ref().map(|dedupe| writer::Inbox::new(dedupe, &settings.group)),
+            bad_records_max: settings.bad_records_max,
+            schemas: settings.schemas.clone(),
+            inbox: settings.dedupe.as_ref().map(|dedupe| writer::Inbox::new(dedupe, &settings.group)),
             told: Arc::default(),
             tells_ends: settings.until_end,
         };
@@ -72,7 +71,7 @@ impl<S: Store> Supervisor<S> {
             unidentified: checked.unidentified.clone(),
             waiting: Waiting::default(),
             reading: tokio::sync::Mutex::default(),
-            ranges: Ranges::new(options.dead_letter_ranges.clone()),
+            ranges: Ranges::new(settings.dead_letter_ranges.clone()),
             current: Current::default(),
             live: Arc::clone(live),
             brought: brought_tx,
@@ -100,7 +99,7 @@ impl<S: Store> Supervisor<S> {
         let completeness = Arc::clone(&checked.completeness).watch(Arc::clone(store), looked.clone());
         watchers.push(tokio::spawn(completeness).abort_handle());
         watchers.push(tokio::spawn(SwapWatcher::new(settings, store).watch()).abort_handle());
-        if let Some(dedupe) = &options.dedupe {
+        if let Some(dedupe) = &settings.dedupe {
             let expiry = Expiry::new(dedupe, store, checked).watch(looked.clone());
             watchers.push(tokio::spawn(expiry).abort_handle());
         }

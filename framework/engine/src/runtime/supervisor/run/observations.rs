@@ -262,7 +262,7 @@ impl<S: Store> Supervisor<S> {
         };
         self.log_lines.reached(&ended);
         self.ends.clear();
-        self.settings.until_end = false;
+        self.settings.base.until_end = false;
         self.stop_as(ended);
     }
 }
