@@ -98,12 +98,14 @@ pub use oncesink_engine::command_hints as remedy;
 #[doc(inline)]
 pub use oncesink_engine::{
     BadRecord, Batch, BatchLimits, Checked, Class, CommitFailure, ConfigSource, Counts, DataError,
-    DeadLetter, Encoded, Ended, Failure, Headers, LiveSink, Part, Pattern, Promise, Reason, Record, Records,
-    SinkError, SinkSettings, SinkTask, Slice, SliceBuilder, SliceEnd, Statements, TopicIds, TopicPartition,
-    Topics, Touches, Uuid, Written, check, command_hints, kafka, metrics, position, run,
+    DeadLetter, Encoded, Ended, Failure, Headers, LiveSink, Part, Pattern, Reason, Record, Records,
+    SinkError, SinkSettings, SinkTask, Slice, SliceBuilder, SliceEnd, Statements, TopicPartition, Topics,
+    Touches, Uuid, Written, check, command_hints, kafka, metrics, position, run,
 };
 #[doc(hidden)]
 pub use oncesink_engine::{FailureCause, id_paths, rehearse};
+#[doc(hidden)]
+pub use oncesink_engine::{Promise, TopicIds};
 #[doc(inline)]
 pub use oncesink_engine::{inbox, letters, schemas, tables};
 #[doc(hidden)]

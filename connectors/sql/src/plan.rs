@@ -28,8 +28,6 @@ pub use crate::compat::{capability, quote};
 pub use crate::config::naming::snake_case;
 #[doc(hidden)]
 pub use crate::config::router::{Replacement, Router};
-#[doc(hidden)]
-pub use crate::config::template::expand_with_groups;
 pub use crate::config::template::{TableName, expand};
 pub use crate::config::{Keys, Section, TableKeys};
 #[doc(hidden)]

@@ -42,7 +42,9 @@ pub use model::{inbox, position, store, tables};
 pub use runtime::metrics;
 #[doc(hidden)]
 pub use runtime::supervisor::rehearse;
-pub use runtime::supervisor::{Checked, Ended, LiveSink, Promise, SinkTask, TopicIds, check, run};
+pub use runtime::supervisor::{Checked, Ended, LiveSink, SinkTask, check, run};
+#[doc(hidden)]
+pub use runtime::supervisor::{Promise, TopicIds};
 pub use runtime::writer::ConfigSource;
 #[doc(hidden)]
 pub use services::{id_paths, verify};

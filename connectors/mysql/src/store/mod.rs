@@ -45,6 +45,7 @@ mod tables;
 mod check;
 
 mod storage;
+#[doc(hidden)]
 pub use storage::{Storage, storage_of};
 
 mod classify;

@@ -9,6 +9,7 @@ use sqlx::{MySqlConnection, Row};
 use super::tx::Tx;
 
 /// Whether a table stores its rows as durably and transactionally as the offsets table does.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Storage {
     /// A permanent InnoDB table.
@@ -34,6 +35,7 @@ impl Storage {
 ///
 /// # Errors
 /// Returns the classified database error.
+#[doc(hidden)]
 pub async fn storage_of(tx: &mut Tx, database: &str, table: &str) -> Result<Storage, Failure> {
     storage(tx.connection(), database, table).await
 }

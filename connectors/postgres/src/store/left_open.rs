@@ -21,6 +21,7 @@ const PARTS: [(&str, &[&str], &[&str]); 9] = [
 
 /// Describes the settings that the environment supplies for this URL. Returns `None` if there are none, or if
 /// it is not a Postgres URL.
+#[doc(hidden)]
 pub fn left_open(url: &str, environment: &Environment) -> Option<String> {
     let (scheme, rest) = url.split_once("://")?;
     if !["postgres", "postgresql"].contains(&scheme) {

@@ -9,6 +9,7 @@ mod config;
 pub use config::{PostgresConfig, Timeouts};
 
 mod left_open;
+#[doc(hidden)]
 pub use left_open::left_open;
 
 mod managed;
@@ -40,6 +41,7 @@ mod settle;
 mod tables;
 
 mod storage;
+#[doc(hidden)]
 pub use storage::{Storage, storage_of};
 
 mod check;

@@ -9,6 +9,7 @@ use super::ask;
 use super::tx::Tx;
 
 /// Whether a relation stores its rows as durably as the offsets table does.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Storage {
     /// A permanent, local, logged table. For a partitioned table, this holds for all partitions.
@@ -39,6 +40,7 @@ impl Storage {
 ///
 /// # Errors
 /// Returns the classified database error.
+#[doc(hidden)]
 pub async fn storage_of(tx: &mut Tx, schema: &str, table: &str) -> Result<Storage, Failure> {
     storage(tx.sql(), schema, table).await
 }

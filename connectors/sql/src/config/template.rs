@@ -33,12 +33,7 @@ pub fn expand(template: &str, topic: &str) -> Result<TableName, String> {
 }
 
 /// Like [`expand`], but the template can also use the capture groups of the pattern that matches the topic.
-#[doc(hidden)]
-pub fn expand_with_groups(
-    template: &str,
-    topic: &str,
-    pattern: Option<&Pattern>,
-) -> Result<TableName, String> {
+fn expand_with_groups(template: &str, topic: &str, pattern: Option<&Pattern>) -> Result<TableName, String> {
     TopicName { original: topic, renamed: topic, pattern }.expand(template)
 }
 

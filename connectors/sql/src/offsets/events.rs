@@ -11,7 +11,7 @@ use super::{CHUNK, Row, SqlStore, SqlTransaction, Value};
 
 /// Returns the latest `limit` events that the filter selects, the newest first. It needs only SELECT on
 /// `oncesink_events`, and is not limited to the store's own consumer group.
-pub async fn recent_events<S: SqlStore>(
+pub(super) async fn recent_events<S: SqlStore>(
     store: &S,
     filter: &EventFilter,
     limit: usize,

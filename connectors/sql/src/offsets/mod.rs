@@ -39,7 +39,7 @@ use oncesink_engine::store::operator_rules::StatusRow;
 
 pub use self::completeness::note_complete;
 pub use self::controls::SqlControls;
-pub use self::events::recent_events;
+use self::events::recent_events;
 pub use self::letters::{BesideRows, SqlLetters};
 pub use self::migrate::{apply, cut_off, migration_text, pending, present, versions};
 pub use self::notes::{forward, let_go, note_epoch, note_state, record};

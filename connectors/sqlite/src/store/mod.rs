@@ -36,6 +36,7 @@ mod settle;
 mod tables;
 
 mod storage;
+#[doc(hidden)]
 pub use storage::unfit;
 
 mod classify;

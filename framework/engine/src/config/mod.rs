@@ -43,10 +43,15 @@ pub use http::HttpSection;
 pub use kafka::{KafkaProperties, KafkaSection, RefusedProperty};
 pub use librdkafka::Librdkafka;
 pub use located::Located;
-pub use relay::{RELAY_REFERENCE, RelaySection};
+#[doc(hidden)]
+pub use relay::RELAY_REFERENCE;
+pub use relay::RelaySection;
+#[doc(hidden)]
 pub use resolved::{Resolved, ResolvedKey};
 pub(crate) use settings::SinkConfig;
-pub use sink::{BatchSection, SinkSection, parse_policy};
+#[doc(hidden)]
+pub use sink::parse_policy;
+pub use sink::{BatchSection, SinkSection};
 pub use target::{Durability, Kind, TargetSection};
 #[doc(hidden)]
 pub use with_topics::WithTopics;

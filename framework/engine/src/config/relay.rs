@@ -14,6 +14,7 @@ use crate::model::outbox::{Columns, LEDGER_PREFIX, OUTBOX, OutboxKeys, OwnDelete
 use crate::model::settings::OnBadRecord;
 
 /// Every key of a relay with its default.
+#[doc(hidden)]
 pub const RELAY_REFERENCE: &str = include_str!("relay.toml");
 
 /// A commit costs the brokers the same whatever is in it.

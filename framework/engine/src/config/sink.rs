@@ -370,6 +370,7 @@ fn policy(node: &Node, other_values: &str) -> Result<StartPolicy, String> {
 }
 
 /// `earliest`, `latest` or an RFC 3339 time.
+#[doc(hidden)]
 pub fn parse_policy(text: &str) -> Option<StartPolicy> {
     match text {
         "earliest" => Some(StartPolicy::Earliest),

@@ -12,9 +12,11 @@ static PROGRAM: OnceLock<String> = OnceLock::new();
 static IMPLIED_SINKS: OnceLock<Vec<String>> = OnceLock::new();
 
 /// The file that is taken when none is named.
+#[doc(hidden)]
 pub const DEFAULT_CONFIG: &str = "oncesink.toml";
 
 /// Remembers the configuration file for the commands in messages; the first one stays.
+#[doc(hidden)]
 pub fn name_config(path: &Path) {
     let path = path.display().to_string();
     if path != DEFAULT_CONFIG {
@@ -24,6 +26,7 @@ pub fn name_config(path: &Path) {
 }
 
 /// Remembers the program for the commands in messages, by the file that was started; the first one stays.
+#[doc(hidden)]
 pub fn name_program(path: &Path) {
     if let Some(name) = path.file_name().and_then(|name| name.to_str()) {
         let _ = PROGRAM.set(quoted(name));

@@ -8,16 +8,19 @@ use super::{ErrorCode, Oversized};
 use crate::model::record::TopicPartition;
 
 /// Identifies one claim of a partition. The supervisor chooses it, and the consumer thread only returns it.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ClaimNumber(pub u64);
 
 /// Identifies one period of owning partitions, from [`Event::Assigned`] to [`Event::Revoked`] or
 /// [`Event::Lost`]. A [`Start`] names the tenure in which its partition was claimed. If the partition was
 /// lost and assigned again in the meantime, the start is rejected, because its offset is stale.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Tenure(pub u64);
 
 /// A message from the consumer thread to the supervisor.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
     /// The group has assigned partitions to us. The thread has already answered with an empty incremental
@@ -95,6 +98,7 @@ pub enum Event {
 }
 
 /// The kind of fatal error that ended a Kafka client.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FatalKind {
     /// Another member with our `group.instance.id` has replaced us (classic protocol).
@@ -106,6 +110,7 @@ pub enum FatalKind {
 }
 
 /// A request to the consumer thread. Commands are carried out in order and within milliseconds.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
     /// Fetch these partitions from these offsets. Each is answered by [`Event::Positioned`] or
@@ -134,6 +139,7 @@ pub enum Command {
 }
 
 /// The position from which to fetch a claimed partition, and the writer that receives its records.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Start {
     /// The partition.

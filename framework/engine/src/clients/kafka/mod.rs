@@ -1,31 +1,37 @@
-//! Kafka clients built on librdkafka: a consumer thread, one queue for each writer, and a monitor that joins
-//! no group.
+//! Kafka as the target of a sink, and a cluster for tests.
 //!
-//! Sinks that write to topics use [`Kafka`] and its [`Tx`]. The rest is internal to the framework, and is
-//! public only for the command and for tests.
-//!
-//! The consumer thread turns rebalances into [`Event`]s and carries out [`Command`]s. Records reach a writer
-//! through its own [`DrainQueue`], and never pass through that thread. The [`Monitor`] queries topics and
-//! offsets with a separate client, because on a consumer's connection a request has to wait for earlier
-//! fetches.
-//!
-//! Invariants: every partition starts at an absolute offset. Only the [`Kafka`] store keeps its positions in
-//! the consumer group. All unsafe code is in one module.
+//! A sink that writes to topics uses the store [`Kafka`], and sends [`Outgoing`] records through its [`Tx`].
+//! [`MockCluster`] runs brokers inside the process.
+
+// The other items of this module are the clients that are built on librdkafka. They are hidden, and are public
+// only for the command and for tests.
+//
+// The consumer thread turns rebalances into `Event`s and carries out `Command`s. Records reach a writer
+// through its own `DrainQueue`, and never pass through that thread. The `Monitor` queries topics and
+// offsets with a separate client, because on a consumer's connection a request has to wait for earlier
+// fetches.
+//
+// Invariants: every partition starts at an absolute offset. Only the `Kafka` store keeps its positions in
+// the consumer group. All unsafe code is in one module.
 
 mod settings;
 pub(crate) use settings::{ANSWER_MAX, CLIENT_ID, METADATA_EVERY, METADATA_INTERVAL, QUEUE_KILOBYTES_MAX};
+#[doc(hidden)]
 pub use settings::{ConsumerSettings, FORCED_PROPERTIES};
 mod properties;
+#[doc(hidden)]
 pub use properties::{PropertyError, check_property, known_properties};
 pub(crate) mod login;
 mod secrets;
 pub(crate) use secrets::SecretsFingerprint;
 pub use secrets::reload_secrets;
 mod events;
+#[doc(hidden)]
 pub use events::{ClaimNumber, Command, Event, FatalKind, Start, Tenure};
 mod consumer;
 mod context;
 mod membership;
+#[doc(hidden)]
 pub use consumer::{ClientError, ConsumerHandle, start, start_seated};
 mod mirror;
 pub(crate) use consumer::start_mirrored;
@@ -33,11 +39,14 @@ pub(crate) use mirror::{MIRRORED, MirroredOffsets};
 mod close;
 mod ffi;
 pub(crate) mod refusal;
+#[doc(hidden)]
 pub use refusal::Right;
 mod assignment;
 mod last_timeout;
+#[doc(hidden)]
 pub use ffi::{DrainQueue, Item, RawHeaders, RawRecord, WriterWake};
 mod mock;
+#[doc(hidden)]
 pub mod producer;
 pub(crate) mod receipt;
 pub mod topics;
@@ -47,6 +56,7 @@ mod monitor;
 #[doc(hidden)]
 pub mod offline;
 pub(crate) use login::http::proxy_for;
+#[doc(hidden)]
 pub use monitor::{
     ClusterFacts, Ends, Holder, IdAnswer, Monitor, MonitorError, Output, Oversized, PropertySource,
     TopicFacts, TopicState,
@@ -55,17 +65,18 @@ pub(crate) use monitor::{GroupClient, LogReader};
 #[doc(hidden)]
 pub use monitor::{GroupMember, GroupMembers, NextRecord, RecordTimes, Transactions};
 mod store;
-pub use producer::Outgoing;
+pub use producer::{Header, Outgoing};
 #[cfg(feature = "testing")]
 #[doc(hidden)]
 pub use store::trial::Trial;
 pub(crate) use store::{GROUP_OFFSETS, ONLY_EARLIEST};
-pub use store::{
-    Kafka, Session, TopicConfig, TopicSink, Tx, dead_letter_topic, target_topics, transactional_prefix,
-};
+pub use store::{Kafka, Session, TopicConfig, TopicSink, Tx};
+#[doc(hidden)]
+pub use store::{dead_letter_topic, target_topics, transactional_prefix};
 
 pub use crate::model::settings::GroupProtocol;
 pub use crate::model::store::seat::Seat;
 
 /// librdkafka's error codes.
+#[doc(hidden)]
 pub use rdkafka::types::RDKafkaErrorCode as ErrorCode;

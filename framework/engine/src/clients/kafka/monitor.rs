@@ -47,6 +47,7 @@ use super::{ErrorCode, SecretsFingerprint};
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A question without an answer.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MonitorError {
     /// No broker answered in time, or it could not; another time may do.
@@ -73,6 +74,7 @@ impl MonitorError {
 }
 
 /// What a cluster is.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterFacts {
     /// Its id.
@@ -82,6 +84,7 @@ pub struct ClusterFacts {
 }
 
 /// Properties with the secrets as they are now.
+#[doc(hidden)]
 pub type PropertySource = Arc<dyn Fn() -> Result<BTreeMap<String, String>, String> + Send + Sync>;
 
 pub(super) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -89,6 +92,7 @@ pub(super) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 /// The monitor; cheap to clone.
+#[doc(hidden)]
 #[derive(Clone)]
 pub struct Monitor(Arc<Inner>);
 

@@ -7,6 +7,7 @@ use rdkafka::types::RDKafkaConfRes;
 use super::ffi;
 
 /// Why librdkafka rejects a property. The value is left out, because it may be a secret.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PropertyError {
     /// There is no property with that name.
@@ -22,6 +23,7 @@ pub enum PropertyError {
 /// # Errors
 ///
 /// Returns a [`PropertyError`] with librdkafka's message.
+#[doc(hidden)]
 pub fn check_property(key: &str, value: &str) -> Result<(), PropertyError> {
     let Err(error) = ClientConfig::new().set(key, value).create_native_config() else {
         return Ok(());
@@ -38,6 +40,7 @@ pub fn check_property(key: &str, value: &str) -> Result<(), PropertyError> {
 }
 
 /// Returns the sorted names of all properties in this build of librdkafka.
+#[doc(hidden)]
 pub fn known_properties() -> Vec<String> {
     let mut names = ffi::property_names();
     names.sort_unstable();

@@ -76,6 +76,7 @@ pub(super) fn of_topic(topic: &str, properties: &Properties) -> String {
 }
 
 /// A Kafka permission that a transactional producer needs.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub enum Right<'n> {
     /// The permission to use this `transactional.id`.

@@ -13,6 +13,7 @@ use tokio::sync::watch;
 use crate::model::record::TopicPartition;
 
 /// The identity of the consumer group member on whose behalf offsets are committed.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Member {
     /// The name of the consumer group.

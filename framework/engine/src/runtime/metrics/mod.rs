@@ -18,6 +18,7 @@ pub use sinks::{SINK_METRICS, SinkSeries, render_sinks};
 pub(crate) mod emit;
 
 /// Every metric there is, by what it tells of.
+#[doc(hidden)]
 pub fn catalog() -> [(&'static str, Vec<Metric>); 4] {
     [
         ("Sinks", sinks::listed()),

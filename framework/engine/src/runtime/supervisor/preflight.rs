@@ -40,6 +40,7 @@ use crate::runtime::writer::{ConfigSource, open_on};
 /// What the checks found out.
 pub struct Checked {
     /// The group-less client.
+    #[doc(hidden)]
     pub monitor: Monitor,
     /// Whose rows these will be.
     pub identity: Identity,
@@ -77,7 +78,7 @@ pub async fn check<S: Store, K: Sink<S>>(
     wait: bool,
 ) -> Result<Checked, Failure> {
     let live = wait.then(|| LiveSink::new(Arc::clone(&settings.name), Arc::clone(&settings.group)));
-    check_for::<S, K>(&settings.clone().into(), store, config, live.as_ref()).await
+    check_for::<S, K>(&SinkConfig::from(settings.clone()), store, config, live.as_ref()).await
 }
 
 /// The same without waiting, for a sink of the file with its `start` and `mirror_offsets`.

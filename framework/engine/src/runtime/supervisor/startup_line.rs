@@ -7,6 +7,7 @@ use crate::model::settings::OnBadRecord;
 const RECREATED: &str = "a topic that is deleted and created again, since these brokers send no topic ids";
 
 /// Whether the brokers tell the ids of topics.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TopicIds {
     /// Of all that exist.
@@ -16,6 +17,7 @@ pub enum TopicIds {
 }
 
 /// The guarantee of a sink, as `check` prints it.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct Promise<'p> {
     /// The sink's name.

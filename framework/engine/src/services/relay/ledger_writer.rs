@@ -221,7 +221,7 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
         let topic = &relay.ledger.topic;
         match trouble.code {
             ErrorCode::UnknownTopic | ErrorCode::UnknownPartition | ErrorCode::UnknownTopicOrPartition => {
-                transient(trouble::no_ledger(&relay.settings.name, topic))
+                transient(no_ledger(&relay.settings.name, topic))
             }
             ErrorCode::InvalidRecord => {
                 transient(format!("the ledger {topic} must have cleanup.policy = delete"))

@@ -25,7 +25,9 @@ mod verified;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-pub use self::ledger::{Entry, LEDGER_SETTINGS, Ledger};
+#[doc(hidden)]
+pub use self::ledger::LEDGER_SETTINGS;
+pub use self::ledger::{Entry, Ledger};
 pub use self::outbox::{Backlog, Outbox};
 pub use self::page::Page;
 use crate::clients::kafka::producer::Producer;
@@ -72,11 +74,13 @@ type OutboxConnection<S, K> = Option<(<S as Store>::Session, K)>;
 
 /// Returns the `transactional.id` of the relay with this group. It depends only on the group, so that a new
 /// process fences its predecessor.
+#[doc(hidden)]
 pub fn transactional_id(group: &str) -> String {
     format!("{group}-0")
 }
 
 /// Describes the relay's delivery guarantee, as `oncesink run` and `oncesink check` print it.
+#[doc(hidden)]
 pub fn promise(relay: &RelaySection, table: &str) -> String {
     let name = &relay.outbox.relay;
     let bad = match relay.on_bad_event {
@@ -146,7 +150,7 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
                 crate::util::command_hints::command("migrate")
             )),
             Some(TopicState::Error(reason)) => Some(format!("the ledger topic {topic}: {reason}")),
-            Some(TopicState::Unknown) | None => Some(trouble::no_ledger(&self.settings.name, topic)),
+            Some(TopicState::Unknown) | None => Some(no_ledger(&self.settings.name, topic)),
         };
         if let Some(flaw) = flaw {
             return Err(Failure::new(Class::SickObject, flaw));

@@ -140,6 +140,7 @@ impl ConsumerQueue {
 
 /// The reading end of a writer's queue, owned by the writer's thread. Dropping it notifies the consumer
 /// thread, which closes its client only after all these queues are gone.
+#[doc(hidden)]
 #[derive(Debug)]
 pub struct DrainQueue {
     // The drop order matters: first the event, then the queue, and the consumer thread is notified last.
@@ -217,6 +218,7 @@ impl DrainQueue {
 
 /// Wakes the writer that owns a [`DrainQueue`]. It keeps the descriptor open, so that the descriptor stays
 /// valid while it is registered with a reactor.
+#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct WriterWake(Arc<EventFd>);
 

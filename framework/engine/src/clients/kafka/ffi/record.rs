@@ -15,6 +15,7 @@ use rdkafka::types::RDKafkaRespErr;
 use crate::clients::kafka::ErrorCode;
 
 /// One item from a writer's queue.
+#[doc(hidden)]
 #[derive(Debug)]
 pub enum Item<'q> {
     /// A record.
@@ -153,6 +154,7 @@ pub(super) unsafe fn text(words: *const c_char) -> String {
 }
 
 /// A record in librdkafka's own memory.
+#[doc(hidden)]
 #[derive(Clone, Copy)]
 pub struct RawRecord<'q> {
     message: &'q native::rd_kafka_message_t,
@@ -256,6 +258,7 @@ unsafe fn bytes<'q>(start: *const std::ffi::c_void, length: usize) -> Option<&'q
 }
 
 /// An iterator over the names and values of a record's headers.
+#[doc(hidden)]
 pub struct RawHeaders<'q> {
     headers: *mut native::rd_kafka_headers_t,
     next: usize,

@@ -30,6 +30,7 @@ const FOR_RECORDS: [(i16, &str); 3] = [(22, "InitProducerId"), (24, "AddPartitio
 const FOR_OFFSETS: [(i16, &str); 2] = [(25, "AddOffsetsToTxn"), (28, "TxnOffsetCommit")];
 
 /// What is written in Kafka transactions.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Transactions {

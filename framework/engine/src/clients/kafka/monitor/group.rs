@@ -16,6 +16,7 @@ use crate::util::spelling::nearest;
 const ASSIGNOR: &str = "cooperative-sticky";
 
 /// A member of a group that has partitions.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Holder {
     /// Its `client.id`.

@@ -10,6 +10,7 @@ use crate::clients::kafka::ffi::{self, AdminError};
 use crate::model::record::TopicPartition;
 
 /// A member of a consumer group. A process that was killed remains a member until its session times out.
+#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct GroupMember {
@@ -22,6 +23,7 @@ pub struct GroupMember {
 }
 
 /// The members of a consumer group, under either group protocol.
+#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct GroupMembers {

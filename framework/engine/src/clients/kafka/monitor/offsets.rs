@@ -12,6 +12,7 @@ use crate::model::record::TopicPartition;
 const UNKNOWN_LASTS: Duration = Duration::from_secs(10);
 
 /// The ends of a partition's log.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ends {
     /// The first offset that is still there.

@@ -16,6 +16,7 @@ use crate::model::record::TopicPartition;
 const LOOK_MAX: Duration = Duration::from_secs(5);
 
 /// A response that was refused, in bytes.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Oversized {
     /// What the broker had to send.

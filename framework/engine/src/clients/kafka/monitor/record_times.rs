@@ -31,6 +31,7 @@ const SMALL_FETCHES: [(&str, &str); 5] = [
 const DENIED_PAUSE: Duration = Duration::from_secs(300);
 
 /// What a `read_committed` consumer finds at an offset.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum NextRecord {
@@ -43,6 +44,7 @@ pub enum NextRecord {
 }
 
 /// A consumer that looks up the next record of partitions. It is meant to be kept between lookups.
+#[doc(hidden)]
 pub struct RecordTimes {
     client: Client,
     /// When each topic was last read.

@@ -11,6 +11,7 @@ use crate::clients::kafka::{ErrorCode, refusal};
 use crate::model::topics::Topics;
 
 /// What a topic is.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopicFacts {
     /// Its name.
@@ -20,6 +21,7 @@ pub struct TopicFacts {
 }
 
 /// Whether a topic is there.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TopicState {
     /// It is.

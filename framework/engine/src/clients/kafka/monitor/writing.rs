@@ -14,6 +14,7 @@ use crate::clients::kafka::login::{self, AuthenticatedClient};
 use crate::clients::kafka::producer::TRANSACTION_TIMEOUT;
 
 /// A topic as one to write to.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Output {
     /// It is there, and we may.
@@ -32,6 +33,7 @@ pub enum Output {
 }
 
 /// What the brokers say to a producer that asks for a transactional.id.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum IdAnswer {
     /// It has the id.

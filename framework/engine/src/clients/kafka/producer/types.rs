@@ -23,6 +23,7 @@ pub struct Outgoing<'r> {
 }
 
 /// An offset that commits with a transaction.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupOffset {
     /// The partition.
@@ -34,6 +35,7 @@ pub struct GroupOffset {
 }
 
 /// The outcome of committing a Kafka transaction.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// All its records are in the log, and become readable a moment later.
@@ -47,6 +49,7 @@ pub enum Verdict {
 }
 
 /// The error of a producer call.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}")]
 pub struct Trouble {
