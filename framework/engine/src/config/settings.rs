@@ -126,8 +126,9 @@ impl SinkSettings {
         config.base
     }
 
-    /// The settings that a store such as [`Kafka`](crate::kafka::Kafka) needs from a sink's section. They are not enough to
-    /// run the sink: [`SinkTask::from_section`](crate::SinkTask::from_section) takes the whole section.
+    /// The settings that a store such as [`Kafka`](crate::kafka::Kafka) needs from a sink's section. They
+    /// are not enough to run the sink: [`SinkTask::from_section`](crate::SinkTask::from_section) takes the
+    /// whole section.
     pub fn for_store(kafka: &KafkaSection, sink: &SinkSection) -> Self {
         Self {
             name: sink.name.as_str().into(),
