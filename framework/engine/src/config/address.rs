@@ -1,19 +1,21 @@
-//! The URL of a server as people write it: a password that stands in it as it is may hold what ends the part that it stands in.
+//! Handles server URLs whose password contains unescaped characters that would end that part of the URL.
 //!
-//! Invariant: whatever the URL looks like, nothing of a password is taken for a host, a database or a parameter, and nothing of it is shown.
+//! Invariant: whatever the URL looks like, no part of a password is shown or mistaken for a host, a database
+//! or a parameter.
 
-/// What helps, wherever a URL cannot be read.
+/// The fix for a URL that cannot be parsed.
 pub const CURE: &str = "in a user name or password, write ? as %3F, # as %23, / as %2F, % as %25 and @ as %40; or put the \
      password into the option \"password\", which needs no escaping";
 
-/// What stands behind the user and the host: database, parameters and whatever else.
+/// Returns the part of a URL after the user and host, such as the database and the parameters.
 fn tail(url: &str) -> &str {
     let Some((_, rest)) = url.split_once("://") else { return "" };
     rest.find(['/', '?', '#']).map_or("", |end| &rest[end..])
 }
 
-/// Whether an `@` stands where none of a user can be: then what is before it was meant as a name or a password, and ended too early. `takes` says which parameters
-/// there are, whose values may hold one.
+/// Returns whether a URL has an `@` after the point where its user information must end. That means that a
+/// user name or password contains an unescaped delimiter. `takes` recognizes the valid parameters, whose
+/// values may contain an `@`.
 pub fn is_cut(url: &str, takes: impl Fn(&str) -> bool) -> bool {
     let tail = tail(url);
     let Some(last) = tail.rfind('@') else { return false };
@@ -26,14 +28,16 @@ pub fn is_cut(url: &str, takes: impl Fn(&str) -> bool) -> bool {
         let is_before = begin <= last;
         begin += pair.len() + 1;
         let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-        // A file's path may hold anything; behind `user@host` no database follows here.
+        // A file path may contain anything. In another value, a `/` after the `@` looks like
+        // `user@host/database`.
         let ends_well =
             value.starts_with('/') || value.rsplit_once('@').is_none_or(|(_, rest)| !rest.contains('/'));
         is_before && !(takes(name) && ends_well)
     })
 }
 
-/// The URL without what may be of a user: all before its last `@`. None for one that can be read. What is no known scheme may be a part of a password.
+/// Returns the scheme of a malformed URL and the text after its last `@`, or `None` if the URL is
+/// well-formed. An unknown scheme is hidden, because it may be part of a password.
 pub(crate) fn without_user(url: &str, is_scheme: impl Fn(&str) -> bool) -> Option<(&str, &str)> {
     let parameter = |name: &str| name.chars().all(|c| c.is_ascii_alphanumeric() || "_-[].%".contains(c));
     if !is_cut(url, |name| !name.is_empty() && parameter(name)) {

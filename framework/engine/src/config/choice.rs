@@ -1,9 +1,9 @@
-//! What the file may ask of a kind of sink, which not every one has.
+//! The optional features that a configuration can ask for, and that not every kind of sink supports.
 
-/// Why a kind of sink has one writer.
+/// The reason why a kind of sink supports only one writer.
 pub const ONE_WRITER: &str = "only one connection can write at a time; remove this option";
 
-/// What the file may ask of a database beside the mode.
+/// An optional feature, other than the write mode, that a configuration can ask of a database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Choice {
     /// `delete = "tombstone"`.
@@ -12,7 +12,7 @@ pub enum Choice {
     AcceptUniqueIndexes,
     /// `unknown_fields = "column:<json column>"`.
     ExtraColumn,
-    /// `zone`, and times without one.
+    /// `zone`, and timestamps without a time zone.
     Zone,
     /// `table = "schema.table"`.
     Schema,
@@ -20,11 +20,11 @@ pub enum Choice {
     DeadLetters,
     /// `foreign_key_wait`.
     ForeignKeyWait,
-    /// `writers` above 1.
+    /// `writers` greater than 1.
     Writers,
     /// More than one process.
     Processes,
-    /// `password`, in the URL or beside it.
+    /// A password, in the URL or in the option `password`.
     Password,
     /// Certificates in the URL.
     Tls,
@@ -34,12 +34,12 @@ pub enum Choice {
     Pooler,
     /// Several hosts in the URL.
     Hosts,
-    /// A connector that writes by SQL of its own.
+    /// A custom connector that runs its own SQL.
     OwnStatements,
 }
 
 impl Choice {
-    /// Every one, in the order of the manual.
+    /// All features, in the order of the manual.
     pub const ALL: &'static [Self] = &[
         Self::Tombstone,
         Self::AcceptUniqueIndexes,
@@ -58,7 +58,7 @@ impl Choice {
         Self::OwnStatements,
     ];
 
-    /// As the file has it, or in words.
+    /// Returns the feature as it is written in the configuration, or a short description of it.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Tombstone => "`delete = \"tombstone\"`",

@@ -1,6 +1,7 @@
-//! A serde deserializer over nodes, so that a third party's `Config` gets errors with file, line and nearest key like our own.
+//! A serde deserializer for configuration nodes. It gives a third party's `Config` the same errors as our own
+//! options, with the file, the line and the most similar option.
 //!
-//! Must not: quote a string in a message, which may be a secret.
+//! An error message must not quote a string, because it may be a secret.
 
 use std::fmt;
 
@@ -22,7 +23,8 @@ pub(crate) fn from_node<C: DeserializeOwned>(node: Node, topics: &[String]) -> R
     })
 }
 
-/// What went wrong; place and path are added on the way out, by the innermost table or value that knows them.
+/// A deserialization error. Its location and path are filled in by the innermost table or value that knows
+/// them.
 #[derive(Debug)]
 pub(crate) struct Failed {
     at: Option<Place>,
@@ -105,7 +107,8 @@ fn kind_of(found: Unexpected<'_>) -> String {
     }
 }
 
-/// Numbers and booleans; what comes from a variable is a string there and is read as one.
+/// Defines the methods for numbers and booleans. A value from an environment variable is a string, and is
+/// parsed.
 macro_rules! scalars {
     ($($method:ident $visit:ident $type:ty, $name:literal;)*) => {$(
         fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Failed> {
@@ -127,7 +130,8 @@ impl<'de> de::Deserializer<'de> for Node {
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Failed> {
         let Self { at, path, value } = self;
         match value {
-            // Files are read again: a sink's configuration is made anew for every connection.
+            // Secret files are read again here, because a sink's configuration is rebuilt for every
+            // connection.
             Value::Text(text) => {
                 text.current().map_err(Failed::custom).and_then(|text| visitor.visit_string(text))
             }
@@ -179,7 +183,8 @@ impl<'de> de::Deserializer<'de> for Node {
         visitor: V,
     ) -> Result<V::Value, Failed> {
         if name == located::NAME {
-            // Like a time, a place is a text in which nothing is replaced.
+            // The location is passed as `Value::Time`, the one kind of text in which no reference is
+            // replaced.
             let place = Self {
                 at: self.at.clone(),
                 path: self.path.clone(),
@@ -242,7 +247,7 @@ impl<'de> MapAccess<'de> for Entries {
 
     fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, Failed> {
         let Some((key, node)) = self.entries.next() else { return Ok(None) };
-        // An unknown key: its section is the path of the value without the key.
+        // The section of an unknown option is the value's path without its last part.
         let parent = node.path.strip_suffix(&key).map_or("", |parent| parent.trim_end_matches('.'));
         let read = seed
             .deserialize(StrDeserializer::<Failed>::new(&key))

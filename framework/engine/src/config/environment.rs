@@ -1,7 +1,12 @@
-//! Variables of the environment that set keys: `ONCESINK_SINKS__ORDERS__BATCH__ROWS=5000` is `sinks.orders.batch.rows`.
+//! Sets options from environment variables. For example, `ONCESINK_SINKS__ORDERS__BATCH__ROWS=5000` sets
+//! `sinks.orders.batch.rows`.
 //!
-//! Invariants: a value stays a string (a password `00123` is no number), and a variable wins over the file. Only names with `__` are keys: `ONCESINK_LOG`
-//! and `ONCESINK_TEST_...` are none, nor are the `ONCESINK_SERVICE_HOST` and `ONCESINK_PORT` that Kubernetes makes for a service of our name.
+//! Invariants: a value stays a string, so the password `00123` does not become a number. A variable overrides
+//! the file.
+//!
+//! Only names that contain `__` set options. That excludes `ONCESINK_LOG`, and the `ONCESINK_SERVICE_HOST`
+//! and `ONCESINK_PORT` that Kubernetes defines for a service of that name. `ONCESINK_TEST_...` is ignored
+//! too.
 
 use figment::Figment;
 use figment::value::{Dict, Value};
@@ -13,7 +18,7 @@ use crate::util::secret::Secret;
 
 const PREFIX: &str = "ONCESINK_";
 const TESTS: &str = "ONCESINK_TEST_";
-/// Far below any key, and below what a stack holds of sections in sections.
+/// The maximum nesting depth of a variable. No option is this deep, and the limit prevents a stack overflow.
 const DEPTH_MAX: usize = 32;
 
 /// Returns the name, the path of the option, and the value of each variable that sets an option.
@@ -24,7 +29,7 @@ fn keys(environment: &Environment) -> impl Iterator<Item = (&str, &str, &str)> {
     })
 }
 
-/// Lays the variables over what the file says, each as a layer of its own.
+/// Merges the variables over the file's options, each as a layer of its own.
 pub(super) fn overlay(mut layers: Figment, environment: &Environment, problems: &mut Problems) -> Figment {
     for (name, path, value) in keys(environment) {
         let segments: Vec<String> = path.split("__").map(str::to_ascii_lowercase).collect();
@@ -44,15 +49,16 @@ pub(super) fn overlay(mut layers: Figment, environment: &Environment, problems: 
     layers
 }
 
-/// A value below its sections.
+/// Nests a value in the sections of its path.
 fn nested(path: &[String], value: &str) -> Dict {
     let Some((first, rest)) = path.split_first() else { return Dict::new() };
     let value = if rest.is_empty() { Value::from(value) } else { Value::from(nested(rest, value)) };
     [(first.clone(), value)].into()
 }
 
-/// `sinks.shop.tables.shop_orders` means the topic `shop.orders`: most shells take no dot or dash in a variable's name. Looked for among the sections that stand
-/// in the file, then among the topics that are named there.
+/// Resolves the topic in a variable's path, because most shells allow no dot or dash in a name. For example,
+/// `sinks.shop.tables.shop_orders` refers to the topic `shop.orders`. The file's `tables` sections are
+/// searched first, and then its `topics`.
 fn with_topic(root: &Dict, mut segments: Vec<String>, environment: &Environment) -> Vec<String> {
     let inner = |keys: &Dict, key: &str| keys.get(key).and_then(Value::as_dict).cloned();
     let [sinks, sink, tables, topic, ..] = segments.as_mut_slice() else { return segments };
@@ -74,7 +80,8 @@ fn with_topic(root: &Dict, mut segments: Vec<String>, environment: &Environment)
     segments
 }
 
-/// Names of variables are upper case by custom: a key of the file that differs by case only is the one meant.
+/// Adopts the file's spelling for each part of a path that differs only by case, because variable names are
+/// usually upper case.
 fn as_written(root: &Dict, mut segments: Vec<String>) -> Result<Vec<String>, String> {
     let mut section = Some(root);
     for nth in 0..segments.len() {

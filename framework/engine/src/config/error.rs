@@ -1,6 +1,7 @@
-//! Mistakes in the configuration: each names its place, the key, what is wrong and what helps.
+//! Configuration errors. Each names its location, the option, the problem and the fix.
 //!
-//! Must not: quote a value that came from a file or a variable. Messages are made from what stands in the configuration file.
+//! A message must not quote a value that came from a secret file or a variable. It may quote only what is
+//! written in the configuration file.
 
 use std::error::Error;
 use std::fmt;
@@ -8,10 +9,10 @@ use std::sync::Arc;
 
 use crate::util::spelling::nearest;
 
-/// Where a value was written: a line of the file, or a variable of the environment.
+/// Where a value was written: a line of the configuration file, or an environment variable.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Place {
-    /// Line number from 1; 0 for a variable.
+    /// The line number starting at 1, or 0 for a variable.
     line: usize,
     label: Arc<str>,
 }
@@ -25,7 +26,7 @@ impl Place {
         Self { line: 0, label: name.into() }
     }
 
-    /// The file as a whole, for what is missing in it.
+    /// Returns the location of the file as a whole, for something that is missing from it.
     pub(crate) fn file(file: &str) -> Self {
         Self { line: usize::MAX, label: file.into() }
     }
@@ -41,7 +42,7 @@ impl fmt::Display for Place {
     }
 }
 
-/// One mistake.
+/// One error in the configuration, with its location.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Problem {
     pub(crate) at: Place,
@@ -54,7 +55,8 @@ impl fmt::Display for Problem {
     }
 }
 
-/// The mistakes found so far; reading goes on, so that one run names all of them.
+/// The configuration errors found so far. Parsing continues after an error, so that one run reports all of
+/// them.
 #[derive(Debug, Default)]
 pub(crate) struct Problems {
     found: Vec<Problem>,
@@ -85,7 +87,8 @@ impl Problems {
         self.found.is_empty()
     }
 
-    /// The value, unless a mistake was found; in the order of the lines, variables first.
+    /// Returns the value if there are no errors. Otherwise returns the errors, sorted by line with variables
+    /// first.
     pub(crate) fn or<T>(mut self, value: Option<T>) -> Result<T, ConfigError> {
         match value {
             Some(value) if self.is_empty() => Ok(value),
@@ -97,7 +100,7 @@ impl Problems {
     }
 }
 
-/// What is wrong with the configuration: one line a mistake, `oncesink.toml:4: unknown option "topcis" in
+/// The errors in a configuration, one per line. An example is `oncesink.toml:4: unknown option "topcis" in
 /// [sinks.orders]; did you mean "topics"?`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfigError {
@@ -109,7 +112,7 @@ impl ConfigError {
         Self { problems: vec![Problem { at: at.clone(), message: message.into() }] }
     }
 
-    /// All mistakes, one line each.
+    /// Returns one line for each error.
     pub fn lines(&self) -> impl Iterator<Item = String> + '_ {
         self.problems.iter().map(ToString::to_string)
     }
@@ -129,7 +132,8 @@ impl fmt::Display for ConfigError {
 
 impl Error for ConfigError {}
 
-/// `; did you mean "topics"?`, or the list of what is known when it is short and nothing is near.
+/// Returns a suffix such as `; did you mean "topics"?`. If no name is similar, it lists the known names
+/// unless there are too many.
 pub(crate) fn hint(name: &str, known: &[&str]) -> String {
     match nearest(name, known.iter().copied()) {
         Some(near) => format!("; did you mean {near:?}?"),

@@ -1,6 +1,6 @@
 //! The rules for `start = "group:NAME"` and `mirror_offsets`.
 
-/// The key that cannot be followed, and why.
+/// Returns the option that cannot be used in this configuration, and the reason.
 pub(crate) fn handover_conflict(
     start_group: Option<&str>,
     mirrors: bool,

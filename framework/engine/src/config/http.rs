@@ -1,16 +1,16 @@
-//! `[http]`: where metrics and health are served.
+//! The `[http]` section, which sets the address of the metrics and health endpoints.
 
 use std::net::SocketAddr;
 
 use super::section::{self, Section};
 
-/// Only this machine sees it unless the file says otherwise.
+/// The default address, which is reachable only from this machine.
 pub(crate) const LISTEN: &str = "127.0.0.1:9719";
 
-/// `[http]`.
+/// The `[http]` section of the configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HttpSection {
-    /// Address and port; port 0 picks a free one.
+    /// The address and port to listen on. Port 0 selects a free port.
     pub listen: SocketAddr,
 }
 

@@ -1,6 +1,8 @@
-//! `[kafka]`: librdkafka's own names, without those that would break the guarantee.
+//! The `[kafka]` section. It accepts librdkafka's own properties, except those that would break the
+//! exactly-once guarantee.
 //!
-//! Invariant: what comes out has been accepted by librdkafka's own check, and none of the forced properties is in it.
+//! Invariant: librdkafka has validated every property in the result, and none of them is one that the sink
+//! sets itself.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,52 +14,54 @@ use crate::clients::kafka::GroupProtocol;
 use crate::clients::kafka::login::{self, Login};
 use crate::util::secret::Secret;
 
-/// What librdkafka knows about its properties; given from outside, so that reading a file needs no client.
+/// Validates librdkafka properties. It is a trait so that a configuration can be parsed without a Kafka
+/// client.
 pub trait KafkaProperties: Sync {
-    /// The names that librdkafka knows, perhaps without its aliases; they serve for the nearest name.
+    /// Returns the property names that librdkafka knows, possibly without aliases. They are used to suggest a
+    /// similar name.
     fn known(&self) -> Vec<String>;
 
     /// Asks librdkafka whether it would accept this value.
     ///
     /// # Errors
-    /// Whether the name or the value is wrong.
+    /// Returns whether it is the name or the value that is invalid.
     fn check(&self, property: &str, value: &str) -> Result<(), RefusedProperty>;
 }
 
-/// Why librdkafka does not take a property.
+/// Why librdkafka rejects a property.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RefusedProperty {
-    /// It has none of this name.
+    /// No property has this name.
     Unknown,
-    /// The value does not fit; in its own words.
+    /// The value is invalid. The text is librdkafka's message.
     Invalid(String),
 }
 
-/// `[kafka]`.
+/// The `[kafka]` section of the configuration.
 #[derive(Clone, PartialEq)]
 pub struct KafkaSection {
-    /// Properties for librdkafka by its names, `bootstrap.servers` and `group.protocol` among them.
+    /// The librdkafka properties by name, including `bootstrap.servers` and `group.protocol`.
     pub properties: BTreeMap<String, Secret>,
     /// The rebalance protocol.
     pub protocol: GroupProtocol,
 }
 
 impl KafkaSection {
-    /// The brokers to begin with, for messages.
+    /// Returns the bootstrap brokers, for use in messages.
     pub fn brokers(&self) -> &str {
         self.properties.get(BROKERS).map_or("", Secret::expose)
     }
 
-    /// Whether connections are made with TLS.
+    /// Returns whether connections use TLS.
     pub fn is_encrypted(&self) -> bool {
         let protocol = self.properties.get("security.protocol").map_or("", Secret::expose);
         protocol.to_ascii_lowercase().ends_with("ssl")
     }
 
-    /// The properties with the values that their files have now.
+    /// Returns the properties, with the current content of any secret files.
     ///
     /// # Errors
-    /// A file that cannot be read any more; the message names property and file.
+    /// Fails if a file can no longer be read. The message names the property and the file.
     pub fn current(&self) -> Result<BTreeMap<String, String>, String> {
         let read = |(name, value): (&String, &Secret)| match value.current() {
             Ok(value) => Ok((name.clone(), value)),
@@ -68,7 +72,7 @@ impl KafkaSection {
 }
 
 impl fmt::Debug for KafkaSection {
-    /// Names only: a password can stand in many properties.
+    /// Prints only the names of the properties, because many of them can contain a password.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("KafkaSection")
             .field("protocol", &self.protocol)
@@ -83,10 +87,11 @@ const PROTOCOL: &str = "group.protocol";
 const SESSION_TIMEOUT: &str = "session.timeout.ms";
 const POLL_INTERVAL: &str = "max.poll.interval.ms";
 
-/// A killed process blocks its successor until the group lets it go. The database fences a false eviction off, which makes that one cheap.
+/// The default session timeout. It is short because a killed process blocks its successor until its session
+/// expires. A false eviction is cheap, because the database fences the evicted process.
 pub(crate) const SESSION_TIMEOUT_MS: &str = "10000";
 
-/// Forced by the sink, with the reason.
+/// The properties that the sink sets itself, each with the reason why the user cannot.
 const FORCED: [(&str, &str); 15] = [
     (
         "enable.auto.commit",
@@ -173,7 +178,7 @@ pub(crate) fn read(mut section: Section<'_>, known: &dyn KafkaProperties) -> Opt
             "option \"brokers\" is missing in [kafka]; write for instance: brokers = \"localhost:9092\"",
         );
     }
-    // A key that was refused would be missed here, and told a second time.
+    // Skip this check if a property was rejected, because it would be reported again as missing.
     if properties.len() == count
         && let Err(mistake) = Login::read(&|key| properties.get(key).map(Secret::expose))
     {
@@ -216,12 +221,12 @@ pub(crate) fn read(mut section: Section<'_>, known: &dyn KafkaProperties) -> Opt
     Some(KafkaSection { properties, protocol })
 }
 
-/// Whether this name says where the brokers are.
+/// Returns whether this is one of the names of the property that lists the brokers.
 pub(crate) fn is_brokers(name: &str) -> bool {
     name == BROKERS || ALIASES.contains(&name)
 }
 
-/// Dotted keys, quoted or nested, become one name.
+/// Flattens nested tables, so that a dotted property has the same name whether or not it is quoted.
 pub(crate) fn flatten(table: Table, parent: &str, found: &mut impl FnMut(String, Node)) {
     for (key, node) in table {
         let name = if parent.is_empty() { key } else { format!("{parent}.{key}") };

@@ -1,6 +1,6 @@
-//! Keys that are planned and not here yet, so that who reads ahead is told so instead of being sent to look for a typing mistake.
+//! Options that are planned but not implemented. Their error says so, instead of suggesting a typo.
 
-/// The last part of the section (`*` for any) and the key.
+/// The planned options, each as the kind of its section and its name.
 const KEYS: &[(&str, &str)] = &[
     ("http", "admin"),
     ("tables", "create"),
@@ -9,12 +9,13 @@ const KEYS: &[(&str, &str)] = &[
     ("sink", "transforms"),
 ];
 
-/// Whether a key of this section is planned.
+/// Returns whether an option of this section is planned.
 pub(crate) fn key(section: &str, key: &str) -> bool {
     KEYS.contains(&(kind_of(section), key))
 }
 
-/// `sinks.x` is a sink, `sinks.x.table` and `sinks.x.tables.<topic>` are tables; topics hold dots of their own.
+/// Returns the kind of a section. `sinks.x` is a sink, and `sinks.x.table` and `sinks.x.tables.<topic>` are
+/// tables. A topic name can itself contain dots.
 fn kind_of(section: &str) -> &str {
     let mut parts = section.splitn(3, '.');
     match (parts.next(), parts.next(), parts.next()) {

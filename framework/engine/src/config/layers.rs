@@ -1,7 +1,8 @@
-//! The layers of the configuration: the file, the variables of the environment over it and, for whoever wants to see them, the defaults below. figment merges
-//! them and knows which layer each value came from; the file's own layer knows the lines.
+//! Merges the layers of the configuration: the file, the environment variables over it and, optionally, the
+//! defaults below it. figment merges them and tracks which layer each value came from. The file's layer also
+//! tracks line numbers.
 //!
-//! Must not: know any key.
+//! This module must not know any particular option.
 
 use std::collections::BTreeMap;
 
@@ -15,24 +16,25 @@ use super::{environment, text};
 use crate::util::environment::Environment;
 use crate::util::secret::Secret;
 
-/// The layer below all others.
+/// The name of the layer with the defaults.
 pub(crate) const DEFAULT: &str = "default";
-/// The layer of the file.
+/// The name of the layer with the file's options.
 const FILE: &str = "file";
-/// figment knows no times; toml writes them for serde under this name, too.
+/// The key under which a TOML datetime is stored, because figment has no such type. The toml crate uses the
+/// same key for serde.
 const TIME: &str = "$__toml_private_datetime";
 
-/// Keys and the numbers of their lines; what stands in a list has its place in it as the last key.
+/// The line number of each option's path. A list element has its index as the last part of its path.
 pub(super) type Lines = BTreeMap<Vec<String>, usize>;
 
-/// What all layers say together.
+/// The merged layers of a configuration.
 pub(crate) struct Layers {
     merged: Figment,
     file: String,
     lines: Lines,
 }
 
-/// One layer, by name: `file`, `default`, or a variable's.
+/// One layer of the configuration. Its name is `file`, `default`, or the name of a variable.
 pub(super) struct Layer {
     pub(super) name: String,
     pub(super) keys: Dict,
@@ -49,7 +51,7 @@ impl Provider for Layer {
 }
 
 impl Layers {
-    /// Reads the file's text, and lays the variables over it.
+    /// Parses the file's text, and merges the environment variables over it.
     pub(crate) fn read(
         text: &str,
         file: &str,
@@ -62,13 +64,14 @@ impl Layers {
         Ok(Self { merged, file: file.to_owned(), lines })
     }
 
-    /// The same with defaults below.
+    /// Adds a layer of defaults below the others.
     pub(crate) fn over(self, keys: Dict) -> Self {
         let defaults = Layer { name: DEFAULT.to_owned(), keys };
         Self { merged: self.merged.join(defaults), ..self }
     }
 
-    /// The merged keys as a tree in which every value knows its place. Texts are resolved; what cannot be resolved is a problem.
+    /// Returns the merged options as a tree in which every value has its location. References in strings are
+    /// resolved, and those that cannot be are added to `problems`.
     pub(crate) fn tree(&self, environment: &Environment, problems: &mut Problems) -> Table {
         self.table(keys(&self.merged), &mut Vec::new(), environment, problems)
     }
@@ -133,7 +136,8 @@ impl Layers {
         Some(Node { at, path: shown, value })
     }
 
-    /// A section that stands in the file is there, also when a variable sets a key of it.
+    /// Returns where a value was written. A section that is in the file has that location even if a variable
+    /// sets one of its options.
     fn place(&self, value: &Value, path: &[String]) -> Place {
         let layer = self.merged.get_metadata(value.tag()).map_or(FILE, |metadata| &*metadata.name);
         let line = self.lines.get(path);
@@ -146,13 +150,13 @@ impl Layers {
     }
 }
 
-/// What figment holds.
+/// Returns the merged options that figment holds.
 pub(super) fn keys(merged: &Figment) -> Dict {
     let mut profiles = merged.data().unwrap_or_default();
     profiles.remove(&Profile::Default).unwrap_or_default()
 }
 
-/// Reads TOML.
+/// Parses TOML into figment values, and records the line of each option.
 pub(super) fn parse(text: &str, file: &str, problems: &mut Problems) -> Result<(Dict, Lines), ConfigError> {
     let text = text::unmarked(text);
     let starts: Vec<usize> = text.match_indices('\n').map(|(at, _)| at + 1).collect();
@@ -168,7 +172,7 @@ pub(super) fn parse(text: &str, file: &str, problems: &mut Problems) -> Result<(
     Ok((keys, reader.lines))
 }
 
-/// A file's text on its way into figment's values.
+/// Converts parsed TOML to figment values, and records their line numbers.
 struct Reader<'r> {
     file: &'r str,
     line: &'r dyn Fn(usize) -> usize,

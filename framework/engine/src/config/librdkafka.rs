@@ -1,4 +1,4 @@
-//! librdkafka as the judge of its own properties.
+//! Validates Kafka properties by asking librdkafka.
 
 use super::kafka::{KafkaProperties, RefusedProperty};
 use crate::clients::kafka::{PropertyError, check_property, known_properties};

@@ -1,24 +1,26 @@
-//! A value of a sink's configuration with the place where it was written, for mistakes that only the database shows.
+//! A configuration value with the location where it was written, for errors that are found only later,
+//! against the database.
 
 use std::fmt;
 use std::marker::PhantomData;
 
 use serde::de::{Deserialize, Deserializer, Error, SeqAccess, Visitor};
 
-/// By this name our deserializer knows that it is asked for a place.
+/// The name of the newtype by which our deserializer recognizes a request for the location.
 pub(super) const NAME: &str = "oncesink::Located";
 
-/// A value, and where it stands.
+/// A configuration value and the location where it was written.
 #[derive(Clone, Debug)]
 pub struct Located<T> {
     /// The value.
     pub value: T,
-    /// `oncesink.toml:12`, or the name of a variable; none where it comes from no file of ours.
+    /// A location such as `oncesink.toml:12`, or the name of a variable. It is `None` if the value does not
+    /// come from a configuration file.
     pub at: Option<String>,
 }
 
 impl<T> Located<T> {
-    /// What is wrong with it, behind its place.
+    /// Prefixes an error message about the value with its location.
     pub fn mistake(&self, message: &str) -> String {
         self.at.as_ref().map_or_else(|| message.to_owned(), |at| format!("{at}: {message}"))
     }
@@ -30,7 +32,7 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for Located<T> {
     }
 }
 
-/// Takes place and value from our deserializer, the value alone from any other.
+/// Takes the location and the value from our deserializer, and only the value from any other.
 struct Either<T>(PhantomData<T>);
 
 impl<'de, T: Deserialize<'de>> Visitor<'de> for Either<T> {

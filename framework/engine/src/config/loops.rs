@@ -38,8 +38,8 @@ impl<'s> Route<'s> {
         Some(Self { sink, inputs: Topics::parse(&sink.topics).ok()?, outputs })
     }
 
-    /// Where a record of this topic goes. A sink that reads its own output is left to the Kafka store, which
-    /// rejects that for custom connectors too.
+    /// Returns where a record of this topic goes. A sink that reads its own output is left to the Kafka
+    /// store, which rejects that for custom connectors too.
     fn hops(&self, topic: &str) -> Vec<Hop<'s>> {
         if !self.inputs.select(topic) {
             return Vec::new();

@@ -1,9 +1,11 @@
-//! The configuration: one file, the environment over it, and every mistake named with its place.
+//! Loads the configuration from one file and the environment variables, and reports every error with its
+//! location.
 //!
-//! In the order of reading: figment merges the layers, file and variables; they become a tree whose values know their lines, sections are read key by key, rules
-//! over several keys are checked. Every default stands in [`REFERENCE`], which a test compares with the code.
+//! figment first merges the file and the variables. The result becomes a tree whose values have their line
+//! numbers. The sections are then read option by option, and finally the rules that span several options are
+//! checked. Every default is listed in [`REFERENCE`], which a test compares with the code.
 //!
-//! Must not: open a connection, or print a value that may be a secret.
+//! This module must not open a connection, or print a value that may be a secret.
 
 #[doc(hidden)]
 pub mod address;
@@ -67,57 +69,59 @@ use layers::Layers;
 use section::Section;
 use tree::{Node, Table, Value};
 
-/// Every key with its default and what it means.
+/// A commented TOML file that lists every option with its default and its meaning.
 pub const REFERENCE: &str = include_str!("reference.toml");
 
-/// What a program knows beside the framework's own keys.
+/// The Kafka properties and sink kinds that a program supports, which the configuration is checked against.
 #[derive(Clone, Copy)]
 pub struct Known<'a> {
-    /// librdkafka's properties.
+    /// The validator for librdkafka's properties.
     pub kafka: &'a dyn KafkaProperties,
-    /// Sink kinds.
+    /// The kinds of sinks.
     pub kinds: &'a [Kind],
 }
 
 /// The configuration of a process.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Config {
-    /// `[kafka]`.
+    /// The `[kafka]` section.
     pub kafka: KafkaSection,
-    /// `[http]`.
+    /// The `[http]` section.
     pub http: HttpSection,
-    /// `[sinks.<name>]` by name, then the [relays](SinkSection::relay); at least one.
+    /// The `[sinks.<name>]` sections sorted by name, followed by the [relays](SinkSection::relay). There is
+    /// at least one entry.
     pub sinks: Vec<SinkSection>,
 }
 
 impl Config {
-    /// Reads a file and lays the environment over it.
+    /// Reads a configuration file, and applies the environment variables over it.
     ///
     /// # Errors
-    /// All mistakes that can be found at once, one a line.
+    /// Returns all errors that can be found in one pass, one per line.
     pub fn load(path: &Path, environment: &Environment, known: &Known<'_>) -> Result<Self, ConfigError> {
         let name = path.display().to_string();
         Self::parse(&Self::text(path)?, &name, environment, known)
     }
 
-    /// The text of a file, for those who read it more than once: it may be a pipe.
+    /// Reads the text of a file. Use this to parse a file more than once, because it may be a pipe.
     ///
     /// # Errors
-    /// It cannot be read, or is no UTF-8.
+    /// Fails if the file cannot be read or is not valid UTF-8.
     pub fn text(path: &Path) -> Result<String, ConfigError> {
         text::read(path)
     }
 
-    /// The bytes of any file as text, or what helps.
+    /// Decodes the bytes of any file as UTF-8. The error says how to convert the file.
     #[doc(hidden)]
     pub fn decoded(bytes: Vec<u8>, name: &str) -> Result<String, ConfigError> {
         text::decoded(bytes, name)
     }
 
-    /// The same for text; `name` stands for the file in messages.
+    /// Parses the text of a configuration, and applies the environment variables over it. `name` is the
+    /// file's name in messages.
     ///
     /// # Errors
-    /// As [`Config::load`].
+    /// Fails like [`Config::load`].
     pub fn parse(
         text: &str,
         name: &str,

@@ -1,13 +1,14 @@
-//! What of the configuration may be shown: references as they stand in the file, addresses without their passwords, and nothing of a key that names a secret.
+//! Hides secrets when the configuration is displayed. References are shown as written, URLs are shown without
+//! their passwords, and options whose name suggests a secret are hidden.
 
 use super::address;
 use super::target::Kind;
 use crate::util::secret::Secret;
 
-/// Stands for a secret.
+/// The text that replaces a secret.
 const STARS: &str = "***";
 
-/// Words in the name of a key whose value is one.
+/// An option whose name contains one of these words has a secret value.
 const SECRET_WORDS: [&str; 9] = [
     "password",
     "passphrase",
@@ -20,7 +21,8 @@ const SECRET_WORDS: [&str; 9] = [
     "oauthbearer.config",
 ];
 
-/// The text for people. `key` is its name, `kinds` know the schemes of urls.
+/// Returns the value of the option `key` in a form that is safe to display. `kinds` supplies the known URL
+/// schemes.
 pub(crate) fn redacted(key: &str, text: &Secret, kinds: &[Kind]) -> String {
     let written = text.template();
     let key = key.to_ascii_lowercase();
@@ -34,13 +36,13 @@ pub(crate) fn redacted(key: &str, text: &Secret, kinds: &[Kind]) -> String {
     shown(&key, written, kinds)
 }
 
-/// Whether the text is one reference and nothing else: `${file:/run/secrets/db}`.
+/// Returns whether the text is exactly one reference, such as `${file:/run/secrets/db}`.
 fn is_reference(text: &str) -> bool {
     let inner = text.strip_prefix("${").and_then(|rest| rest.strip_suffix('}'));
     inner.is_some_and(|inner| inner.contains(':') && !inner.contains(['{', '}']))
 }
 
-/// An address without the password of its user and those among its parameters; any other text as it is.
+/// Hides the passwords in a URL's user information and parameters. Any other text is returned unchanged.
 fn shown(key: &str, text: &str, kinds: &[Kind]) -> String {
     if let Some((scheme, place)) =
         address::without_user(text, |scheme| kinds.iter().any(|kind| kind.schemes.contains(&scheme)))

@@ -1,4 +1,4 @@
-//! `[schema_registry]`.
+//! The `[schema_registry]` section.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,7 +21,7 @@ pub(crate) fn read(mut section: Section<'_>) -> Option<Schemas> {
         section::duration(node, Duration::ZERO, RegistrySettings::WAIT_MAX)
     });
     let ignored = section.optional("ignore_rules", section::strings).unwrap_or_default();
-    // A key that could not be read is not also missing.
+    // An option that could not be read must not also be reported as missing.
     let is_flawed =
         LOGIN.iter().chain(&FILES).any(|key| section.problems.is_invalid(&format!("schema_registry.{key}")));
     let schemas = settings.filter(|_| !is_flawed).and_then(|mut settings| {

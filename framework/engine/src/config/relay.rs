@@ -1,6 +1,7 @@
-//! `[relays.<name>]`: an outbox, and the topics that its events go to.
+//! The `[relays.<name>]` section, which names an outbox table and the topics that its events go to.
 //!
-//! A relay is read as the sink of its ledger, with a [`RelaySection`] inside: offsets, claims, status and metrics are those of any sink.
+//! A relay is represented as the sink of its ledger, which contains a [`RelaySection`]. It therefore has the
+//! same offsets, claims, status and metrics as any sink.
 
 use std::time::Duration;
 
@@ -13,24 +14,25 @@ use super::tree::{Node, Table, Value};
 use crate::model::outbox::{Columns, LEDGER_PREFIX, OUTBOX, OutboxKeys, OwnDeletes, TopicRule};
 use crate::model::settings::OnBadRecord;
 
-/// Every key of a relay with its default.
+/// A commented TOML file that lists every option of a relay with its default.
 #[doc(hidden)]
 pub const RELAY_REFERENCE: &str = include_str!("relay.toml");
 
-/// A commit costs the brokers the same whatever is in it.
+/// The default linger time of a relay. A commit costs the brokers the same however few events it has.
 const LINGER: Duration = Duration::from_millis(50);
 
-/// What a relay has beside the sink of its ledger.
+/// The settings of a relay, other than those of its ledger's sink.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct RelaySection {
-    /// The table.
+    /// The quoted name of the table.
     pub outbox: OutboxKeys,
-    /// Where an event goes.
+    /// The rule that chooses the topic of an event.
     pub topic: TopicRule,
-    /// Limits of one Kafka transaction.
+    /// The limits of one Kafka transaction.
     pub batch: BatchSection,
-    /// Never [`OnBadRecord::Skip`]: the row is all there is of an event.
+    /// What to do with a bad event. It is never [`OnBadRecord::Skip`], because the row is the only copy of
+    /// the event.
     pub on_bad_event: OnBadRecord,
 }
 
@@ -82,7 +84,7 @@ pub(super) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
     let table = table.unwrap_or_else(|| OUTBOX.to_owned());
     let outbox = OutboxKeys { relay: name.to_owned(), table, columns, own_deletes: OwnDeletes::default() };
     sink.relay = Some(Box::new(RelaySection { outbox, topic: topic?, batch, on_bad_event }));
-    // The publisher waits for each ledger record, and no second one comes meanwhile.
+    // Lingering would not help, because the publisher waits for each ledger record before it writes the next.
     sink.batch.linger = Duration::ZERO;
     Some(sink)
 }

@@ -1,7 +1,8 @@
-//! The effective configuration, written down: the file, the environment over it, and the defaults, each value with where it came from.
+//! Prints the effective configuration: the file, the environment variables and the defaults, with the source
+//! of each value.
 //!
-//! Invariants: what is printed can be read again and then means the same, but for the secrets, which are `***`; a secret that comes from elsewhere stays the
-//! reference that stands in the file. Must not: print a secret.
+//! Invariants: the output can be parsed again and has the same meaning, except that secrets are replaced with
+//! `***`. A secret from a file or a variable is shown as its reference. No secret is ever printed.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -16,18 +17,18 @@ use super::{Config, Environment, Kind, Known, REFERENCE, RELAY_REFERENCE, SinkSe
 use crate::util::secret::Secret;
 use crate::util::units::{show_bytes, show_duration};
 
-/// A key of the effective configuration.
+/// One option of the effective configuration.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq)]
 pub struct ResolvedKey {
-    /// Sections, then the key: `["sinks", "orders", "batch", "rows"]`.
+    /// The option's sections and name, such as `["sinks", "orders", "batch", "rows"]`.
     pub path: Vec<String>,
-    /// The value, secrets redacted.
+    /// The value, with secrets redacted.
     pub value: serde_json::Value,
-    /// File and line, the variable of the environment, or `default`.
+    /// The source of the value: a file and line, an environment variable, or `default`.
     pub from: String,
     toml: String,
-    /// What the comment says; nothing for what stands in the file.
+    /// The comment that is printed after the value. It is empty for a value from the file.
     remark: String,
 }
 
@@ -39,19 +40,19 @@ pub struct Resolved {
 }
 
 impl Resolved {
-    /// Reads a file and lays the environment over it, as [`Config::load`] does.
+    /// Reads a configuration file and applies the environment variables, as [`Config::load`] does.
     ///
     /// # Errors
-    /// As [`Config::load`]: only what could run is shown.
+    /// Fails like [`Config::load`], so only a valid configuration is shown.
     pub fn load(path: &Path, environment: &Environment, known: &Known<'_>) -> Result<Self, ConfigError> {
         let name = path.display().to_string();
         Self::parse(&Config::text(path)?, &name, environment, known)
     }
 
-    /// The same for text; `name` stands for the file.
+    /// Resolves the text of a configuration. `name` is the file's name in messages.
     ///
     /// # Errors
-    /// As [`Config::parse`].
+    /// Fails like [`Config::parse`].
     pub fn parse(
         text: &str,
         name: &str,
@@ -78,12 +79,13 @@ impl Resolved {
         Ok(Self { keys })
     }
 
-    /// Every key, in the order of the sections.
+    /// Returns all options, in the order of their sections.
     pub fn keys(&self) -> &[ResolvedKey] {
         &self.keys
     }
 
-    /// Says beside a key what else decides, such as a variable that a driver reads.
+    /// Adds a remark to an option about something else that affects it, such as a variable that a driver
+    /// reads.
     pub fn remark(&mut self, path: &[&str], remark: &str) {
         for key in self.keys.iter_mut().filter(|key| key.path == path) {
             key.from = format!("{}; {remark}", key.from);
@@ -92,12 +94,12 @@ impl Resolved {
         }
     }
 
-    /// Whether nobody has set this key.
+    /// Returns whether this option has its default because nothing sets it.
     pub fn is_default(&self, path: &[&str]) -> bool {
         self.keys.iter().any(|key| key.path == path && key.from == DEFAULT)
     }
 
-    /// As a file that the command could read.
+    /// Formats the configuration as a TOML file that the command can read.
     pub fn toml(&self) -> String {
         let mut text = String::from(
             "# Secrets are shown as ***. Options without a comment come from the configuration file.\n",
@@ -110,7 +112,8 @@ impl Resolved {
                 let path: Vec<String> = section.iter().map(|part| toml_key(part)).collect();
                 text.push_str(&format!("\n[{}]\n", path.join(".")));
             }
-            // librdkafka's names hold dots, which are the same without quotes, unless one name begins another.
+            // A dotted librdkafka property needs no quotes, unless its name is a prefix of another or the
+            // other way round.
             let begins =
                 |one: &str, other: &str| other.strip_prefix(one).is_some_and(|rest| rest.starts_with('.'));
             let same = self.keys.iter().filter(|other| other.path.starts_with(parents));
@@ -134,7 +137,8 @@ fn table_in<'t>(root: &'t Table, path: &[&str]) -> &'t Table {
     })
 }
 
-/// What holds for this configuration where it says nothing: the reference, its example in the place of each sink, and defaults that depend on other keys.
+/// Returns the defaults for this configuration. They come from the reference, with a copy of its example for
+/// each sink, and include the defaults that depend on other options.
 fn defaults(mut reference: Dict, config: &Config) -> Dict {
     reference.remove("kafka");
     if let Some(wait) = config.sinks.iter().find_map(|sink| sink.schemas.unknown_schema_wait()) {
@@ -189,7 +193,7 @@ impl Printer<'_> {
                 flat.insert(name, node);
             }
         });
-        // A variable may say the same under the other name.
+        // A variable may set the brokers under another of their names, and then overrides the file.
         let aliases: Vec<String> = flat.keys().filter(|name| kafka::is_brokers(name)).cloned().collect();
         let variable = aliases.iter().any(|name| flat.get(name).is_some_and(|node| node.at.is_variable()));
         flat.retain(|name, node| !variable || !kafka::is_brokers(name) || node.at.is_variable());
@@ -207,7 +211,8 @@ impl Printer<'_> {
         }
     }
 
-    /// Keys first, then the sections below; in the order of the reference, then in that of the file.
+    /// Adds a section's options and then its subsections. They are sorted in the order of the reference, and
+    /// then of the file.
     fn section(&mut self, path: &[&str], section: &Table) {
         let mut nodes: Vec<(&String, &Node)> = section.iter().collect();
         nodes.sort_by_key(|(key, node)| {
@@ -244,7 +249,7 @@ impl Printer<'_> {
         });
     }
 
-    /// What the reference says of a key: of a sink's, under its example.
+    /// Returns an option's entry in the reference. The options of a sink are looked up in its example.
     fn example(&self, path: &[&str], key: &str) -> Option<&Node> {
         let mut path = path.to_vec();
         if let ["sinks" | "relays", name, ..] = path.as_mut_slice() {
@@ -256,7 +261,7 @@ impl Printer<'_> {
         table_in(self.reference, &path).get(key)
     }
 
-    /// A variable holds text; in a file the same stands as a number, a boolean or a list.
+    /// Converts the text of a variable to the number, boolean or list that a file would have for this option.
     fn typed(&self, path: &[&str], key: &str, node: &Node) -> Value {
         let Value::Text(text) = &node.value else { return node.value.clone() };
         let is_registry = path.first() == Some(&"schema_registry");
@@ -281,7 +286,7 @@ impl Printer<'_> {
             None => match written {
                 "true" => Value::Boolean(true),
                 "false" => Value::Boolean(false),
-                // A password 00123 is no number.
+                // A password such as 00123 is not a number.
                 digits if digits.starts_with('0') && digits.len() > 1 => node.value.clone(),
                 _ if matches!(key, "url" | "password" | "kind" | "offsets") => node.value.clone(),
                 digits => integer(digits).unwrap_or_else(|| node.value.clone()),
@@ -330,7 +335,7 @@ fn toml_value(key: &str, value: &Value, kinds: &[Kind]) -> String {
     }
 }
 
-/// On one line, so that a remark can follow.
+/// Quotes a string on a single line, so that a comment can follow it.
 fn toml_text(text: &str) -> String {
     let mut quoted = String::from("\"");
     for character in text.chars() {

@@ -1,4 +1,4 @@
-//! Rules over several keys: what each alone may say and both together may not.
+//! Checks the rules that span several options, whose values are valid alone but not together.
 
 use std::collections::BTreeMap;
 

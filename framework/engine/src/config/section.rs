@@ -1,6 +1,7 @@
-//! Reads one table of the configuration key by key; what nobody asked for is an unknown key.
+//! Reads one section of the configuration option by option. Any option that is left over is reported as
+//! unknown.
 //!
-//! Invariant: a mistake never stops the reading; the default stands in, and the mistake is on the list.
+//! Invariant: an error never stops the reading. It is added to the list, and the default is used instead.
 
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use super::tree::{Node, Table, Value};
 use crate::util::secret::Secret;
 use crate::util::units;
 
-/// A table being read.
+/// Reads the options of one configuration section, and collects their errors.
 pub(crate) struct Section<'p> {
     pub(crate) path: String,
     pub(crate) at: Place,
@@ -20,7 +21,8 @@ pub(crate) struct Section<'p> {
 }
 
 impl<'p> Section<'p> {
-    /// The table that a node holds; an empty one, and a problem, when it holds something else.
+    /// Starts to read a node as a section. If it is not a table, an error is recorded and the section is
+    /// empty.
     pub(crate) fn of(node: Node, problems: &'p mut Problems) -> Self {
         let Node { at, path, value } = node;
         let table = match value {
@@ -33,13 +35,13 @@ impl<'p> Section<'p> {
         Self { path, at, table, known: Vec::new(), problems }
     }
 
-    /// Takes a key out, for a reader of its own.
+    /// Removes an option and returns its node, for the caller to parse.
     pub(crate) fn take(&mut self, key: &'static str) -> Option<Node> {
         self.known.push(key);
         self.table.remove(key)
     }
 
-    /// Takes a key out and reads it; a mistake is noted with the key's place and path.
+    /// Removes an option and parses it. An error is recorded with the option's location and path.
     pub(crate) fn optional<T>(
         &mut self,
         key: &'static str,
@@ -55,7 +57,7 @@ impl<'p> Section<'p> {
         }
     }
 
-    /// A key that must be given.
+    /// Removes an option and parses it, and records an error if it is missing.
     pub(crate) fn required<T>(
         &mut self,
         key: &'static str,
@@ -79,17 +81,17 @@ impl<'p> Section<'p> {
         self.optional(key, read)
     }
 
-    /// The place of a key that is still in the table.
+    /// Returns the location of an option that has not been removed yet, or else that of the section.
     pub(crate) fn place_of(&self, key: &str) -> Place {
         self.table.get(key).map_or_else(|| self.at.clone(), |node| node.at.clone())
     }
 
-    /// Gives up what was not read, for a reader that is not known here.
+    /// Removes and returns all unread options, for another reader to parse.
     pub(crate) fn rest(&mut self) -> Table {
         std::mem::take(&mut self.table)
     }
 
-    /// Whatever was not read is unknown.
+    /// Reports every unread option as unknown.
     pub(crate) fn finish(self) {
         for (key, node) in &self.table {
             self.problems.add(&node.at, unknown(key, &self.path, &self.known));
@@ -97,14 +99,15 @@ impl<'p> Section<'p> {
     }
 }
 
-/// The message for a key that nobody knows.
+/// Returns the error message for an unknown option.
 pub(crate) fn unknown(key: &str, section: &str, known: &[&str]) -> String {
     let place = if section.is_empty() { "at the top level".to_owned() } else { format!("in [{section}]") };
     if later::key(section, key) {
         return format!("option {key:?} {place} is not supported yet: it is planned for a later version");
     }
     if section.ends_with(".target") {
-        // The sink's own keys stand beside the connection's; those of its tables stand elsewhere.
+        // Suggest the sink's own options and those of the connection. The table options belong in other
+        // sections.
         let own = known.iter().filter(|key| !matches!(**key, "table" | "tables"));
         let all: Vec<&str> = own.copied().chain(super::target::KEYS).collect();
         return format!("unknown option {key:?} {place}{}", hint(key, &all));
@@ -112,12 +115,12 @@ pub(crate) fn unknown(key: &str, section: &str, known: &[&str]) -> String {
     format!("unknown option {key:?} {place}{}", hint(key, known))
 }
 
-/// The resolved text.
+/// Reads a string, with its references resolved.
 pub(crate) fn text(node: &Node) -> Result<&str, String> {
     secret(node).map(Secret::expose)
 }
 
-/// Text with its template.
+/// Reads a string as a secret, which keeps its template.
 pub(crate) fn secret(node: &Node) -> Result<&Secret, String> {
     match &node.value {
         Value::Text(text) => Ok(text),
@@ -125,7 +128,7 @@ pub(crate) fn secret(node: &Node) -> Result<&Secret, String> {
     }
 }
 
-/// Text that is not empty.
+/// Reads a string that must not be empty.
 pub(crate) fn filled(node: &Node) -> Result<&str, String> {
     match text(node)? {
         "" => Err("must not be empty".to_owned()),
@@ -133,7 +136,7 @@ pub(crate) fn filled(node: &Node) -> Result<&str, String> {
     }
 }
 
-/// A whole number within bounds.
+/// Reads an integer within the given bounds.
 pub(crate) fn integer(node: &Node, least: i64, most: i64) -> Result<i64, String> {
     let number = match &node.value {
         Value::Integer(number) => *number,
@@ -151,7 +154,7 @@ pub(crate) fn integer(node: &Node, least: i64, most: i64) -> Result<i64, String>
     }
 }
 
-/// True or false.
+/// Reads a boolean.
 pub(crate) fn boolean(node: &Node) -> Result<bool, String> {
     match &node.value {
         Value::Boolean(boolean) => Ok(*boolean),
@@ -162,7 +165,7 @@ pub(crate) fn boolean(node: &Node) -> Result<bool, String> {
     }
 }
 
-/// A duration within bounds.
+/// Reads a duration within the given bounds.
 pub(crate) fn duration(node: &Node, least: Duration, most: Duration) -> Result<Duration, String> {
     let duration = with_unit(node, units::duration, "\"20 s\"")?;
     if (least..=most).contains(&duration) {
@@ -172,7 +175,7 @@ pub(crate) fn duration(node: &Node, least: Duration, most: Duration) -> Result<D
     Err(format!("{asked} is out of range; the allowed range is {least} to {most}"))
 }
 
-/// A byte size within bounds.
+/// Reads a size in bytes within the given bounds.
 pub(crate) fn bytes(node: &Node, least: u64, most: u64) -> Result<u64, String> {
     let size = with_unit(node, units::bytes, "\"4 MiB\"")?;
     if (least..=most).contains(&size) {
@@ -193,7 +196,7 @@ fn with_unit<T>(
     }
 }
 
-/// One of a few words.
+/// Reads a string that must be one of `words`.
 pub(crate) fn word<'w>(node: &Node, words: &[&'w str]) -> Result<&'w str, String> {
     let text = text(node)?;
     if let Some(word) = words.iter().find(|word| **word == text) {
@@ -202,7 +205,8 @@ pub(crate) fn word<'w>(node: &Node, words: &[&'w str]) -> Result<&'w str, String
     Err(format!("unknown value {text:?}{}", hint(text, words)))
 }
 
-/// A list of strings; from a variable, separated by commas, or as the file would have it: `["a", "^b{1,2}"]`.
+/// Reads a list of strings. In a variable, the list is either separated by commas or written as in TOML, such
+/// as `["a", "^b{1,2}"]`.
 pub(crate) fn strings(node: &Node) -> Result<Vec<(Place, String)>, String> {
     match &node.value {
         Value::List(items) => items
@@ -218,10 +222,10 @@ pub(crate) fn strings(node: &Node) -> Result<Vec<(Place, String)>, String> {
     }
 }
 
-/// The elements of a variable's list.
+/// Splits the text of a variable into the elements of a list.
 pub(crate) fn listed(text: &str) -> Result<Vec<String>, String> {
     if text.trim_start().starts_with('[') {
-        // TOML wants a key in front of a list.
+        // A TOML list can only be parsed as the value of a key.
         let written =
             toml::from_str::<std::collections::BTreeMap<String, Vec<String>>>(&format!("list = {text}"));
         let mut list = written.map_err(|_| {

@@ -12,7 +12,8 @@ use crate::model::inbox::Dedupe;
 use crate::model::settings::{BadRecordsMax, BatchLimits, SinkSettings, defaults, owner};
 use crate::model::store::controls::DeadLetterRanges;
 
-/// Partitions that a writer of a sink with patterns is prepared for at least: topics come while it runs, and the client's limits are set once.
+/// The minimum number of partitions that each writer is sized for if the sink has patterns. Topics can appear
+/// while it runs, but the client's limits are set only once.
 const MATCHES_EXPECTED: usize = 16;
 
 /// Everything that a running sink is configured with. A new option becomes a field here, because programs
@@ -55,7 +56,8 @@ impl SinkConfig {
         keys.into_iter().filter_map(|(key, is_set)| is_set.then_some(key)).collect()
     }
 
-    /// A consumer of these topics, which have so many partitions now.
+    /// Returns the settings for a consumer of these topics, which currently have `partitions` partitions in
+    /// total.
     pub(crate) fn consumer(
         &self,
         topics: &[Arc<str>],
@@ -75,7 +77,8 @@ impl SinkConfig {
         settings
     }
 
-    /// How often topics are looked for that match a pattern: as often as librdkafka looks for new partitions.
+    /// Returns how often to look for new topics that match a pattern. It is the interval at which librdkafka
+    /// looks for new partitions.
     pub(crate) fn metadata_every(&self) -> Duration {
         let given = self.kafka.get(kafka::METADATA_INTERVAL).and_then(|text| text.expose().parse().ok());
         given.map_or(kafka::METADATA_EVERY, Duration::from_millis).max(Duration::from_millis(100))

@@ -1,4 +1,4 @@
-//! `[sinks.<name>]`: what one sink reads, how it writes, and where to.
+//! The `[sinks.<name>]` section, which says what a sink reads, and how and where it writes.
 
 use std::time::Duration;
 
@@ -21,71 +21,78 @@ use crate::model::settings::defaults::{
 use crate::model::settings::{BadRecordsMax, OnBadRecord, OnExpired, payload_limit};
 use crate::model::topics::Topics;
 
-/// A commit costs the brokers the same whatever is in it.
+/// The default linger time for a Kafka target. A commit costs the brokers the same however few records it
+/// has.
 const KAFKA_LINGER: Duration = Duration::from_millis(100);
 
 const SECOND: Duration = Duration::from_secs(1);
 const HOUR: Duration = Duration::from_secs(3600);
 
-/// `[sinks.<name>]`.
+/// A `[sinks.<name>]` section of the configuration.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SinkSection {
-    /// The sink's name, `[a-z][a-z0-9_]*`.
+    /// The sink's name, which matches `[a-z][a-z0-9_]*`.
     pub name: String,
-    /// Topics by name, and patterns, which begin with `^`; at least one, none twice. See [`Topics`].
+    /// The topic names and the patterns, which begin with `^`. There is at least one, and none is repeated.
+    /// See [`Topics`].
     pub topics: Vec<String>,
-    /// Kafka group, and `consumer_group` of the stored offsets. At most 255 characters.
+    /// The Kafka consumer group, which is also the `consumer_group` of the stored offsets. It has at most 255
+    /// characters.
     pub group: String,
-    /// Where a topic begins that has no stored offset.
+    /// Where to start reading a topic that has no stored offsets.
     pub start: StartPolicy,
-    /// `start = "group:NAME"`, which takes the place of the policy: see [`SinkTask::start_group`](crate::SinkTask::start_group).
+    /// The group in `start = "group:NAME"`, which replaces the start policy. See
+    /// [`SinkTask::start_group`](crate::SinkTask::start_group).
     pub start_group: Option<String>,
-    /// Stored offsets are told to the Kafka group too.
+    /// Whether the stored offsets are also committed to the Kafka consumer group.
     pub mirror_offsets: bool,
-    /// Those of `[schema_registry]`, which all sinks of a file share.
+    /// The schemas from `[schema_registry]`, which all sinks of a file share.
     pub schemas: Schemas,
-    /// Connections, each with one transaction at a time.
+    /// The number of writers. Each has its own connection and runs one transaction at a time.
     pub writers: usize,
-    /// Limits of one batch.
+    /// The limits on the size of a batch.
     pub batch: BatchSection,
-    /// Bytes of records read and not yet committed, over all partitions.
+    /// The memory limit in bytes for the records of all partitions that are read but not yet committed.
     pub memory: u64,
     /// How long SIGTERM waits for the transaction in flight.
     pub drain: Duration,
-    /// Of one statement.
+    /// The timeout of one statement.
     pub timeout: Duration,
-    /// When a stored offset lies below the log start.
+    /// What to do if a stored offset is below the log start offset.
     pub on_expired: OnExpired,
-    /// When a record cannot become a row.
+    /// What to do with a record that cannot be written.
     pub on_bad_record: OnBadRecord,
-    /// From when on bad records are an outage and no data; none: never.
+    /// The limit at which a run of bad records is treated as an outage. `None` means no limit.
     pub bad_records_max: Option<BadRecordsMax>,
     /// How long a record may wait for the row that its foreign key refers to before it counts as bad.
     pub foreign_key_wait: Duration,
-    /// `into_rows = "accept"`: the first claim may begin although the table holds rows.
+    /// Whether `into_rows = "accept"` is set, so that the first claim may proceed although the table has
+    /// rows.
     pub into_rows: bool,
-    /// `dedupe` and `dedupe_for`.
+    /// The options `dedupe` and `dedupe_for`.
     pub dedupe: Option<Dedupe>,
-    /// `[sinks.<name>.target]`.
+    /// The `[sinks.<name>.target]` section.
     pub target: TargetSection,
-    /// `table` and `tables`, for sinks that read them.
+    /// The sections `table` and `tables`, for the sinks that accept them.
     pub(crate) tables: Table,
     pub(crate) places: Places,
     pub(crate) relay: Option<Box<RelaySection>>,
 }
 
-/// Limits of one batch; a batch is what came in while the last one committed.
+/// The limits of one batch. A batch consists of the records that arrived while the previous one was
+/// committing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BatchSection {
-    /// Most records.
+    /// The maximum number of records.
     pub rows: usize,
-    /// Most bytes of keys, values and headers.
+    /// The maximum total size of the keys, values and headers.
     pub bytes: u64,
     /// How long a batch that is not full waits for more.
     pub linger: Duration,
 }
 
-/// Where the keys stand that rules over several sections speak of. All places are equal: two files that say the same are the same.
+/// The locations of the options that rules across sections report errors for. All values compare equal, so
+/// that locations do not affect the equality of configurations.
 #[derive(Clone, Debug)]
 pub(crate) struct Places {
     pub(crate) group: Place,
@@ -100,20 +107,23 @@ impl PartialEq for Places {
 }
 
 impl SinkSection {
-    /// The rest of `[relays.<name>]`, where this is the sink of a relay's ledger.
+    /// Returns the relay's settings, if this is the sink of a relay's ledger.
     pub fn relay(&self) -> Option<&RelaySection> {
         self.relay.as_deref()
     }
 
-    /// The table at the top of the file in which it stands, and the key of its database there.
+    /// Returns the name of the top-level table that contains this section, and the name of its database
+    /// option.
     pub fn keys_in_file(&self) -> [&'static str; 2] {
         if self.relay.is_some() { ["relays", "source"] } else { ["sinks", "target"] }
     }
 
-    /// The sink's own keys of `[sinks.<name>.target]`, and `table` and `tables` when they are given, as the sink's `Config`.
+    /// Deserializes the sink's `Config` from its own options in `[sinks.<name>.target]`, and from `table` and
+    /// `tables` if they are present.
     ///
     /// # Errors
-    /// Unknown, missing or wrong keys, with file, line and the nearest known key.
+    /// Fails for unknown, missing or invalid options. The error has the file, the line and the most similar
+    /// option.
     pub fn sink_config<C: DeserializeOwned>(&self) -> Result<C, ConfigError> {
         if let Some(relay) = &self.relay {
             let keys = serde_json::to_value(&relay.outbox).and_then(serde_json::from_value);
@@ -283,10 +293,10 @@ fn read_topics(node: &Node, problems: &mut Problems) -> (Vec<String>, Topics) {
     (topics, read)
 }
 
-/// A table for a topic that is not read would be ignored in silence.
+/// Rejects table mappings for topics that the sink does not read, because they would be silently ignored.
 fn check_tables(tables: &Table, topics: &Topics, path: &str, problems: &mut Problems) {
     let Some(Value::Table(by_topic)) = tables.get("tables").map(|node| &node.value) else { return };
-    // A list that could not be read was told already.
+    // An invalid list of topics has already been reported.
     if topics.is_empty() {
         return;
     }
@@ -344,7 +354,7 @@ fn group(text: &str) -> Result<String, String> {
     Ok(text.to_owned())
 }
 
-/// A policy, or `group:NAME`.
+/// Reads the option `start`, which is a start policy or `group:NAME`.
 fn start(node: &Node) -> Result<(StartPolicy, Option<String>), String> {
     const EXAMPLE: &str = "\"group:connect-orders\"";
     match section::text(node).ok().and_then(|text| text.strip_prefix("group:")) {
@@ -369,7 +379,7 @@ fn policy(node: &Node, other_values: &str) -> Result<StartPolicy, String> {
     })
 }
 
-/// `earliest`, `latest` or an RFC 3339 time.
+/// Parses a start policy, which is `earliest`, `latest` or an RFC 3339 time.
 #[doc(hidden)]
 pub fn parse_policy(text: &str) -> Option<StartPolicy> {
     match text {
@@ -397,7 +407,7 @@ fn on_bad_record(node: &Node) -> Result<OnBadRecord, String> {
     Ok(policies.into_iter().find(|policy| policy.word() == word).unwrap_or_default())
 }
 
-/// `10_000`, `"90 % of 1000"` or `"none"`.
+/// Reads the option `bad_records_max`, such as `10_000`, `"90 % of 1000"` or `"none"`.
 fn bad_records_max(node: &Node) -> Result<Option<BadRecordsMax>, String> {
     const MOST: i64 = 1_000_000_000;
     let text = match &node.value {

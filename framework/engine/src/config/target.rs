@@ -1,4 +1,5 @@
-//! `[sinks.<name>.target]`: the kind of sink, the connection, where offsets live; what is left belongs to the sink.
+//! The `[sinks.<name>.target]` section, which has the kind of sink, the connection and the offsets table. Its
+//! other options belong to the sink.
 
 use std::fmt;
 
@@ -10,19 +11,20 @@ use super::tree::Table;
 use super::{address, later};
 use crate::util::secret::Secret;
 
-/// The connection's keys; a sink may have further ones.
+/// The options of the connection. A sink may have further ones.
 pub(crate) const KEYS: [&str; 6] = ["kind", "url", "password", "offsets", "durability", "pooler"];
 
-/// Where offsets live when nothing is said: found through the connection's search path.
+/// The default name of the offsets table. It is resolved through the connection's search path.
 pub(crate) const OFFSETS: &str = "kafka_offsets";
 
-/// What the commit of rows and their offset waits for.
+/// Whether the commit of a batch waits for the disk.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Durability {
-    /// For the disk.
+    /// The commit waits until it is on disk.
     #[default]
     Synchronous,
-    /// For nothing: a crash of the server takes the last commits, rows and offset together, and they are read again.
+    /// The commit does not wait. A server crash can lose the last commits, but rows and offsets are lost
+    /// together, so those records are read again.
     Asynchronous,
 }
 
@@ -30,20 +32,22 @@ impl Durability {
     const WORDS: [&str; 2] = ["synchronous", "asynchronous"];
 }
 
-/// A sink kind that a program knows.
+/// A kind of sink that a program supports.
 #[derive(Clone, Copy, Debug)]
 pub struct Kind {
     /// The `kind` in `[sinks.<name>.target]`.
     pub name: &'static str,
-    /// Schemes of the connection's URL, the usual one first. None: it has no URL, and writes to the cluster of `[kafka]`.
+    /// The schemes of the connection URL, starting with the usual one. An empty list means that the sink has
+    /// no URL and writes to the cluster in `[kafka]`.
     pub schemes: &'static [&'static str],
-    /// A URL as people write it.
+    /// An example URL, for use in messages.
     pub example: &'static str,
-    /// Looks at a URL of one of these schemes as the driver would; the message must not quote the URL.
+    /// Validates a URL with one of these schemes as the driver would. The error must not quote the URL.
     pub check_url: fn(&str) -> Result<(), String>,
-    /// Whether one connection writes at a time: then a sink has one writer, and `writers` above 1 is refused.
+    /// Whether only one connection can write at a time. The sink then has one writer, and a larger `writers`
+    /// is rejected.
     pub one_writer: bool,
-    /// Why its store refuses what a key of the connection asks for; none where it does not.
+    /// Returns why the store does not support a feature, or `None` if it does.
     pub refuses: fn(Choice) -> Option<&'static str>,
 }
 
@@ -52,7 +56,8 @@ impl Kind {
         self.schemes.is_empty()
     }
 
-    /// Whether its URLs of this scheme name a file, in which no secret can stand. A store that refuses every choice has not said so: what its URLs hold is not known.
+    /// Returns whether URLs with this scheme name a file, and so contain no secret. This is false for a store
+    /// that refuses every feature, because nothing is known about its URLs.
     pub(crate) fn is_file(&self, scheme: &str) -> bool {
         let has_no_password =
             (self.refuses)(Choice::Password).is_some() && (self.refuses)(Choice::DeadLetters).is_none();
@@ -60,22 +65,22 @@ impl Kind {
     }
 }
 
-/// `[sinks.<name>.target]`.
+/// A `[sinks.<name>.target]` section of the configuration.
 #[derive(Clone)]
 pub struct TargetSection {
     /// The kind of sink.
     pub kind: String,
-    /// The connection; may hold a password.
+    /// The connection URL, which may contain a password.
     pub url: Secret,
-    /// The password, when it does not stand in the URL.
+    /// The password, if it is not in the URL.
     pub password: Option<Secret>,
-    /// The offsets table, `table` or `schema.table`.
+    /// The name of the offsets table, as `table` or `schema.table`.
     pub offsets: String,
-    /// What the commit of rows waits for.
+    /// Whether the commit of a batch waits for the disk.
     pub durability: Durability,
-    /// Whether a transaction pooler stands in front of the database.
+    /// Whether the connection goes through a transaction pooler.
     pub pooler: bool,
-    /// What the program knows of its kind.
+    /// The definition of the sink's kind.
     known: Option<Kind>,
     cluster: Option<KafkaSection>,
     pub(crate) own: Table,
@@ -83,7 +88,7 @@ pub struct TargetSection {
 }
 
 impl PartialEq for TargetSection {
-    /// Without places: two files that say the same are the same.
+    /// Ignores the locations of the options, so that two files with the same settings are equal.
     fn eq(&self, other: &Self) -> bool {
         self.kind == other.kind
             && self.url == other.url
@@ -96,7 +101,7 @@ impl PartialEq for TargetSection {
 }
 
 impl TargetSection {
-    /// `[kafka]`, where that is the target.
+    /// Returns the `[kafka]` section, if the target is that cluster.
     pub fn cluster(&self) -> Option<&KafkaSection> {
         self.cluster.as_ref()
     }
@@ -108,7 +113,7 @@ impl TargetSection {
         }
     }
 
-    /// The URL without a password and without parameters, for people.
+    /// Returns the URL without its user information and parameters, for use in messages.
     pub fn shown(&self) -> String {
         let url = self.url.expose();
         let Some((scheme, rest)) = url.split_once("://") else {
@@ -220,7 +225,7 @@ fn to_kafka(mut section: Section<'_>, kind: &Kind) -> TargetSection {
     }
 }
 
-/// Refuses what the store of this kind does not have.
+/// Returns an error if the store of this kind does not support a feature.
 fn held(kind: Option<&Kind>, choice: Choice) -> Result<(), String> {
     match kind.and_then(|kind| Some((kind.name, (kind.refuses)(choice)?))) {
         Some((kind, why)) => Err(format!("this is not supported for kind = {kind:?}: {why}")),
@@ -236,7 +241,8 @@ fn check_url(url: &str, kind: &Kind, kinds: &[Kind]) -> Result<(), String> {
             "this is a JDBC URL. Write it without \"jdbc:\" and without the parameters of the Java driver, \
              for instance {example:?}"
         )),
-        // What is no scheme may be a part of a password.
+        // The scheme is quoted only if it is clearly one, because other text before a colon may be part of a
+        // password.
         Some((scheme, rest))
             if kinds.iter().any(|kind| kind.schemes.contains(&scheme))
                 || (rest.starts_with("//") && !rest.contains('@')) =>

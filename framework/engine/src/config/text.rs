@@ -1,15 +1,16 @@
-//! The text of a file as people save it: in UTF-8, and where it is not, or holds what a word processor makes of quotes and blanks, what helps.
+//! Reads a configuration file as UTF-8. It explains how to fix a file in another encoding, or one with
+//! typographic quotes and spaces.
 //!
-//! Must not: guess. A character that was taken for another one would go into a password.
+//! This module must not guess or substitute characters, because a wrong one could end up in a password.
 
 use std::path::Path;
 
 use super::error::{ConfigError, Place};
 
-/// What Windows puts in front of UTF-8, which says nothing.
+/// The byte order mark, which Windows puts at the start of UTF-8 files.
 const MARK: char = '\u{feff}';
 
-/// Reads a file.
+/// Reads a file as UTF-8 text.
 pub(super) fn read(path: &Path) -> Result<String, ConfigError> {
     let name = path.display().to_string();
     let bytes = std::fs::read(path).map_err(|error| {
@@ -21,7 +22,7 @@ pub(super) fn read(path: &Path) -> Result<String, ConfigError> {
 
 pub(super) fn decoded(bytes: Vec<u8>, name: &str) -> Result<String, ConfigError> {
     let file = Place::file(name);
-    // Half of what stands in such a file is zero, which never stands in a text.
+    // Half of the bytes in a UTF-16 file are zero, and a zero byte never occurs in other text.
     if bytes.starts_with(&[0xff, 0xfe])
         || bytes.starts_with(&[0xfe, 0xff])
         || bytes.iter().take(4).any(|b| *b == 0)
@@ -47,12 +48,13 @@ pub(super) fn decoded(bytes: Vec<u8>, name: &str) -> Result<String, ConfigError>
     })
 }
 
-/// The text without the mark that stands in front of it.
+/// Removes a leading byte order mark.
 pub(super) fn unmarked(text: &str) -> &str {
     text.strip_prefix(MARK).unwrap_or(text)
 }
 
-/// What looks like a quote or a blank, and is none to TOML.
+/// The characters that look like quotes or spaces but are not in TOML, each with a description and its
+/// replacement.
 const ALIKE: [(&str, &str, &str); 3] = [
     ("\u{201c}\u{201d}\u{201e}\u{201f}\u{ab}\u{bb}\u{2033}", "a curly quote", "\""),
     ("\u{2018}\u{2019}\u{201a}\u{201b}\u{2032}\u{b4}", "a curly quote", "'"),
@@ -63,7 +65,7 @@ const ALIKE: [(&str, &str, &str); 3] = [
     ),
 ];
 
-/// Where TOML cannot read on: what stands in this line that only looks right, from its first character on, with its column.
+/// Explains a TOML syntax error by the first lookalike character in its line, and gives its column.
 pub(super) fn looks_right(text: &str, offset: usize) -> Option<String> {
     let begin = text.get(..offset)?.rfind('\n').map_or(0, |at| at + 1);
     let line = text[begin..].lines().next()?;

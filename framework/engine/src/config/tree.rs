@@ -1,6 +1,6 @@
-//! The configuration as a tree in which every value knows where it was written.
+//! The configuration as a tree in which every value has the location where it was written.
 //!
-//! Invariant: `Debug` of a node shows no text. Must not: know any key.
+//! Invariant: the `Debug` output of a node shows no strings. This module must not know any particular option.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -10,7 +10,7 @@ use crate::util::secret::Secret;
 
 pub(crate) type Table = BTreeMap<String, Node>;
 
-/// A value, its place and its path (`sinks.orders.batch.rows`).
+/// A configuration value with its location and its path, such as `sinks.orders.batch.rows`.
 #[derive(Clone, PartialEq)]
 pub(crate) struct Node {
     pub(crate) at: Place,
@@ -19,7 +19,8 @@ pub(crate) struct Node {
 }
 
 impl Node {
-    /// A message in which this value may be quoted, without what came from elsewhere than the configuration.
+    /// Redacts a message that may quote this value, by hiding the parts that came from secret files or
+    /// variables.
     pub(crate) fn hidden_in(&self, message: String) -> String {
         match &self.value {
             Value::Text(text) => text.hidden_in(message),

@@ -18,7 +18,7 @@ const NAME: &str = "oncesink::WithTopics";
 pub struct WithTopics<T> {
     /// The configuration.
     pub value: T,
-    /// Empty if the configuration does not come from a configuration file.
+    /// The sink's topics. The list is empty if the configuration does not come from a file.
     pub topics: Topics,
 }
 

@@ -1,26 +1,28 @@
-//! What a sink answers about records before they are written: where they go, what they become, and what of them goes nowhere.
+//! What a sink can report about records before it writes them: where they go, which rows they become, and
+//! which of their fields are not stored.
 //!
-//! Names of fields are told, values only to people who ask for a preview.
+//! These reports contain field names. They contain values only if the user asks for a preview.
 
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 use crate::util::names;
 
-/// What was found out about some records of a topic.
+/// The result of comparing a sample of a topic's records with the field paths in the configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Account {
-    /// Each place that `columns.<column>` names.
+    /// How often each field path in `columns.<column>` occurs in the sample.
     pub places: Vec<Met>,
-    /// Fields of objects that a path leads into, which go nowhere although the file has no word on them.
+    /// The nested fields next to a mapped field path that are dropped although no option says so.
     pub left_out: Vec<String>,
-    /// How many of the rows' fields go somewhere, and how many they have; none where rows are the values as they stand.
+    /// The number of the rows' fields that are stored, and the total number of their fields. It is `None` if
+    /// the rows are simply the record values.
     pub fields: Option<(usize, usize)>,
-    /// Whether a section has a `when`.
+    /// Whether any table mapping has a `when` filter.
     pub has_conditions: bool,
-    /// The sections whose `when` fits none of the records.
+    /// The table mappings whose `when` filter matches none of the records.
     pub unmet: Vec<String>,
-    /// What to tell where the file asks for tables after a schema, and none of the records has one.
+    /// A warning for when the configuration derives tables from a schema, but none of the records has one.
     pub without_schema: Option<String>,
     /// Whether the values of some column can be read in two ways, which only a sample can tell apart.
     pub has_ambiguous_columns: bool,
@@ -30,29 +32,30 @@ pub struct Account {
     pub takeover_warnings: Vec<String>,
 }
 
-/// In how many records a place is there.
+/// How many sampled records have a configured field path.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Met {
-    /// The column that takes it; empty for the place of the rows.
+    /// The column that the path fills. It is empty for the path in the option `rows`.
     pub column: String,
-    /// The place, as in the file.
+    /// The field path, as written in the configuration.
     pub path: String,
-    /// Records that have it.
+    /// The number of records that have the path.
     pub found: usize,
-    /// Records that could have it: one without a value has no place in it.
+    /// The number of records that could have the path. A tombstone cannot have a path within the value.
     pub of: usize,
-    /// What stands there instead, when no record has it.
+    /// A description of what the records have instead, if none has the path.
     pub instead: String,
 }
 
 impl Account {
-    /// What was found out.
+    /// Creates a report from the counts of the field paths and the dropped fields.
     pub fn new(places: Vec<Met>, left_out: Vec<String>) -> Self {
         Self { places, left_out, ..Self::default() }
     }
 
-    /// What a person should hear of, each under a name by which it is told once: places that no record has, and fields that go nowhere.
+    /// Returns the warnings for the user, such as field paths that no record has and fields that are dropped.
+    /// Each warning is paired with a name that identifies it, so that it can be logged only once.
     pub fn remarks(&self) -> Vec<(String, String)> {
         let missing = self.places.iter().filter(|met| met.is_missing());
         let mut remarks: Vec<(String, String)> = missing
@@ -88,12 +91,12 @@ impl Account {
 }
 
 impl Met {
-    /// A place of the file that this column takes, and in how many records it is.
+    /// Creates the count for one field path: `found` out of `of` records have it.
     pub fn new(column: String, path: String, found: usize, of: usize, instead: String) -> Self {
         Self { column, path, found, of, instead }
     }
 
-    /// Whether records could have it, and none does.
+    /// Returns whether some records could have the path, but none does.
     pub fn is_missing(&self) -> bool {
         self.found == 0 && self.of > 0
     }
@@ -111,57 +114,61 @@ impl std::fmt::Display for Met {
     }
 }
 
-/// What the mapping of a topic makes of the fields that its records have.
+/// A summary of how a topic's mapping treats the fields of its records.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outlook {
-    /// Fields that go somewhere, out of those that were asked about.
+    /// How many of the given fields are stored.
     pub known: usize,
-    /// The way of writing, in words.
+    /// A description of the write mode and the key.
     pub way: String,
 }
 
-/// What a record becomes.
+/// The row or the delete that a record would produce.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Preview {
-    /// A row, by the sink's mode: column and value as JSON, or bytes as hexadecimal digits.
+    /// A row that is written in the sink's mode. Each column name is paired with its value as JSON, or as
+    /// hexadecimal digits for binary data.
     Row(Vec<(String, String)>),
     /// The row with this key is deleted.
     Delete(Vec<(String, String)>),
 }
 
-/// The rows for which it matters whether a record is written before another one or behind it.
+/// The rows whose final state depends on whether a record is written before or after other records.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Touches {
-    /// The rows with these keys, each in a form that is the same for records that mean the same row. Empty where the order does not matter: for a record that
-    /// is skipped, or only makes new rows.
+    /// The record changes the rows with these keys. Records that refer to the same row have the same key
+    /// bytes. The list is empty if the order does not matter, because the record is skipped or only inserts
+    /// rows.
     Keys(Vec<Vec<u8>>),
-    /// It only adds to the sums of the rows with these keys: its order matters beside records that overwrite or delete them, not beside others that add.
+    /// The record only adds to sums in the rows with these keys. Its order matters relative to records that
+    /// overwrite or delete those rows, but not relative to others that add.
     Sums(Vec<Vec<u8>>),
-    /// Every row, as a truncate does.
+    /// The record affects every row, as a truncate does.
     Everything,
-    /// The sink cannot say: the record's key in Kafka stands in.
+    /// The sink cannot tell, so the record's Kafka key is used instead.
     Unknown,
 }
 
-/// The table of a topic and its columns that say which record a row comes from, as they stand in a statement.
+/// A topic's table, and the columns that identify the source record of each row. All names are quoted for use
+/// in a statement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Origin {
-    /// The table.
+    /// The outbox table and its columns.
     pub table: String,
-    /// Takes the topic's name; none where nothing does: then the table should be this topic's alone.
+    /// The column that stores the topic's name. If there is none, only this topic should write to the table.
     pub topic: Option<String>,
-    /// Takes the partition's number.
+    /// The column that stores the partition number.
     pub partition: String,
-    /// Takes the record's offset.
+    /// The column that stores the record's offset.
     pub offset: String,
 }
 
 impl Origin {
-    /// A query for the rows of these offsets.
+    /// Returns a query that selects the rows of the records at these offsets.
     pub fn query(&self, place: &TopicPartition, offsets: Interval) -> String {
         let Self { table, partition, offset, .. } = self;
-        // Kafka allows nothing in a topic's name that would end a string.
+        // A topic name cannot contain a character that would end a string literal.
         let topic =
             self.topic.as_ref().map_or(String::new(), |column| format!("{column} = '{}' AND ", place.topic));
         format!(

@@ -1,4 +1,4 @@
-//! What a sink runs with.
+//! The settings that a sink runs with.
 
 pub(crate) mod defaults;
 mod policies;
@@ -13,49 +13,50 @@ use crate::model::position::StartPolicy;
 use crate::model::topics::Topics;
 use crate::util::secret::Secret;
 
-/// The settings of one sink, from its section of the file and that of Kafka, or made by an embedding program.
+/// The settings of one sink. They come from the configuration file, or are built by an embedding program.
 ///
-/// Programs name every field of it, so it has no others: what came later is set on the [`SinkTask`](crate::SinkTask).
+/// Programs construct this type with all its fields, so it cannot gain more. Other settings are made on the
+/// [`SinkTask`](crate::SinkTask).
 #[derive(Clone, Debug)]
 pub struct SinkSettings {
-    /// The sink's name.
+    /// Returns the sink's name.
     pub name: Arc<str>,
-    /// Kafka group, and `consumer_group` of the stored offsets.
+    /// The Kafka consumer group, which is also the `consumer_group` of the stored offsets.
     pub group: Arc<str>,
-    /// Topics to read, by name, or by a pattern that begins with `^`: see [`Topics`].
+    /// The topics to read. Each entry is a name, or a pattern that begins with `^`. See [`Topics`].
     pub topics: Vec<Arc<str>>,
-    /// librdkafka's properties, `bootstrap.servers` among them.
+    /// The librdkafka properties, including `bootstrap.servers`.
     pub kafka: BTreeMap<String, Secret>,
     /// The rebalance protocol.
     pub protocol: GroupProtocol,
-    /// Where a topic begins that has no stored offset.
+    /// Where to start reading a topic that has no stored offsets.
     pub start: StartPolicy,
-    /// Number of writers: connections, one transaction each.
+    /// The number of writers. Each has its own connection and runs one transaction at a time.
     pub writers: usize,
-    /// Caps of a batch.
+    /// The limits on the size of a batch.
     pub batch: BatchLimits,
-    /// Bytes of records read and not yet committed, all partitions.
+    /// The memory limit in bytes for the records of all partitions that are read but not yet committed.
     pub memory: u64,
     /// How long a graceful stop waits for the transactions in flight.
     pub drain: Duration,
-    /// Of one statement; our own timer waits five seconds longer.
+    /// The timeout of one statement. The client-side timeout is five seconds longer.
     pub timeout: Duration,
-    /// When a stored offset lies below the log start.
+    /// What to do if a stored offset is below the log start offset.
     pub on_expired: OnExpired,
-    /// What becomes of a record that cannot become a row.
+    /// What to do with a record that cannot be written.
     pub on_bad_record: OnBadRecord,
     /// How long a record may wait for the row that its foreign key refers to.
     pub foreign_key_wait: Duration,
-    /// The first claim may begin although the target has rows.
+    /// Whether the first claim may proceed although the target already has rows.
     pub into_rows: bool,
-    /// End when the stored offsets have reached the ends that were read at the start.
+    /// Whether the sink ends once the stored offsets reach the end offsets that were read at the start.
     pub until_end: bool,
-    /// Who we are, for people: host and process id.
+    /// The host and process id of this process, for display only.
     pub owner: Arc<str>,
 }
 
 impl SinkSettings {
-    /// Settings with the file's defaults, for an embedding program.
+    /// Creates settings with the defaults of the configuration file, for an embedding program.
     pub fn of(name: &str, brokers: &str, topics: &[&str]) -> Self {
         Self {
             name: name.into(),
@@ -82,7 +83,7 @@ impl SinkSettings {
         }
     }
 
-    /// librdkafka's properties with secrets resolved now.
+    /// Returns the librdkafka properties, with the current values of their secrets.
     pub(crate) fn properties(&self) -> Result<BTreeMap<String, String>, String> {
         let read = |(key, value): (&String, &Secret)| match value.current() {
             Ok(value) => Ok((key.clone(), value)),
@@ -91,24 +92,24 @@ impl SinkSettings {
         self.kafka.iter().map(read).collect()
     }
 
-    /// The list of topics, read.
+    /// Parses the list of topics and patterns.
     pub(crate) fn selection(&self) -> Result<Topics, Failure> {
         let topics = Topics::parse(&self.topics);
         topics.map_err(|message| Failure::fatal(format!("sinks.{}.topics: {message}", self.name)))
     }
 
-    /// A target as the sink names it, made the identity of a row.
+    /// Prefixes a target with the sink's name, which gives the form that offset rows store.
     pub(crate) fn with_name(&self, target: &str) -> Arc<str> {
         format!("{}: {target}", self.name).into()
     }
 
-    /// The same for people.
+    /// Removes the sink's name from a stored target, for use in messages.
     pub(crate) fn without_name<'t>(&self, identity: &'t str) -> &'t str {
         identity.strip_prefix(&*self.name).and_then(|rest| rest.strip_prefix(": ")).unwrap_or(identity)
     }
 
-    /// Bytes of payload that may wait in a writer's queue, and again in its closed batches; a third share is left for the batch that commits and the
-    /// one that is gathered.
+    /// Returns a third of a writer's payload limit in bytes. One third is for its queue, one for its closed
+    /// batches, and one for the batches that are being committed and collected.
     pub(crate) fn payload_share(&self) -> usize {
         let payload = payload_limit(self.memory, i64::try_from(self.writers).unwrap_or(i64::MAX));
         usize::try_from(payload / 3).unwrap_or(usize::MAX)
@@ -119,14 +120,14 @@ impl SinkSettings {
     }
 }
 
-/// `host/pid`.
+/// Returns the name of this process as `host/pid`.
 pub(crate) fn owner() -> String {
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     let host = if host.trim().is_empty() { "host" } else { host.trim() };
     format!("{host}/{}", std::process::id())
 }
 
-/// Resident memory is about three times the payload held.
+/// Returns the payload in bytes that one writer may hold. Resident memory is about three times the payload.
 pub(crate) fn payload_limit(memory: u64, writers: i64) -> u64 {
     memory / u64::try_from(writers).unwrap_or(1).max(1) / 3
 }

@@ -1,7 +1,11 @@
-//! Tables that a sink makes and extends: the sink says which statements its records need, the store runs them.
+//! Tables that a sink creates and adds columns to. The sink says which DDL its records need, and the store
+//! runs it.
 //!
-//! Invariants: no such statement shares a transaction with rows or offsets, since MySQL would commit there. Whether one has done its work is read from the
-//! catalog, never from its answer: another process may have been first. A table that was in use is not made a second time.
+//! Invariants:
+//! - DDL never shares a transaction with rows or offsets, because MySQL would commit it implicitly.
+//! - The catalog, not the statement's result, shows whether DDL took effect, because another process may have
+//!   run it first.
+//! - A table that was in use is never created a second time.
 
 use std::collections::BTreeSet;
 
@@ -10,57 +14,59 @@ use async_trait::async_trait;
 use crate::model::store::Store;
 use crate::{Class, Failure, command_hints};
 
-/// A table that a sink may make or extend.
+/// A table that a sink may create or add columns to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Managed {
-    /// The topic that feeds it.
+    /// The topic whose records go into the table.
     pub topic: String,
-    /// As people write it.
+    /// The table's name for use in messages.
     pub table: String,
-    /// The sink makes it where it is missing; otherwise it only adds columns.
+    /// Whether the sink creates the table if it is missing. Otherwise it only adds columns.
     pub creates: bool,
-    /// It was there when the sink was opened.
+    /// Whether the table existed when the sink was opened.
     pub exists: bool,
 }
 
-/// A table that is to be made, or to get columns.
+/// The DDL that creates a table or adds columns to it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Alteration {
-    /// As people write it.
+    /// The table's name for use in messages.
     pub table: String,
-    /// As it stands in statements.
+    /// The table's quoted name for use in statements.
     pub quoted: String,
-    /// The table is new.
+    /// Whether the statements create the table.
     pub creates: bool,
     /// The statements, each with its semicolon.
     pub sql: String,
 }
 
-/// What some records need, and who could then write them.
+/// The DDL that some records need, and the sink as it would be after that DDL.
 #[derive(Debug)]
 pub struct Foreseen<K> {
-    /// In their order; at least one.
+    /// The changes in the order in which they must run. There is at least one.
     pub alterations: Vec<Alteration>,
-    /// The sink as it would be afterwards: for previews, never for writing.
+    /// The sink as it would be after the changes. Use it for previews, and never for writing.
     pub sink: K,
 }
 
-/// What a store does for such tables, each call in a transaction of its own.
+/// The operations that a store provides for managed tables. Each call runs in its own transaction.
 ///
 /// # Errors
-/// The database's, by class.
+/// Every method returns the classified database error.
 #[async_trait]
 pub trait Tables: Send + Sync {
-    /// Runs the statements while nobody else of us alters that table. Does not make one that is [in use](Tables::in_use).
+    /// Runs the statements while no other oncesink process alters the same table. It does not create a table
+    /// that is [in use](Tables::in_use).
     async fn alter(&self, alteration: &Alteration) -> Result<(), Failure>;
 
-    /// Which right is lacking for that, as far as the database tells beforehand. Changes nothing.
+    /// Returns the privilege that the statements lack, as far as the database can tell in advance. It changes
+    /// nothing.
     async fn forbids(&self, alteration: &Alteration) -> Result<Option<String>, Failure>;
 
-    /// Topics with the tables that may hold their rows, in this group.
+    /// Returns the topics of this consumer group, each paired with a table that may hold its rows.
     async fn in_use(&self) -> Result<Vec<(String, String)>, Failure>;
 
-    /// Writes down that tables which exist are in use for their topics, and that the others no longer are.
+    /// Records that the tables that exist are in use for their topics, and that the others are not.
     async fn note(&self, tables: &[Managed]) -> Result<(), Failure>;
 
     /// Returns the tables of all groups for the topics that this group shares with another one. `configured`
@@ -127,10 +133,10 @@ pub fn target_tables(target: &str) -> impl Iterator<Item = &str> {
     target.split(", ")
 }
 
-/// Those of a store.
+/// Returns a store's operations for managed tables.
 ///
 /// # Errors
-/// `Fatal` where it has none.
+/// Returns `Fatal` if the store does not support them.
 pub fn of<S: Store>(store: &S) -> Result<Box<dyn Tables + '_>, Failure> {
     store.tables().ok_or_else(|| {
         Failure::fatal(
@@ -140,7 +146,7 @@ pub fn of<S: Store>(store: &S) -> Result<Box<dyn Tables + '_>, Failure> {
 }
 
 impl Alteration {
-    /// The statements on one line, for a message.
+    /// Returns the statements on one line, for use in a message.
     pub fn line(&self) -> String {
         self.sql
             .trim_end()
@@ -150,7 +156,8 @@ impl Alteration {
             .replace('\n', " ")
     }
 
-    /// Why it is not done, and the statements for whoever can do it.
+    /// Returns a failure that says why the change was not made, and includes the statements for an operator
+    /// to run.
     pub fn refused(&self, why: impl std::fmt::Display) -> Failure {
         let what = if self.creates { "created" } else { "altered" };
         let message = format!("table {} cannot be {what}: {why}. The statement: {}", self.table, self.line());
@@ -158,10 +165,10 @@ impl Alteration {
     }
 }
 
-/// Refuses a table that is in use and not there.
+/// Checks that no table that is in use has been dropped.
 ///
 /// # Errors
-/// `SickObject`, with both cures.
+/// Returns `SickObject` with both fixes: restoring the table, or refilling it from Kafka.
 pub fn none_dropped(managed: &[Managed], in_use: &[(String, String)]) -> Result<(), Failure> {
     for Managed { table, .. } in managed.iter().filter(|managed| !managed.exists) {
         let topics: Vec<&str> =
@@ -182,17 +189,19 @@ pub fn none_dropped(managed: &[Managed], in_use: &[(String, String)]) -> Result<
     Ok(())
 }
 
-/// The way from a sink that was just opened to one whose tables are ready.
+/// The state of the loop that runs DDL and reopens a sink until its tables are ready.
 #[derive(Default)]
 pub(crate) struct Rounds {
-    /// The last alteration, and how it ended.
+    /// The last DDL that was run, and its result.
     tried: Option<(Alteration, Result<(), Failure>)>,
-    /// As it was read before the sink was opened: a table that another process has made since is not one that was dropped.
+    /// The tables in use, as read before the sink was opened. A table that another process has created since
+    /// then is therefore not mistaken for a dropped one.
     in_use: Vec<(String, String)>,
 }
 
 impl Rounds {
-    /// Whether the sink may write. If not, it is to be opened again for another round.
+    /// Runs the needed DDL and returns whether the sink may write. If not, the caller must reopen the sink
+    /// and call this again.
     pub(crate) async fn is_ready(
         &mut self,
         tables: &dyn Tables,
@@ -221,7 +230,7 @@ impl Rounds {
         Ok(self.tried.is_none())
     }
 
-    /// False where a table seems to be gone.
+    /// Records the existing tables as in use. Returns false if a table that is in use seems to be missing.
     async fn note_use(&mut self, tables: &dyn Tables, managed: &[Managed]) -> Result<bool, Failure> {
         none_dropped(managed, &self.in_use)?;
         self.in_use = tables.in_use().await?;
@@ -241,7 +250,8 @@ fn is_passing(failure: &Failure) -> bool {
     matches!(failure.class, Class::Transient | Class::WrongServer)
 }
 
-/// No record is at fault when a table of ours refuses.
+/// Turns a failure on one of oncesink's own tables into one that is retried, because no record can be at
+/// fault.
 fn waited_for(failure: Failure) -> Failure {
     if is_passing(&failure) { failure } else { Failure { class: Class::SickObject, ..failure } }
 }

@@ -1,12 +1,12 @@
-//! What can happen: a step of somebody's, or a fault.
+//! The actions of the model: the normal steps of its participants, and the faults.
 
 use super::consumer::Line;
 use crate::model::error::Class;
 
-/// What can happen next. Processes, partitions and the like by number.
+/// A transition of the model. Processes, partitions and open transactions are identified by their index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Action {
-    /// The group gives a partition to a process.
+    /// The consumer group assigns a partition to a process.
     Give {
         partition: usize,
         owner: usize,
@@ -15,79 +15,79 @@ pub(super) enum Action {
         owner: usize,
         partition: usize,
     },
-    /// What is delivered of one or both partitions becomes a transaction.
+    /// An idle writer reads records from one or both partitions and starts a transaction.
     Begin {
         owner: usize,
         which: Which,
     },
-    /// The same of one partition, while a transaction runs.
+    /// A writer reads records from one partition while its transaction is running.
     Read {
         owner: usize,
         partition: usize,
     },
-    /// What was read meanwhile becomes a transaction.
+    /// A writer starts a transaction with the records that it has read ahead.
     Gather {
         owner: usize,
     },
-    /// The transaction runs to its end, and is answered.
+    /// The running transaction completes, and the writer gets its result.
     Transact {
         owner: usize,
     },
-    /// It is given up before COMMIT.
+    /// The running transaction is cancelled before COMMIT.
     Withdraw {
         owner: usize,
     },
     Settle {
         owner: usize,
     },
-    /// A back-off is over.
+    /// A writer's back-off ends.
     Wake {
         owner: usize,
     },
-    /// A look at a row finds that somebody else changed it.
+    /// A process reads an offset row and finds that somebody else has changed it.
     Look {
         owner: usize,
         partition: usize,
     },
-    /// A transaction whose client has gone ends on the server.
+    /// A transaction whose client has disconnected commits or rolls back on the server.
     End {
         open: usize,
         commits: bool,
     },
-    /// The answer to a claim arrives.
+    /// The delayed result of a claim arrives.
     Arrive {
         owner: usize,
         late: usize,
     },
-    /// A claim that nobody waits for any more reaches the database.
+    /// An abandoned claim reaches the database.
     Haunt {
         ghost: usize,
     },
-    /// A process hears that the group has taken partitions away.
+    /// A process learns that the group has taken partitions away from it.
     Hear {
         owner: usize,
     },
-    /// A word arrives within a process.
+    /// A message is delivered on one of the channels within a process.
     Deliver {
         owner: usize,
         line: Line,
     },
-    /// A revoke has waited long enough.
+    /// The deadline of a revoke passes.
     Overdue {
         owner: usize,
     },
-    /// A process that ends has waited long enough for its transactions.
+    /// The drain deadline of a stopping process passes.
     DrainOverdue {
         owner: usize,
     },
-    /// A person answers a stop that names `reset`: the topic was created again.
+    /// An operator resets a partition that stopped because its topic was recreated.
     Start {
         partition: usize,
     },
     Fault(Fault),
 }
 
-/// The partitions of a transaction.
+/// The partitions that a transaction covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Which {
     First,
@@ -105,41 +105,42 @@ impl Which {
     }
 }
 
-/// What goes wrong, or is ordered by a person.
+/// A failure or an operator command that the model injects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fault {
-    /// The answer to COMMIT is lost; it was done.
+    /// A COMMIT succeeds, but its reply is lost.
     AnswerLost { owner: usize },
-    /// The connection is lost under COMMIT, which was not done.
+    /// The connection is lost during COMMIT, and the transaction is rolled back.
     CommitLost { owner: usize },
-    /// The connection is lost, and the server has yet to end the transaction.
+    /// The connection is lost, and the transaction stays open on the server.
     LeftOpen { owner: usize },
-    /// The transaction is refused.
+    /// The database rejects the transaction.
     Refused { owner: usize, class: Class },
-    /// The settle was done, and its answer is lost.
+    /// A settle succeeds, but its reply is lost.
     SettleLost { owner: usize },
-    /// A process ends without a word, and starts again.
+    /// A process is killed and restarts.
     Killed { owner: usize },
-    /// A process ends in order, and starts again.
+    /// A process shuts down cleanly and restarts.
     Stopped { owner: usize },
-    /// A process replaces its Kafka client and begins anew, while a transaction of before still runs.
+    /// A process replaces its Kafka client and starts over, while its previous transaction is still running.
     Renewed { owner: usize },
-    /// A process is frozen for longer than its session lasts: the group gives its partitions away, and it does not know.
+    /// A process freezes for longer than its session timeout. The group reassigns its partitions without its
+    /// knowledge.
     Frozen { owner: usize },
-    /// The group wants a partition back.
+    /// The group revokes a partition.
     Revoked { partition: usize },
-    /// A claim is done, and its answer takes its time.
+    /// A claim succeeds, but its result is delayed.
     ClaimSlow { owner: usize, partition: usize },
-    /// A claim is made again since it was not answered; the first one is still on its way.
+    /// An unanswered claim is repeated while the first attempt is still in flight.
     ClaimTwice { owner: usize, partition: usize },
-    /// The database comes back without its last commits.
+    /// The database fails over and loses its last commits.
     Failover { lost: usize },
-    /// A person orders a partition to be read again from its beginning.
+    /// An operator resets a partition to its beginning.
     Reset { partition: usize },
-    /// A person leaves out the record at which a partition stands.
+    /// An operator skips the record at which a partition has stopped.
     Skipped { partition: usize },
     /// The topic is deleted and created again.
     Recreated,
-    /// The log loses its oldest record that was not read yet.
+    /// Retention removes the oldest record that has not been read yet.
     Expired { partition: usize },
 }

@@ -1,4 +1,5 @@
-//! The consumer's thread of a process, as `kafka/membership.rs` lets it act, and the lines on which words pass within the process.
+//! Models the consumer thread of a process, following `kafka/membership.rs`, and the channels within the
+//! process.
 
 use std::collections::VecDeque;
 
@@ -9,19 +10,20 @@ use crate::model::record::TopicPartition;
 use crate::runtime::supervisor::state as partitions;
 use crate::runtime::writer::state as writing;
 
-/// What the consumer's thread holds.
+/// The state of the modelled consumer thread.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Consumer {
     pub(super) given: Places<Option<Tenure>>,
     pub(super) tenures: u64,
-    /// The next offset to be delivered of what is assigned.
+    /// The next offset to deliver for each assigned partition.
     pub(super) fetching: Places<Option<i64>>,
-    /// The group waits for an answer about this partition: nothing else is assigned or unassigned meanwhile.
+    /// The partition whose revoke has not been answered yet. Nothing else is assigned or unassigned in the
+    /// meantime.
     pub(super) revoking: Option<usize>,
     pub(super) held: Vec<Order>,
 }
 
-/// What the consumer's thread is told.
+/// A command to the modelled consumer thread.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Order {
     Assign { place: TopicPartition, tenure: Tenure, claim: ClaimNumber, offset: i64 },
@@ -29,7 +31,7 @@ pub(super) enum Order {
     AnswerRevoke(Vec<TopicPartition>),
 }
 
-/// What is under way within the process.
+/// The messages in flight on each channel within a process.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Lines {
     pub(super) to_writer: VecDeque<writing::Event>,
@@ -38,7 +40,7 @@ pub(super) struct Lines {
     pub(super) from_consumer: VecDeque<partitions::Event>,
 }
 
-/// One of them.
+/// Identifies one of the channels within a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Line {
     ToWriter,
@@ -64,7 +66,7 @@ impl Lines {
 }
 
 impl Owner {
-    /// The group gives it a partition.
+    /// Handles the group's assignment of a partition.
     pub(super) fn give(&mut self, partition: usize, errors: Errors) -> Vec<WriterMessage> {
         self.consumer.tenures += 1;
         let tenure = Tenure(self.consumer.tenures);
@@ -74,14 +76,14 @@ impl Owner {
         self.go_on(Vec::new(), errors)
     }
 
-    /// The group wants a partition back.
+    /// Handles the group's revoke of a partition.
     pub(super) fn revoke(&mut self, partition: usize, errors: Errors) -> Vec<WriterMessage> {
         self.consumer.revoking = Some(partition);
         self.lines.from_consumer.push_back(partitions::Event::Revoked(vec![place(partition)]));
         self.go_on(Vec::new(), errors)
     }
 
-    /// The group has taken partitions away.
+    /// Handles the loss of partitions.
     pub(super) fn lose(&mut self, lost: &[usize], errors: Errors) -> Vec<WriterMessage> {
         for partition in lost {
             (self.consumer.given[*partition], self.consumer.fetching[*partition]) = (None, None);
@@ -95,7 +97,8 @@ impl Owner {
         self.go_on(said, errors)
     }
 
-    /// As `kafka/membership.rs` does: while the group waits for an answer nothing else is assigned or unassigned, and an answer that comes late is none.
+    /// Handles a command as `kafka/membership.rs` does. While a revoke is unanswered, other commands are
+    /// deferred. A late answer to a revoke only unassigns its partitions.
     pub(super) fn order(&mut self, order: Order, said: &mut Vec<WriterMessage>) {
         let waits = self.consumer.revoking;
         let event = match order {

@@ -1,4 +1,4 @@
-//! What goes wrong, and what people order.
+//! Injects failures and operator commands into the model.
 
 use super::action::Fault;
 use super::owner::{Attempt, Late, Owner};
@@ -26,7 +26,8 @@ impl World {
             Fault::Killed { owner } => has(owner) || self.unheard[owner].contains(&true),
             Fault::Stopped { owner } => !self.owners[owner].is_ending && has(owner),
             Fault::Renewed { owner } => self.owners[owner].flight.is_some(),
-            // One at a time: two that fight over rows with nobody else are as many states again.
+            // Only one process freezes at a time, because two frozen processes would double the number of
+            // states.
             Fault::Frozen { owner } => has(owner) && !self.unheard.as_flattened().contains(&true),
             Fault::Revoked { partition } => {
                 self.group[partition].is_some_and(|owner| self.owners[owner].consumer.revoking.is_none())
@@ -157,7 +158,7 @@ impl World {
         Some(())
     }
 
-    /// A transaction goes on without its client.
+    /// Leaves a transaction open on the server without its client.
     pub(super) fn leave(
         &mut self,
         owner: usize,
@@ -171,7 +172,7 @@ impl World {
         Some(transaction)
     }
 
-    /// Another process in the place of this one, which knows nothing.
+    /// Replaces a process with a new one that has no state.
     pub(super) fn begin_anew(&mut self, scene: &Scene, owner: usize) {
         self.owners[owner] = Owner::new(scene.is_slow);
         self.take_away(owner);
@@ -179,7 +180,7 @@ impl World {
         self.leave_doubt(owner);
     }
 
-    /// The group takes everything away from a process.
+    /// Removes all partitions from a process in the group's assignment.
     pub(super) fn take_away(&mut self, owner: usize) -> Vec<usize> {
         let taken: Vec<usize> = (0..PARTITIONS).filter(|p| self.group[*p] == Some(owner)).collect();
         taken.iter().for_each(|partition| self.group[*partition] = None);
@@ -193,7 +194,8 @@ impl World {
         self.write(scene, owner, event);
     }
 
-    /// From the beginning, as a person orders it. What is in the target stays there, and comes once more.
+    /// Resets a partition to its beginning. Its rows stay in the target, and are expected to be written once
+    /// more.
     pub(super) fn reset(&mut self, partition: usize) {
         let (place, stands, start) = (place(partition), self.offset(partition), self.log_start[partition]);
         let is_another = self.stored.twin.topic_id(&place) != Some(TOPICS[self.topic]);
@@ -208,7 +210,8 @@ impl World {
         }
     }
 
-    /// The stored offset was moved without rows: what lies between counts as written, or as not.
+    /// Adjusts the row counts after the stored offset was moved without writing, so that the records in
+    /// between count as written or unwritten.
     pub(super) fn account(&mut self, partition: usize, from: i64, to: i64) {
         for (offset, count) in (0_i64..).zip(&mut self.stored.table[partition]) {
             *count += i8::from(offset < to) - i8::from(offset < from);

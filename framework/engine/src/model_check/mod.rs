@@ -1,8 +1,12 @@
-//! The protocol searched through: every order in which two processes, a group, a database and a few faults can act on two partitions.
+//! A model checker for the protocol. It explores every order in which two processes, a consumer group, a
+//! database and a few faults can act on two partitions.
 //!
-//! The states are those of the product's own machines, `writer/state.rs` and `supervisor/state.rs`, and the steps are theirs. Around them stands what the
-//! product's loops do ([`owner`]), a twin of the stores ([`store`], held to the real one by a test of the Postgres connector), and a world that may fail ([`world`]). [`scenarios`]
-//! says which faults are tried together, [`search`] how, and what must hold in every state. [`mutants`] takes guarantees out and sees that the search notices.
+//! The model runs the product's own state machines, `writer/state.rs` and `supervisor/state.rs`. [`owner`]
+//! models the event loops around them. [`store`] models the database, and a test of the Postgres connector
+//! checks it against the real one. [`world`] holds the whole system.
+//!
+//! [`scenarios`] says which faults are combined, and [`search`] runs the search and checks the invariants.
+//! [`mutants`] removes guarantees and checks that the search notices.
 //!
 //! `cargo test -p oncesink-engine --lib -- --nocapture model_check::` prints how many states there were.
 
@@ -24,22 +28,23 @@ use std::sync::OnceLock;
 
 use crate::model::record::TopicPartition;
 
-/// How many partitions there are.
+/// The number of partitions in the model.
 const PARTITIONS: usize = 2;
-/// How many processes there are.
+/// The number of processes in the model.
 const OWNERS: usize = 2;
 
-/// One of something for each partition.
+/// An array with one element for each partition.
 type Places<T> = [T; PARTITIONS];
 
-/// How far the searches go, by `ONCESINK_MODEL`.
+/// The depth of the searches, which `ONCESINK_MODEL` selects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Effort {
-    /// Two faults a run: what a commit can wait for.
+    /// At most two faults per run, which is fast enough for every commit.
     Quick,
-    /// `three`: each scene's whole budget, up to three faults a run.
+    /// The value `three` uses each scenario's whole budget, which is up to three faults per run.
     Three,
-    /// `deep`: three faults in every scene, one record a transaction, on all cores. That takes far longer, and much memory.
+    /// The value `deep` uses three faults in every scenario, one record per transaction and all cores. It
+    /// takes much longer and needs a lot of memory.
     Deep,
 }
 
@@ -54,24 +59,24 @@ impl Effort {
     }
 }
 
-/// Mistakes of the product's loops, as patches in `tests/mutants` make them.
+/// Bugs that can be injected into the modelled event loops, like those in the patches in `tests/mutants`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct Errors {
     /// A COMMIT without an answer counts as rolled back.
     silence_is_rollback: bool,
-    /// A COMMIT that was refused is sent again, and outside of a transaction the server agrees.
+    /// A rejected COMMIT is sent again, and the server accepts it because no transaction is open.
     commit_resent: bool,
-    /// A partition begins where this process had it first.
+    /// A partition starts at the offset at which this process first had it.
     position_remembered: bool,
-    /// A partition that was fenced is left alone.
+    /// A fenced partition is not claimed again.
     fenced_gives_up: bool,
-    /// One offset that moved is enough for the rows of all.
+    /// The rows of all partitions are written if only one offset has moved.
     part_is_enough: bool,
-    /// Rows and offset are committed one after the other.
+    /// The rows and the offset are committed separately.
     offset_apart: bool,
 }
 
-/// Says it past the test harness, which would keep it to itself.
+/// Prints a line directly to standard error, where the test harness does not capture it.
 fn say(line: &str) {
     let _ = writeln!(std::io::stderr(), "{line}");
 }

@@ -1,12 +1,13 @@
-//! Guarantees taken out of the database or of the loops, one at a time: the search must notice each. Those of the state machines themselves are patches in
-//! `tests/mutants` that name a test of [`super::scenes`].
+//! Removes guarantees from the modelled database and event loops one at a time, and checks that the search
+//! notices each. The mutants of the state machines themselves are patches in `tests/mutants` that name a test
+//! in [`super::scenarios`].
 
 use super::scenarios::{Kind, PLAIN, Scene};
 use super::search::search;
 use super::store::Flaws;
 use super::{Errors, say};
 
-/// A mutant, where it shows, and what is seen of it.
+/// An injected bug, the scenario that exposes it, and the violation that the search must report.
 struct Mutant {
     name: &'static str,
     scene: Scene,
@@ -31,7 +32,7 @@ const MUTANTS: &[Mutant] = &[
         shows: MOVED,
     },
     Mutant {
-        // A random token tells by itself; the epoch is for when it does not.
+        // A random token alone is enough to fence. The epoch matters only if the tokens are equal.
         name: "no-epoch",
         scene: Scene {
             faults: &[Kind::Frozen],
@@ -73,7 +74,7 @@ const MUTANTS: &[Mutant] = &[
         shows: MOVED,
     },
     Mutant {
-        // Where a row lock keeps the old session out, as on Postgres, that is enough.
+        // A store with row locks, such as Postgres, keeps the old session out even without raising the fence.
         name: "settle-without-raise",
         scene: Scene {
             faults: &[Kind::LeftOpen],

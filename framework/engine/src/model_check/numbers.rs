@@ -1,7 +1,10 @@
-//! Numbers that only grow (claims, tenures, epochs) and random ones (tokens), made small: a state that comes back is known again, and the search ends.
+//! Normalizes the counters (claims, tenures and epochs) and the random tokens in a state, so that a recurring
+//! state is recognized and the search ends.
 //!
-//! Invariant: what is compared keeps its outcome. Claims, tenures and epochs keep their order, and epochs that follow each other still do, since a failover can
-//! make one recur; a gap of more than two becomes one of two. Tokens are only ever equal or not, and where no epoch can recur they tell all that an epoch does.
+//! Invariant: every comparison keeps its result. Claims, tenures and epochs keep their order. Consecutive
+//! epochs stay consecutive, because a failover can make one recur, and a larger gap becomes a gap of two.
+//! Tokens are only compared for equality. If no epoch can recur, the tokens distinguish everything that the
+//! epochs would.
 
 use uuid::Uuid;
 
@@ -15,21 +18,21 @@ use crate::runtime::growing_numbers::Number;
 use crate::runtime::supervisor::state as partitions;
 use crate::runtime::writer::state as writing;
 
-/// The numbers that are there, each list sorted before it is used.
+/// The counters and tokens that occur in a state. Each list is sorted before it is used.
 #[derive(Default)]
 struct Observation {
     claims: [Vec<u64>; OWNERS],
     tenures: [Vec<u64>; OWNERS],
     epochs: [Vec<i64>; PARTITIONS],
     tokens: Vec<Uuid>,
-    /// Those that a settle under way writes: one epoch above what it settles.
+    /// The tokens of the running settles, each of which writes the epoch after the one that it settles.
     settling: Vec<Uuid>,
-    /// Whether an epoch can recur, or is all that tells.
+    /// Whether epochs must be kept, because they can recur or because all tokens are equal.
     epochs_matter: bool,
 }
 
 impl World {
-    /// Gives every number its smallest value.
+    /// Replaces every counter and token with the smallest equivalent value.
     pub(super) fn make_small(&mut self, epochs_matter: bool) {
         let mut seen = Observation { epochs_matter, ..Observation::default() };
         self.numbers(&mut |owner, number| seen.see(owner, number));
@@ -44,7 +47,7 @@ impl World {
         self.numbers(&mut |owner, number| seen.replace(owner, number));
     }
 
-    /// Everything that holds a number, in a fixed order.
+    /// Visits every counter and fence, in a fixed order.
     fn numbers(&mut self, show: &mut dyn FnMut(usize, Number<'_>)) {
         let places = [0, 1].map(place);
         for rows in std::iter::once(&mut self.stored).chain(&mut self.past) {
@@ -71,7 +74,7 @@ impl Owner {
         }
         if let Some(token) = &mut self.token {
             let mut fence = Fence { epoch: 0, token: *token };
-            // Of no partition: its epoch is not looked at.
+            // This token belongs to no partition, so its epoch is ignored.
             show(Number::Fence(&TopicPartition { partition: -1, ..place(0) }, &mut fence));
             *token = fence.token;
         }

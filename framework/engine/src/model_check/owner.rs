@@ -1,7 +1,9 @@
-//! One process of the sink: both state machines, and around them loops that do as the product's do, without threads, clocks or servers.
+//! Models one process of the sink. It has both state machines, and event loops that behave like the product's
+//! without threads, clocks or servers.
 //!
-//! What passes between its three parts (supervisor, writer, the consumer's thread) keeps its order on each line and arrives at once, or, in a scene that says so,
-//! whenever it likes. Must not: decide.
+//! Messages between the supervisor, the writer and the consumer thread keep their order on each channel. They
+//! arrive at once, unless the scenario allows delays. This module must leave all decisions to the state
+//! machines.
 
 use std::sync::Arc;
 
@@ -18,38 +20,39 @@ use crate::runtime::supervisor::state::{self as partitions, Found, Halt, Partiti
 use crate::runtime::writer::Gone;
 use crate::runtime::writer::state::{self as writing, Report, Taken, Verdict, WriterState};
 
-/// A process that is running.
+/// One running process in the model.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Owner {
     pub(super) machine: Partitions,
     pub(super) writer: WriterState,
     pub(super) consumer: Consumer,
-    /// What was read and is in no transaction yet.
+    /// The records that were read and are not in a transaction yet.
     pub(super) gathering: Places<Option<Gathered>>,
-    /// The transaction that runs.
+    /// The running transaction.
     pub(super) flight: Option<Attempt>,
-    /// What is in doubt.
+    /// The steps of the commit in doubt that has to be settled.
     pub(super) settle: Option<Vec<Step>>,
-    /// What every attempt at the present settle writes.
+    /// The token that every attempt of the current settle writes.
     pub(super) token: Option<Uuid>,
-    /// What was in doubt and is not settled.
+    /// The steps that were in doubt and have not been settled.
     pub(super) doubted: Vec<Step>,
-    /// It waits before it tries again.
+    /// Whether the writer is in a back-off.
     pub(super) waiting: bool,
-    /// Claims that are to be made.
+    /// The claims that have been requested but not made yet.
     pub(super) claims: Places<Option<ClaimNumber>>,
-    /// What claims brought and is still on its way.
+    /// The results of claims that are still in flight.
     pub(super) late: Vec<Late>,
     pub(super) lines: Lines,
-    /// It was told to end.
+    /// Whether the process has been asked to stop.
     pub(super) is_ending: bool,
-    /// Whether what passes on the lines takes its time.
+    /// Whether messages on the channels can be delayed.
     pub(super) is_slow: bool,
-    /// Where each partition began when this process had it first: for a flaw that remembers.
+    /// The offset at which this process first had each partition. Only the injected bug `position_remembered`
+    /// uses it.
     pub(super) remembered: Places<Option<i64>>,
 }
 
-/// Records of one partition that were read.
+/// The records that were read from one partition.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Gathered {
     pub(super) from: i64,
@@ -57,16 +60,16 @@ pub(super) struct Gathered {
     pub(super) records: Vec<i64>,
 }
 
-/// A transaction under way.
+/// A running transaction in the model.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Attempt {
     pub(super) parts: Vec<Part>,
     pub(super) steps: Vec<Step>,
-    /// To be given up, unless COMMIT was sent.
+    /// Whether the transaction is to be cancelled, unless COMMIT has been sent.
     pub(super) withdrawn: bool,
 }
 
-/// The answer to a claim that takes its time.
+/// The delayed result of a claim.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Late {
     pub(super) partition: usize,
@@ -75,22 +78,22 @@ pub(super) struct Late {
     pub(super) offset: i64,
 }
 
-/// What leaves the process.
+/// An externally visible action of a modelled process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum WriterMessage {
     /// A revoke is answered.
     Returned(Vec<TopicPartition>),
-    /// A transaction in doubt is settled.
+    /// A commit in doubt has been settled.
     Settled(Verdict),
     /// A transaction begins.
     Ran,
-    /// One begins that repeats, under the same fence, what may be done already.
+    /// A transaction begins that repeats unsettled work under the same fence.
     RanUnsettled,
-    /// An offset is believed to be stored, under this fence.
+    /// The process considers this offset stored under this fence.
     Stored(TopicPartition, Fence, i64),
-    /// To be noted in the row, where it is mine.
+    /// This state is to be written to the offset row, if the row has this fence.
     Noted(TopicPartition, Fence, &'static str),
-    /// Nothing is open any more, and the process ends.
+    /// The process has drained and ends.
     Drained,
     Fatal,
 }
@@ -116,7 +119,7 @@ impl Owner {
         }
     }
 
-    /// One record, or the end of the partition, reaches the writer.
+    /// Delivers one record, or the end of the partition, to the writer.
     pub(super) fn read(&mut self, partition: usize, offset: i64, is_record: bool) {
         let place = place(partition);
         self.consumer.fetching[partition] =
@@ -134,7 +137,7 @@ impl Owner {
         }
     }
 
-    /// What was read becomes a transaction.
+    /// Passes the records that were read to the writer as a batch.
     pub(super) fn gather(&mut self, errors: Errors) -> Vec<WriterMessage> {
         let gathered = std::mem::take(&mut self.gathering);
         let parts = gathered.into_iter().enumerate().filter_map(|(partition, gathered)| {
@@ -148,21 +151,21 @@ impl Owner {
         self.write(writing::Event::Gathered { parts }, errors)
     }
 
-    /// Something happened to the partitions.
+    /// Sends an event to the partition state machine.
     pub(super) fn tell(&mut self, event: partitions::Event, errors: Errors) -> Vec<WriterMessage> {
         let mut said = Vec::new();
         self.partitions(event, &mut said);
         self.go_on(said, errors)
     }
 
-    /// Something happened to the writer.
+    /// Sends an event to the writer's state machine.
     pub(super) fn write(&mut self, event: writing::Event, errors: Errors) -> Vec<WriterMessage> {
         let mut said = Vec::new();
         self.writer(event, errors, &mut said);
         self.go_on(said, errors)
     }
 
-    /// Unless it takes its time, everything arrives.
+    /// Delivers all pending messages, unless the scenario delays them.
     pub(super) fn go_on(&mut self, mut said: Vec<WriterMessage>, errors: Errors) -> Vec<WriterMessage> {
         while !self.is_slow
             && let Some(line) = Line::ALL.into_iter().find(|line| !self.lines.is_empty(*line))
@@ -172,7 +175,7 @@ impl Owner {
         said
     }
 
-    /// The first word on a line arrives.
+    /// Delivers the first message on a channel.
     pub(super) fn deliver(&mut self, line: Line, errors: Errors) -> Vec<WriterMessage> {
         let mut said = Vec::new();
         match line {
@@ -213,7 +216,7 @@ impl Owner {
         }
     }
 
-    /// As `supervisor/run.rs` does.
+    /// Carries out an effect of the partition state machine, as `supervisor/run.rs` does.
     fn supervise(&mut self, effect: partitions::Effect, said: &mut Vec<WriterMessage>) {
         let (to_writer, to_consumer) = (&mut self.lines.to_writer, &mut self.lines.to_consumer);
         match effect {
@@ -249,7 +252,7 @@ impl Owner {
         }
     }
 
-    /// As `writer/run.rs` does.
+    /// Carries out an effect of the writer's state machine, as `writer/run.rs` does.
     fn carry_out(
         &mut self,
         effect: writing::Effect,
@@ -327,7 +330,7 @@ impl Owner {
         Some(event)
     }
 
-    /// What a claim found, as `supervisor/run.rs` hands it on.
+    /// Passes the result of a successful claim to the state machine, as `supervisor/run.rs` does.
     pub(super) fn claimed(
         &mut self,
         partition: usize,
@@ -347,7 +350,7 @@ impl Owner {
         self.tell(partitions::Event::Claimed { place, claim, fence, start }, errors)
     }
 
-    /// A claim that found a reason to halt.
+    /// Passes the result of a claim that found a reason to halt to the state machine.
     pub(super) fn halted(
         &mut self,
         partition: usize,

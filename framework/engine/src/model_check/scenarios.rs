@@ -1,4 +1,5 @@
-//! Which faults are tried together. One search over all of them would not end; each of these does, with its whole budget.
+//! The combinations of faults that are searched. A search over all faults would not finish, but each of these
+//! scenarios does.
 
 use super::action::Fault;
 use super::search::search;
@@ -6,35 +7,38 @@ use super::store::Flaws;
 use super::{Effort, Errors, OWNERS, PARTITIONS, Places, say};
 use crate::model::error::Class;
 
-/// What is searched through.
+/// The log, the faults and the limits of one search.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Scene {
     pub(super) name: &'static str,
-    /// What stands in each partition: `r` a record, `b` a bad one, `.` an offset without one.
+    /// The content of each partition: `r` is a record, `b` is a bad record, and `.` is an offset without a
+    /// record.
     pub(super) log: Places<&'static str>,
-    /// Records of a partition in one transaction, at most.
+    /// The maximum number of records from one partition in a transaction.
     pub(super) batch: usize,
-    /// Records are read while a transaction runs.
+    /// Whether records are read while a transaction is running.
     pub(super) reads_ahead: bool,
-    /// What passes within a process takes its time.
+    /// Whether messages within a process can be delayed.
     pub(super) is_slow: bool,
-    /// Each process has a partition at first; else the first one has both.
+    /// Whether each process starts with one partition. Otherwise the first process has both.
     pub(super) spread: bool,
     pub(super) faults: &'static [Kind],
-    /// Faults in one run, at most.
+    /// The maximum number of faults in one run.
     pub(super) budget: u8,
-    /// Commits that a failover loses, at most.
+    /// The maximum number of commits that a failover loses.
     pub(super) failover_max: usize,
-    /// The store takes no row lock; a transaction is compared when it commits, as in a directory of files.
+    /// Whether the store takes no row locks and compares the fence at commit, as a store in a directory of
+    /// files does.
     pub(super) compares_at_commit: bool,
-    /// Every token is the same.
+    /// Whether all tokens are equal.
     pub(super) dull_tokens: bool,
     pub(super) flaws: Flaws,
     pub(super) errors: Errors,
 }
 
 impl Scene {
-    /// Whether an epoch can recur, or is all that tells one claim from another.
+    /// Returns whether epochs must be kept, because they can recur or because only they distinguish two
+    /// claims.
     pub(super) fn epochs_matter(&self, budget: u8) -> bool {
         let fails_over = self.faults.contains(&Kind::Failover);
         self.dull_tokens || fails_over && (budget > 0 || self.flaws.no_token)
@@ -64,7 +68,7 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    /// Every fault of this kind.
+    /// Returns this kind of fault for every process and partition.
     pub(super) fn all(self) -> Vec<Fault> {
         let owners = |fault: fn(usize) -> Fault| (0..OWNERS).map(fault).collect();
         let partitions = |fault: fn(usize) -> Fault| (0..PARTITIONS).map(fault).collect();
@@ -124,7 +128,7 @@ pub(super) const PLAIN: Scene = Scene {
     },
 };
 
-/// Searches a scene, as far as [`Effort`] says.
+/// Searches a scenario to the depth that [`Effort`] selects, and asserts that no property is violated.
 fn holds(scene: Scene) {
     let found = match Effort::wanted() {
         Effort::Quick => search(Scene { budget: scene.budget.min(2), ..scene }, 1),

@@ -1,7 +1,9 @@
-//! The search itself: every state that a scene can reach, by `stateright`, and the recorded graph walked backwards.
+//! Explores every state that a scenario can reach with `stateright`, and then walks the recorded graph
+//! backwards.
 //!
-//! Safety holds in every state. Liveness: from every state one in which everything is stored can be reached without a further fault. The checker's own
-//! `eventually` does not see a run that goes round in circles; a walk from the ends back over the steps that were taken does.
+//! Safety must hold in every state. Liveness means that from every state, one in which everything is stored
+//! can be reached without another fault. The checker's own `eventually` does not detect cycles, so liveness
+//! is checked by walking back from the final states.
 
 use std::collections::{HashMap, HashSet};
 use std::fmt::Write as _;
@@ -15,7 +17,7 @@ use super::action::Action;
 use super::scenarios::Scene;
 use super::world::World;
 
-/// A state, and its number by which it is known again.
+/// A state of the model, with the hash that identifies it.
 #[derive(Clone, Debug)]
 pub(super) struct State {
     world: Arc<World>,
@@ -42,7 +44,8 @@ impl Hash for State {
     }
 }
 
-/// Each word is mixed in by a step that can be undone, so that states that differ in one word never get one number. Fast without optimisation.
+/// A hasher that is fast without optimization. Each word is mixed in reversibly, so two states that differ in
+/// one word never collide.
 struct Mixer(u64);
 
 impl Hasher for Mixer {
@@ -76,7 +79,7 @@ impl Hasher for Mixer {
     }
 }
 
-/// A step that was taken.
+/// A transition that the search has taken.
 #[derive(Clone, Copy)]
 struct Taken {
     from: u64,
@@ -84,7 +87,7 @@ struct Taken {
     action: Action,
 }
 
-/// What the search has seen.
+/// The transitions and final states that the search has found.
 #[derive(Default)]
 struct Graph {
     taken: Vec<Taken>,
@@ -129,15 +132,16 @@ impl Model for Searched {
     }
 }
 
-/// What a search found.
+/// The result of a search.
 pub(super) struct Found {
-    /// One line about the search.
+    /// A line with the statistics of the search.
     pub(super) told: String,
-    /// What does not hold, with the steps that lead there.
+    /// The violated property, with the steps that lead to the violation.
     pub(super) broken: Option<String>,
 }
 
-/// Searches a scene to its end, or to the first thing that does not hold. With one thread every run sees the same, and the shortest way there.
+/// Searches a scenario completely, or until the first violation. With one thread, the result is deterministic
+/// and has the shortest path.
 pub(super) fn search(scene: Scene, threads: usize) -> Found {
     let began = Instant::now();
     let graph = Arc::new(Mutex::new(Graph::default()));
@@ -171,7 +175,8 @@ fn listed(steps: &[Action]) -> String {
 }
 
 impl Graph {
-    /// The shortest way into a state from which no step but a fault leads to the end; none when there is no such state.
+    /// Returns the shortest path to a state from which the end cannot be reached without a fault, or `None`
+    /// if there is no such state.
     fn stuck(&self) -> Option<Vec<Action>> {
         let mut before: HashMap<u64, Vec<u64>> = HashMap::new();
         for taken in self.taken.iter().filter(|taken| !matches!(taken.action, Action::Fault(_))) {
@@ -192,7 +197,7 @@ impl Graph {
             came.entry(taken.to).or_insert(*taken);
         }
         let (mut way, mut at) = (vec![stuck.action], stuck.from);
-        // The first state was reached by nothing, or by a way round that begins with it.
+        // Stop at the initial state, which has no predecessor except through a cycle.
         let first = self.taken.first()?.from;
         while at != first {
             let taken = came.get(&at)?;

@@ -1,4 +1,5 @@
-//! What the processes and the group do by themselves, and what the processes say, held against the truth.
+//! Applies the normal steps of the processes and the group, and checks what the processes report against the
+//! database.
 
 use super::action::Action;
 use super::owner::{Late, WriterMessage, at};
@@ -84,7 +85,7 @@ impl World {
         self.heed(scene, owner, said);
     }
 
-    /// What a process says to others, held against the truth.
+    /// Applies the externally visible actions of a process, and checks them against the database.
     pub(super) fn heed(&mut self, scene: &Scene, owner: usize, said: Vec<WriterMessage>) {
         for said in said {
             match said {
@@ -126,12 +127,12 @@ impl World {
         }
     }
 
-    /// Open transactions of which a process has yet to learn the end.
+    /// Returns the open transactions whose outcome a process does not know yet.
     pub(super) fn doubted(&mut self, owner: usize) -> impl Iterator<Item = &mut Open> {
         self.open.iter_mut().filter(move |open| open.owner == owner && open.is_doubted)
     }
 
-    /// It knows, or has left it to others.
+    /// Clears a process's commit in doubt, because it has learned the outcome or left it to the next owner.
     pub(super) fn leave_doubt(&mut self, owner: usize) {
         for stored in std::iter::once(&mut self.stored).chain(&mut self.past) {
             stored.applied[owner] = false;
@@ -140,7 +141,7 @@ impl World {
         self.doubted(owner).for_each(|open| open.is_doubted = false);
     }
 
-    /// A claim in the database.
+    /// Runs a claim in the modelled database.
     pub(super) fn ask(&mut self, owner: usize, partition: usize) -> Option<Claim> {
         let claims = self.stored.twin.claim(identity(owner), &[wanted(partition, self.topic)]).ok()?;
         if matches!(claims.as_slice(), [Claim::Claimed(_)]) {
@@ -149,7 +150,7 @@ impl World {
         claims.into_iter().next()
     }
 
-    /// A claim, and the check of its position, as `supervisor/claimer.rs` does.
+    /// Runs a claim and checks its position, as `supervisor/claimer.rs` does.
     pub(super) fn claim(&mut self, scene: &Scene, owner: usize, partition: usize) {
         let Some(claim) = self.owners[owner].claims[partition].take() else { return };
         let said = match self.ask(owner, partition) {
@@ -174,7 +175,7 @@ impl World {
         self.heed(scene, owner, said);
     }
 
-    /// As many records as one transaction takes, or what is left and the end of the partition.
+    /// Reads as many records as fit in one transaction, or the remaining ones and the end of the partition.
     pub(super) fn read(&mut self, scene: &Scene, owner: usize, partition: usize) {
         let end = end(scene, partition);
         for _ in 0..scene.batch {

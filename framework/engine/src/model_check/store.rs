@@ -1,7 +1,9 @@
-//! The offsets' table as the stores keep it, without a database: claims, the advance, the settle, verbs, and the row locks between them.
+//! An in-memory model of the offsets table, with claims, advances, settles, operator commands and the row
+//! locks between them.
 //!
-//! Invariant: it answers as the store on Postgres does, which the test `likeness` of the Postgres connector, where this file is a module too, holds it to. What is decided over rows is decided by the stores' own functions
-//! ([`claim_rules`], [`operator_rules`]); only locks and WHERE clauses are told again here.
+//! Invariant: it behaves like the Postgres store. A test of the Postgres connector includes this file and
+//! compares the two. All decisions about rows use the stores' own functions in [`claim_rules`] and
+//! [`operator_rules`]. Only the locks and WHERE clauses are reimplemented here.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -12,22 +14,22 @@ use oncesink_engine::store::{Claim, Fence, Identity, Row, Settled, Step, TopicId
 use oncesink_engine::{Failure, TopicPartition};
 use uuid::Uuid;
 
-/// Conditions taken out of the statements, as the patches in `tests/mutants` do it to the stores.
+/// Bugs that can be injected into the modelled store, like those in the patches in `tests/mutants`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Flaws {
     /// The advance does not compare the epoch.
     pub(super) no_epoch: bool,
     /// The advance does not compare the token.
     pub(super) no_token: bool,
-    /// The advance does not ask where the row stands.
+    /// The advance does not compare the stored offset.
     pub(super) no_expected_offset: bool,
-    /// A settle reads the rows and leaves their fence.
+    /// A settle reads the rows without raising their fence.
     pub(super) settle_without_raise: bool,
-    /// A claim takes the row over as it is.
+    /// A claim does not raise the fence.
     pub(super) claim_keeps_fence: bool,
 }
 
-/// Whose offsets a row holds.
+/// The identity columns of an offset row.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Whose {
     cluster_id: Option<Arc<str>>,
@@ -46,22 +48,22 @@ pub(super) struct Stored {
     whose: Arc<Whose>,
 }
 
-/// A transaction that is open on the server.
+/// The number of a transaction that is open on the modelled server.
 pub(super) type Transaction = u8;
 
-/// All rows of one topic, by partition, and who holds them locked.
+/// An in-memory store with the offset rows of one topic and their locks.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Twin {
     pub(super) rows: Vec<Option<Stored>>,
-    /// What open transactions will write. Each of these rows is locked.
+    /// The uncommitted updates of open transactions. Each of these rows is locked.
     pending: Vec<Pending>,
     topic_id: Arc<str>,
-    /// Every token is the same: a source of randomness that has none.
+    /// Whether all tokens are equal, as with a broken random number generator.
     pub(super) dull: bool,
     pub(super) flaws: Flaws,
 }
 
-/// A row that a transaction has moved and not committed.
+/// An uncommitted update of an offset row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Pending {
     by: Transaction,
@@ -70,7 +72,7 @@ struct Pending {
     leader_epoch: Option<i32>,
 }
 
-/// A lock that another transaction holds: the statement would wait for it.
+/// The error for a statement that would wait for another transaction's lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Waits;
 
@@ -79,7 +81,7 @@ fn index(place: &TopicPartition) -> usize {
 }
 
 impl Twin {
-    /// As after the first claim of a topic whose partitions begin at `start`.
+    /// Creates a store with a newly registered topic whose partitions begin at `start`.
     pub(super) fn registered(
         identity: &Identity,
         topic: &TopicIdentity,
@@ -107,22 +109,22 @@ impl Twin {
         self.rows.get(index(place))?.as_ref()
     }
 
-    /// To which topic the offset of a row belongs.
+    /// Returns the id of the topic that a row's offset belongs to.
     pub(super) fn topic_id(&self, place: &TopicPartition) -> Option<&str> {
         self.row(place)?.whose.topic_id.as_deref()
     }
 
-    /// Whether another transaction than `own` holds this row.
+    /// Returns whether a transaction other than `own` has locked this row.
     fn is_held(&self, partition: usize, own: Option<Transaction>) -> bool {
         self.pending.iter().any(|pending| pending.partition == partition && Some(pending.by) != own)
     }
 
-    /// Whether any transaction holds this row.
+    /// Returns whether any transaction has locked this row.
     pub(super) fn is_locked(&self, place: &TopicPartition) -> bool {
         self.is_held(index(place), None)
     }
 
-    /// [`oncesink_engine::store::Store::claim`].
+    /// Models [`oncesink_engine::store::Store::claim`].
     pub(super) fn claim(&mut self, identity: &Identity, wanted: &[Wanted]) -> Result<Vec<Claim>, Failure> {
         let (mut absent, mut locked) = (HashMap::new(), HashMap::new());
         let count = i32::try_from(self.rows.len()).unwrap();
@@ -155,7 +157,7 @@ impl Twin {
             });
             row.go_on("running");
         }
-        // What was written is what is told, also where a flaw or a dull token changed it.
+        // Return the fence that was really written, even if an injected bug or a constant token changed it.
         for (claim, want) in claims.iter_mut().zip(wanted) {
             if let (Claim::Claimed(claimed), Some(row)) = (claim, self.row(&want.place)) {
                 claimed.fence = row.fence;
@@ -164,7 +166,8 @@ impl Twin {
         Ok(claims)
     }
 
-    /// [`oncesink_engine::store::Store::advance`] of a transaction that has just begun. When it would wait, the transaction is over and holds nothing.
+    /// Models [`oncesink_engine::store::Store::advance`] in a new transaction. If it would wait for a lock,
+    /// the transaction is rolled back.
     pub(super) fn advance(&mut self, transaction: Transaction, steps: &[Step]) -> Result<Vec<bool>, Waits> {
         let mut matched = Vec::with_capacity(steps.len());
         for step in steps {
@@ -203,12 +206,12 @@ impl Twin {
         self.pending.retain(|pending| pending.by != transaction);
     }
 
-    /// What was not committed when the server ended.
+    /// Discards all uncommitted updates, as a server restart does.
     pub(super) fn forget_transactions(&mut self) {
         self.pending.clear();
     }
 
-    /// [`oncesink_engine::store::Store::settle`].
+    /// Models [`oncesink_engine::store::Store::settle`].
     pub(super) fn settle(&mut self, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, Waits> {
         if steps.iter().any(|step| self.row(&step.place).is_some() && self.is_locked(&step.place)) {
             return Err(Waits);
@@ -232,7 +235,7 @@ impl Twin {
         Ok(verdicts)
     }
 
-    /// [`oncesink_engine::store::Store::rows`], for one partition.
+    /// Models [`oncesink_engine::store::Store::rows`] for one partition.
     pub(super) fn look(&self, place: &TopicPartition) -> Option<Row> {
         let row = self.row(place)?;
         Some(Row {
@@ -243,7 +246,7 @@ impl Twin {
         })
     }
 
-    /// [`oncesink_engine::store::Store::forward`].
+    /// Models [`oncesink_engine::store::Store::forward`].
     pub(super) fn forward(
         &mut self,
         place: &TopicPartition,
@@ -262,7 +265,7 @@ impl Twin {
         Ok(true)
     }
 
-    /// [`oncesink_engine::store::Store::note_state`]; nothing where the row is not mine.
+    /// Models [`oncesink_engine::store::Store::note_state`]. It does nothing unless the row has this fence.
     pub(super) fn note_state(
         &mut self,
         place: &TopicPartition,
@@ -277,7 +280,7 @@ impl Twin {
         }
     }
 
-    /// `oncesink skip`.
+    /// Models `oncesink skip`.
     pub(super) fn skip(&mut self, place: &TopicPartition, expect: i64) -> Result<Moved, VerbError> {
         let row = operator_rules::standing(self.standing(place), "g", place)?;
         let moved = operator_rules::skipped(place, expect, &row)?;
@@ -285,7 +288,7 @@ impl Twin {
         Ok(moved)
     }
 
-    /// `oncesink resume`.
+    /// Models `oncesink resume`.
     #[allow(dead_code, reason = "asked by the comparison with Postgres alone")]
     pub(super) fn resume(&mut self, place: &TopicPartition) -> Result<Moved, VerbError> {
         let row = operator_rules::standing(self.standing(place), "g", place)?;
@@ -297,7 +300,7 @@ impl Twin {
         Ok(moved)
     }
 
-    /// `oncesink reset` of one partition, which takes over the topic's present id.
+    /// Models `oncesink reset` for one partition, which adopts the topic's current id.
     pub(super) fn reset(
         &mut self,
         place: &TopicPartition,
@@ -322,7 +325,7 @@ impl Twin {
         Some(Standing { offset: row.offset, state: row.state.map(str::to_owned) })
     }
 
-    /// What every verb does to a row: another place, another fence, and a stop is over.
+    /// Does what every operator command does to a row: it sets the offset, raises the fence and ends a stop.
     fn move_to(&mut self, place: &TopicPartition, to: i64, leader_epoch: Option<i32>) {
         let token = if self.dull { Uuid::nil() } else { Uuid::new_v4() };
         if let Some(row) = &mut self.rows[index(place)] {
@@ -336,7 +339,7 @@ impl Twin {
         self.row(place)?.leader_epoch
     }
 
-    /// Every fence in the rows, in a fixed order.
+    /// Returns the fences of all rows, in a fixed order.
     pub(super) fn fences(&mut self) -> impl Iterator<Item = (usize, &mut Fence)> {
         let rows = self.rows.iter_mut().enumerate();
         rows.filter_map(|(partition, row)| Some((partition, &mut row.as_mut()?.fence)))
@@ -358,7 +361,7 @@ impl Stored {
         }
     }
 
-    /// A stop ends; a pause, ordered by a person, stays.
+    /// Sets the row's state, unless an operator has paused it.
     fn go_on(&mut self, state: &'static str) {
         if self.state != Some("paused") {
             self.state = Some(state);

@@ -1,4 +1,5 @@
-//! Transactions in the database: as `writer/transaction.rs` runs them, and those that go on without their client.
+//! Models the database transactions: those that `writer/transaction.rs` runs, and those that continue without
+//! their client.
 
 use super::owner::{Attempt, at};
 use super::place;
@@ -10,7 +11,7 @@ use crate::model::error::{BadRecord, Reason};
 use crate::model::store::Step;
 use crate::runtime::writer::state as writing;
 
-/// The transaction that is begun and ended within one step.
+/// The number of a transaction that begins and ends within one step.
 pub(super) const OURS: Transaction = 0;
 
 pub(super) fn records(parts: &[Part]) -> Vec<(usize, i64)> {
@@ -21,7 +22,7 @@ pub(super) fn records(parts: &[Part]) -> Vec<(usize, i64)> {
         .collect()
 }
 
-/// The first bad record among these.
+/// Returns the first bad record in these parts.
 pub(super) fn bad(scene: &Scene, parts: &[Part]) -> Option<BadRecord> {
     let (partition, offset) =
         records(parts).into_iter().find(|(partition, offset)| what(scene, *partition, *offset) == b'b')?;
@@ -37,13 +38,14 @@ pub(super) fn bad(scene: &Scene, parts: &[Part]) -> Option<BadRecord> {
 }
 
 impl World {
-    /// Moves the offsets in a transaction of ours; none when that is not what happens.
+    /// Advances the offsets in a new transaction. Returns `None` if the transaction would not get as far as
+    /// COMMIT.
     pub(super) fn advance(&mut self, scene: &Scene, flight: &Attempt) -> Option<()> {
         let matched = self.stored.twin.advance(OURS, &flight.steps).ok()?;
         (!matched.contains(&false) && bad(scene, &flight.parts).is_none()).then_some(())
     }
 
-    /// A whole transaction, as `writer/transaction.rs` runs it.
+    /// Runs a whole transaction, as `writer/transaction.rs` does.
     pub(super) fn transact(&mut self, scene: &Scene, owner: usize) {
         let Some(flight) = self.owners[owner].flight.take() else { return };
         let event = match self.stored.twin.advance(OURS, &flight.steps) {
@@ -74,7 +76,8 @@ impl World {
         self.write(scene, owner, event);
     }
 
-    /// Rows and offsets are stored. Whose the offsets are is looked at here as well, whatever the statement compared.
+    /// Commits rows and offsets. It checks independently that the process owns the offsets, whatever the
+    /// statement compared.
     pub(super) fn commit(
         &mut self,
         owner: usize,
@@ -98,7 +101,7 @@ impl World {
         }
     }
 
-    /// A transaction without a client ends.
+    /// Commits or rolls back a transaction that has lost its client.
     pub(super) fn end(&mut self, open: usize, commits: bool) {
         let Open { owner, is_held, is_doubted, transaction, steps, records, denied } = self.open.remove(open);
         if !commits {

@@ -1,6 +1,8 @@
-//! Everything around the processes: the group, the log, the database with its open transactions; and what can happen next to all of it.
+//! The whole modelled system: the processes, the consumer group, the log, and the database with its open
+//! transactions.
 //!
-//! Invariant of the model itself: a step takes what the product could do next, a fault costs one of a run's budget, and nothing else changes a state.
+//! Invariant of the model: a step is something that the product could do next, a fault uses one unit of the
+//! run's budget, and nothing else changes a state.
 
 use std::sync::OnceLock;
 
@@ -12,52 +14,53 @@ use super::store::{Transaction, Twin};
 use super::{OWNERS, PARTITIONS, Places, place};
 use crate::model::store::{Identity, Step, TopicIdentity, Wanted};
 
-/// What the database has stored.
+/// The committed state of the modelled database.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Stored {
     pub(super) twin: Twin,
-    /// How often each record is in the target, less what a reset, a skip or the retention accounts for: once below the stored offset, else not at all.
+    /// How many times each record is in the target, adjusted for resets, skips and retention. It must be 1
+    /// below the stored offset and 0 from there on.
     pub(super) table: Places<Vec<i8>>,
-    /// Who claimed each row last.
+    /// The process that claimed each row last.
     pub(super) claimant: Places<Option<usize>>,
-    /// Whether the transaction that a process has in doubt is done.
+    /// Whether each process's commit in doubt has been applied.
     pub(super) applied: [bool; OWNERS],
 }
 
-/// A transaction without a client.
+/// An open transaction whose client has disconnected.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Open {
     pub(super) owner: usize,
-    /// Its rows are locked; else it has yet to move the offsets.
+    /// Whether the transaction has locked its rows. Otherwise it has not advanced the offsets yet.
     pub(super) is_held: bool,
-    /// That process does not know yet what became of it.
+    /// Whether its process does not know the outcome yet.
     pub(super) is_doubted: bool,
     pub(super) transaction: Transaction,
     pub(super) steps: Vec<Step>,
     pub(super) records: Vec<(usize, i64)>,
-    /// The process was told that it was not done.
+    /// Whether a settle has told the process that the transaction was not applied.
     pub(super) denied: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct World {
     pub(super) stored: Stored,
-    /// What the database had stored before, the latest last: a failover may bring it back.
+    /// The earlier states of the database, oldest first. A failover can restore one of them.
     pub(super) past: Vec<Stored>,
     pub(super) open: Vec<Open>,
-    /// Claims on their way to the database, of which nobody will hear.
+    /// The abandoned claims that are still on their way to the database.
     pub(super) ghosts: Vec<(usize, usize)>,
     pub(super) owners: [Owner; OWNERS],
-    /// To whom the group has given each partition.
+    /// The process to which the group has assigned each partition.
     pub(super) group: Places<Option<usize>>,
-    /// Partitions that a process has lost and does not know of.
+    /// The partitions that each process has lost without knowing it yet.
     pub(super) unheard: [Places<bool>; OWNERS],
     pub(super) log_start: Places<i64>,
-    /// How often the topic was created.
+    /// How many times the topic has been recreated.
     pub(super) topic: usize,
-    /// Faults that may still happen.
+    /// The number of faults that may still be injected.
     pub(super) budget: u8,
-    /// What was seen that must not be.
+    /// The invariant that has been violated, if any.
     pub(super) wrong: Option<&'static str>,
 }
 
@@ -65,7 +68,8 @@ pub(super) const TOPICS: [&str; 3] = ["first", "second", "third"];
 
 pub(super) fn identity(owner: usize) -> &'static Identity {
     static IDENTITIES: OnceLock<[Identity; OWNERS]> = OnceLock::new();
-    // For people only, and the same for all, so that it makes no difference between states.
+    // The owner's name is only for display. It is the same for all processes, so that it does not distinguish
+    // states.
     let identity =
         |_| Identity { group: "g".into(), sink: "s".into(), cluster_id: "c".into(), owner: "o".into() };
     &IDENTITIES.get_or_init(|| [0, 1].map(identity))[owner]
@@ -80,13 +84,13 @@ pub(super) fn end(scene: &Scene, partition: usize) -> i64 {
     scene.log[partition].len() as i64
 }
 
-/// What stands in the log at an offset: a record, a bad one, or none.
+/// Returns the log's symbol at an offset, which stands for a record, a bad record or no record.
 pub(super) fn what(scene: &Scene, partition: usize, offset: i64) -> u8 {
     scene.log[partition].as_bytes()[usize::try_from(offset).unwrap()]
 }
 
 impl World {
-    /// Two partitions, claimed and flowing.
+    /// Creates the initial state, in which both partitions are claimed and running.
     pub(super) fn new(scene: &Scene) -> Self {
         let mut twin = Twin::registered(identity(0), &wanted(0, 0).topic, PARTITIONS, 0);
         (twin.dull, twin.flaws) = (scene.dull_tokens, scene.flaws);
@@ -114,10 +118,10 @@ impl World {
         world
     }
 
-    /// Everything that may be possible; [`World::next`] knows whether it is.
+    /// Lists the candidate actions. [`World::next`] decides whether each is possible.
     ///
-    /// A partition that nobody has is given away before anything else happens, unless somebody has yet to hear that he lost it. What is done first changes
-    /// nothing: the claim that follows can come as late as it likes.
+    /// An unassigned partition is assigned before anything else happens, unless a revoke or a loss is still
+    /// pending. This loses no behaviour, because the claim that follows can be delayed arbitrarily.
     pub(super) fn actions(&self, scene: &Scene, actions: &mut Vec<Action>) {
         let unheard = self.unheard.as_flattened().contains(&true);
         let revoking = self.owners.iter().any(|owner| owner.consumer.revoking.is_some());
@@ -161,7 +165,7 @@ impl World {
         }
     }
 
-    /// The state after an action; none when it is not possible now.
+    /// Returns the state after an action, or `None` if the action is not possible now.
     pub(super) fn next(&self, scene: &Scene, action: Action) -> Option<Self> {
         if !self.may(scene, action) {
             return None;
@@ -189,7 +193,7 @@ impl World {
         Some(next)
     }
 
-    /// What can be told without a copy of the state.
+    /// Checks the preconditions of an action that can be tested without copying the state.
     pub(super) fn may(&self, scene: &Scene, action: Action) -> bool {
         let is_free = |partition: usize| !self.stored.twin.is_locked(&place(partition));
         match action {
@@ -246,7 +250,7 @@ impl World {
         self.owners[owner].consumer.fetching[partition].is_some_and(|next| next < end(scene, partition))
     }
 
-    /// As `supervisor/run/outlook.rs` finds it in a look at a row that nothing was stored in meanwhile.
+    /// Returns whether `supervisor/watchers/outside_changes.rs` would detect an external change to this row.
     pub(super) fn is_news(&self, owner: usize, partition: usize) -> bool {
         let place = place(partition);
         let Some(known) = self.owners[owner].machine.get(&place) else { return false };
@@ -255,7 +259,8 @@ impl World {
         known.is_settled() && (known.seen != Some(row.fence) || went_back)
     }
 
-    /// Every record is in the target once below the stored offset, and not at all from there on.
+    /// Returns whether every record below the stored offset is in the target exactly once, and no later
+    /// record is.
     pub(super) fn is_exact(&self, scene: &Scene) -> bool {
         (0..PARTITIONS).all(|partition| {
             let stands = self.offset(partition);
@@ -266,7 +271,7 @@ impl World {
         })
     }
 
-    /// Everything is stored, but for what stands behind a bad record.
+    /// Returns whether every partition is stored up to its end or up to a bad record.
     pub(super) fn is_done(&self, scene: &Scene) -> bool {
         (0..PARTITIONS).all(|partition| {
             let stands = self.offset(partition);

@@ -4,13 +4,13 @@ use crate::clients::kafka::{ClaimNumber, Tenure};
 use crate::model::record::TopicPartition;
 use crate::model::store::Fence;
 
-/// A number in a state, to be read or replaced.
+/// A mutable reference to a counter or a fence in a state.
 pub(crate) enum Number<'a> {
     Claim(&'a mut ClaimNumber),
-    /// The highest claim number that was given.
+    /// The highest claim number issued so far.
     LastClaim(&'a mut u64),
     Tenure(&'a mut Tenure),
-    /// The highest tenure that was given.
+    /// The highest tenure issued so far.
     LastTenure(&'a mut u64),
     Fence(&'a TopicPartition, &'a mut Fence),
 }

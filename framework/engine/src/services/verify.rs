@@ -40,7 +40,7 @@ impl Logs {
     /// Creates a client without contacting the brokers.
     ///
     /// # Errors
-    /// The Kafka properties are invalid.
+    /// Fails if the Kafka properties are invalid.
     pub fn new(settings: &SinkSettings) -> Result<Self, Failure> {
         let properties = settings.properties().map_err(Failure::fatal)?;
         let monitor = Monitor::new(&properties).map_err(|error| Failure::fatal(error.to_string()))?;
@@ -61,7 +61,7 @@ impl Logs {
     /// Starts to read the ranges in the background.
     ///
     /// # Errors
-    /// The Kafka properties are invalid.
+    /// Fails if the Kafka properties are invalid.
     pub fn read(&self, ranges: Vec<(TopicPartition, Interval)>) -> Result<Pieces, Failure> {
         let (sender, receiver) = mpsc::channel(READ_AHEAD);
         let reader = ranges.first().map(|(place, _)| self.monitor.bulk_log_reader(&self.group, place));
@@ -117,7 +117,7 @@ impl Pieces {
     /// Returns the next piece, or `None` once every range has been delivered.
     ///
     /// # Errors
-    /// A range could not be read to its end.
+    /// Fails if a range could not be read to its end.
     pub async fn next(&mut self) -> Result<Option<Piece>, Failure> {
         self.0.recv().await.unwrap_or_else(|| Err(Failure::fatal("the Kafka reader ended unexpectedly")))
     }
@@ -126,7 +126,7 @@ impl Pieces {
 /// Returns the event IDs of the records of a part, sorted by ID and then by offset.
 ///
 /// # Errors
-/// The records that have no event ID.
+/// Returns the records that have no event ID.
 pub fn event_ids(part: &Part, dedupe: &Dedupe, group: &str) -> Result<Vec<Sighting>, Vec<BadRecord>> {
     BatchIds::of(&Batch::new(vec![part.clone()]), dedupe, group).map(|ids| ids.0)
 }

@@ -1,7 +1,8 @@
-//! The commands that help, as they can be pasted.
+//! Formats the commands that messages suggest, so that the user can paste them into a shell.
 //!
-//! Invariant: every command that a message names is made here, so that it bears the program and the configuration file of this process: a third party's
-//! command knows kinds that `oncesink` itself does not. An embedding program names none; its messages then speak of `oncesink` with its default file.
+//! Invariant: every command in a message is built here, so that it has the program name and the configuration
+//! file of this process. That matters because a third party's program can have connectors that `oncesink`
+//! lacks. An embedding program sets neither, so its messages name `oncesink` with the default file.
 
 use std::fmt::Display;
 use std::path::Path;
@@ -11,21 +12,22 @@ static CONFIG: OnceLock<String> = OnceLock::new();
 static PROGRAM: OnceLock<String> = OnceLock::new();
 static IMPLIED_SINKS: OnceLock<Vec<String>> = OnceLock::new();
 
-/// The file that is taken when none is named.
+/// The configuration file that is used if none is given.
 #[doc(hidden)]
 pub const DEFAULT_CONFIG: &str = "oncesink.toml";
 
-/// Remembers the configuration file for the commands in messages; the first one stays.
+/// Sets the configuration file for suggested commands. Only the first call has an effect.
 #[doc(hidden)]
 pub fn name_config(path: &Path) {
     let path = path.display().to_string();
     if path != DEFAULT_CONFIG {
-        // A second command line in one process is none that a person could paste.
+        // A second command line in the same process was not typed by a user, so it is ignored.
         let _ = CONFIG.set(format!(" --config {}", quoted(&path)));
     }
 }
 
-/// Remembers the program for the commands in messages, by the file that was started; the first one stays.
+/// Sets the program name for suggested commands from the path of the executable. Only the first call has an
+/// effect.
 #[doc(hidden)]
 pub fn name_program(path: &Path) {
     if let Some(name) = path.file_name().and_then(|name| name.to_str()) {
@@ -45,7 +47,8 @@ pub fn program() -> &'static str {
     PROGRAM.get().map_or("oncesink", String::as_str)
 }
 
-/// `migrate` as `oncesink migrate`, with the file behind it when one was named.
+/// Returns a complete command line. For example, `migrate` becomes `oncesink migrate`, followed by `--config`
+/// if a file was given.
 pub fn command(words: impl Display) -> String {
     let words = without_implied_sink(&words.to_string(), IMPLIED_SINKS.get().map_or(&[], Vec::as_slice));
     format!("{} {words}{}", program(), CONFIG.get().map_or("", String::as_str))
@@ -66,7 +69,7 @@ fn without_implied_sink(line: &str, implied: &[String]) -> String {
     words.join(" ")
 }
 
-/// A word as a shell reads it back.
+/// Quotes a word for a shell, if it needs quoting.
 pub(crate) fn quoted(path: &str) -> String {
     let plain = |c: char| {
         c.is_ascii_alphanumeric() || matches!(c, '/' | '.' | '_' | '-' | '+' | '=' | ':' | ',' | '@')

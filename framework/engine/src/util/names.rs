@@ -1,9 +1,10 @@
-//! Names taken from records, for people.
+//! Formats field names from records for use in messages.
 
-/// Names that a message tells.
+/// The maximum number of names in a list in a message.
 pub const SHOWN: usize = 20;
 
-/// A name as it can be kept beside a record: none of its characters stands in a database's way, and it is cut where it would be no name.
+/// Returns a name in a form that any database can store: control characters are escaped, and the name is cut
+/// after 100 characters.
 pub fn kept(name: &str) -> String {
     const KEPT: usize = 100;
     name.chars()
@@ -12,7 +13,7 @@ pub fn kept(name: &str) -> String {
         .collect()
 }
 
-/// A name for a message: escaped, and cut where it would flood a log line.
+/// Returns a quoted and escaped name for a message. A very long name is truncated.
 pub fn field(name: &str) -> String {
     const SHOWN: usize = 100;
     match name.char_indices().nth(SHOWN) {
@@ -21,7 +22,7 @@ pub fn field(name: &str) -> String {
     }
 }
 
-/// A list of names, cut after some.
+/// Joins names with commas, and truncates the list after [`SHOWN`] names.
 pub fn list<'n>(names: impl ExactSizeIterator<Item = &'n str>) -> String {
     let more = names.len() > SHOWN;
     let mut shown: Vec<_> = names.take(SHOWN).collect();

@@ -1,15 +1,17 @@
-//! Places in a record: `value.customer.id`, `key.id`, `header.trace`, `topic`, `partition`, `offset`, `timestamp`.
+//! Field paths, which address a part of a record: `value.customer.id`, `key.id`, `header.trace`, `topic`,
+//! `partition`, `offset` or `timestamp`.
 //!
-//! A name that holds a dot stands in quotes: `value."customer.id"`. A path leads through objects, never into arrays.
+//! A name that contains a dot is quoted, as in `value."customer.id"`. A path can descend into objects, but
+//! not into arrays.
 
 use std::fmt;
 
-/// A place in a record.
+/// A field path, which addresses a part of a record.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Path {
-    /// Of the value; the whole of it without names.
+    /// A field of the value. An empty list addresses the whole value.
     Value(Vec<String>),
-    /// Of the key; the whole of it without names.
+    /// A field of the key. An empty list addresses the whole key.
     Key(Vec<String>),
     /// The last value of a header.
     Header(String),
@@ -19,24 +21,24 @@ pub enum Path {
     Partition,
     /// The record's offset.
     Offset,
-    /// The record's timestamp, milliseconds since the epoch.
+    /// The record's timestamp, in milliseconds since the Unix epoch.
     Timestamp,
 }
 
 impl Path {
-    /// Reads a path; the error is for people.
+    /// Parses a field path.
     ///
     /// # Errors
-    /// No such place.
+    /// Returns a message for the user if the text is not a valid path.
     pub fn parse(text: &str) -> Result<Self, String> {
         Self::parse_or(text, |message| message)
     }
 
-    /// Like [`Path::parse`], for a caller that accepts more than paths. If the text names no part of a record,
-    /// `if_unknown` can extend the message, which ends with the list of known paths.
+    /// Like [`Path::parse`], for a caller that accepts more than paths. If the text names no part of a
+    /// record, `if_unknown` can extend the message, which ends with the list of known paths.
     ///
     /// # Errors
-    /// As [`Path::parse`].
+    /// Fails like [`Path::parse`].
     pub fn parse_or(text: &str, if_unknown: impl Fn(String) -> String) -> Result<Self, String> {
         let unknown = || {
             if_unknown(format!(
@@ -52,7 +54,7 @@ impl Path {
             ("value" | "key", _) if index.is_some() => Err(into_an_array(text, first.text, &rest, index)),
             ("value", _) => Ok(Self::Value(rest)),
             ("key", _) => Ok(Self::Key(rest)),
-            // Names of headers are taken as they stand, dots too.
+            // A header name is taken literally, including any dots.
             ("header", [_, ..]) => {
                 Ok(Self::Header(text.get("header.".len()..).unwrap_or_default().trim_matches('"').to_owned()))
             }
@@ -66,7 +68,7 @@ impl Path {
 }
 
 impl fmt::Display for Path {
-    /// As it stands in the file.
+    /// Formats the path as it is written in the configuration file.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (first, names): (_, &[String]) = match self {
             Self::Value(names) => ("value", names),
@@ -84,20 +86,21 @@ impl fmt::Display for Path {
     }
 }
 
-/// What stands between two dots.
+/// One segment of a field path.
 struct Name<'t> {
     text: &'t str,
     quoted: bool,
 }
 
 impl Name<'_> {
-    /// `lines[0]`, `lines[*]`.
+    /// Returns whether the segment looks like an array index, such as `lines[0]` or `lines[*]`.
     fn is_index(&self) -> bool {
         !self.quoted && self.text.ends_with(']') && self.text.contains('[')
     }
 }
 
-/// Taken for a name it would be looked for in vain.
+/// Returns the error for a path with an array index, which would otherwise be treated as a field name and
+/// never found.
 fn into_an_array(text: &str, first: &str, names: &[String], index: Option<usize>) -> String {
     let name = index.and_then(|index| names.get(index)).map_or("", String::as_str);
     let array: Vec<&str> = names.iter().take(index.unwrap_or(0)).map(String::as_str).collect();
@@ -110,7 +113,8 @@ fn into_an_array(text: &str, first: &str, names: &[String], index: Option<usize>
     )
 }
 
-/// Names between dots; one in quotes may hold dots. None for an empty name or a quote that is not closed.
+/// Splits a path at its dots. A quoted segment may contain dots. Returns `None` for an empty segment or an
+/// unclosed quote.
 fn names(text: &str) -> Option<Vec<Name<'_>>> {
     let mut names = Vec::new();
     let mut rest = text;

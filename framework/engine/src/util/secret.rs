@@ -1,6 +1,7 @@
-//! Text of the configuration with what `${file:/path}` and `${env:NAME}` stand for.
+//! Configuration strings that can refer to secrets with `${file:/path}` and `${env:NAME}`.
 //!
-//! Invariant: neither `Debug` nor `Display` shows the value, nor the text it was made from. `${topic}`, without a colon, belongs to the sink and stays.
+//! Invariant: neither `Debug` nor `Display` shows the value or its template. A placeholder without a colon,
+//! such as `${topic}`, belongs to the sink and is kept.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -10,26 +11,27 @@ use super::environment::Environment;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Part {
-    /// As written.
+    /// Literal text.
     Fixed(String),
-    /// As the environment had it at load: that of a process does not change.
+    /// An environment variable. Its value is read once, because the environment of a process does not change.
     Variable { name: String, value: String },
-    /// Read again at every reconnect, so that a rotated secret needs no restart.
+    /// A file. It is read again at every reconnect, so that a rotated secret needs no restart.
     File(PathBuf),
 }
 
-/// Text that is never printed. [`expose`](Secret::expose) gives what was read at load, [`current`](Secret::current) reads its files again.
+/// A string that is never printed. [`expose`](Secret::expose) returns the value from when it was loaded, and
+/// [`current`](Secret::current) reads its files again.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret {
     template: Arc<str>,
     parts: Arc<[Part]>,
     value: Arc<str>,
-    /// What came from elsewhere, each with what stands in the configuration for it.
+    /// The value of each reference, paired with the reference as it is written.
     references: Arc<[(String, String)]>,
 }
 
 impl Secret {
-    /// Text as it stands, without looking for `${`.
+    /// Creates a secret from literal text, in which `${` has no special meaning.
     pub fn literal(text: impl Into<String>) -> Self {
         let text = text.into();
         Self {
@@ -40,10 +42,11 @@ impl Secret {
         }
     }
 
-    /// Resolves `${file:/path}` (one trailing line end is dropped) and `${env:NAME}`; `$${` stands for `${`.
+    /// Resolves the references `${file:/path}` and `${env:NAME}`. One trailing line break of a file is
+    /// dropped. `$${` stands for a literal `${`.
     ///
     /// # Errors
-    /// An unknown source, a file that cannot be read, a variable that is not set; for people, without any value.
+    /// Fails for an unknown source, an unreadable file or an unset variable. The message contains no value.
     pub(crate) fn resolve(template: &str, environment: &Environment) -> Result<Self, String> {
         let parts = parse(template, environment)?;
         let texts = parts.iter().map(Part::text).collect::<Result<Vec<_>, _>>()?;
@@ -53,28 +56,30 @@ impl Secret {
         Ok(Self { template: template.into(), parts: parts.into(), value, references })
     }
 
-    /// Text with `${file:/path}` and `${env:NAME}`, as in the configuration file, for an embedding program.
+    /// Resolves `${file:/path}` and `${env:NAME}` as the configuration file does. This is for embedding
+    /// programs.
     ///
     /// # Errors
-    /// An unknown source, a file that cannot be read, a variable that is not set; for people, without any value.
+    /// Fails for an unknown source, an unreadable file or an unset variable. The message contains no value.
     pub fn parse(template: &str) -> Result<Self, String> {
         Self::resolve(template, &Environment::process())
     }
 
-    /// The text as read at load.
+    /// Returns the value from when the secret was loaded.
     pub fn expose(&self) -> &str {
         &self.value
     }
 
-    /// The text now: files are read again.
+    /// Returns the current value, for which the files are read again.
     ///
     /// # Errors
-    /// A file that cannot be read any more.
+    /// Fails if a file can no longer be read.
     pub fn current(&self) -> Result<String, String> {
         self.parts.iter().map(Part::text).collect()
     }
 
-    /// A message in which this text may be quoted, with references in the place of what they stand for.
+    /// Redacts a message that may quote this secret, by replacing the value of each reference with the
+    /// reference.
     pub(crate) fn hidden_in(&self, message: String) -> String {
         self.references.iter().fold(message, |message, (text, reference)| {
             let quoted = format!("{text:?}");
@@ -83,28 +88,29 @@ impl Secret {
         })
     }
 
-    /// What stands in the configuration file; for messages about keys that hold no secret.
+    /// Returns the text as it is written in the configuration. Use it only in messages about options that
+    /// hold no secret.
     pub(crate) fn template(&self) -> &str {
         &self.template
     }
 }
 
 impl From<&str> for Secret {
-    /// As it stands, see [`Secret::literal`].
+    /// Uses the text literally. See [`Secret::literal`].
     fn from(text: &str) -> Self {
         Self::literal(text)
     }
 }
 
 impl From<String> for Secret {
-    /// As it stands, see [`Secret::literal`].
+    /// Uses the text literally. See [`Secret::literal`].
     fn from(text: String) -> Self {
         Self::literal(text)
     }
 }
 
 impl From<&String> for Secret {
-    /// As it stands, see [`Secret::literal`].
+    /// Uses the text literally. See [`Secret::literal`].
     fn from(text: &String) -> Self {
         Self::literal(text.as_str())
     }
@@ -166,7 +172,7 @@ fn parse(template: &str, environment: &Environment) -> Result<Vec<Part>, String>
 }
 
 impl Part {
-    /// What it stands for, now.
+    /// Returns the current value of this part.
     fn text(&self) -> Result<String, String> {
         let path = match self {
             Self::Fixed(text) | Self::Variable { value: text, .. } => return Ok(text.clone()),
@@ -178,7 +184,7 @@ impl Part {
         Ok(text.strip_suffix('\r').unwrap_or(text).to_owned())
     }
 
-    /// As it is written; none for text that stands for itself.
+    /// Returns the reference as it is written, or `None` for literal text.
     fn reference(&self) -> Option<String> {
         match self {
             Self::Fixed(_) => None,

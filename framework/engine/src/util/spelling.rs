@@ -1,6 +1,6 @@
 //! Suggests the name that a user probably meant.
 
-/// The known name nearest to a mistyped one.
+/// Returns the known name that is most similar to a misspelled one, if any is close.
 pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let allowed = (name.chars().count() / 3).max(1);
     known

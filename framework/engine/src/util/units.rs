@@ -1,4 +1,5 @@
-//! Durations and byte sizes with their units: `"5 ms"`, `"4 MiB"`. A bare number is refused: nobody can tell seconds from milliseconds.
+//! Parses and formats durations and sizes with units, such as `"5 ms"` and `"4 MiB"`. A bare number is
+//! rejected, because its unit would be ambiguous.
 
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ const SIZES: [(&str, u64); 7] = [
     ("GiB", 1 << 30),
 ];
 
-/// `"20 s"`: a whole number and ms, s, min, h or days.
+/// Parses a duration such as `"20 s"`, which is an integer followed by ms, s, min, h or days.
 pub(crate) fn duration(text: &str) -> Result<Duration, String> {
     scaled(text, &DURATIONS).map(Duration::from_millis).ok_or_else(|| {
         format!(
@@ -24,7 +25,7 @@ pub(crate) fn duration(text: &str) -> Result<Duration, String> {
     })
 }
 
-/// `"4 MiB"`: a whole number and B, kB, KiB, MB, MiB, GB or GiB.
+/// Parses a size such as `"4 MiB"`, which is an integer followed by B, kB, KiB, MB, MiB, GB or GiB.
 pub(crate) fn bytes(text: &str) -> Result<u64, String> {
     scaled(text, &SIZES).ok_or_else(|| {
         format!(
@@ -34,7 +35,7 @@ pub(crate) fn bytes(text: &str) -> Result<u64, String> {
     })
 }
 
-/// For messages: the largest unit that divides the size.
+/// Formats a size in the largest unit that divides it.
 pub(crate) fn show_bytes(bytes: u64) -> String {
     [("GiB", 1u64 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)]
         .into_iter()
@@ -42,7 +43,7 @@ pub(crate) fn show_bytes(bytes: u64) -> String {
         .map_or_else(|| format!("{bytes} B"), |(name, unit)| format!("{} {name}", bytes / unit))
 }
 
-/// For messages.
+/// Formats a duration in the largest unit that divides it.
 pub(crate) fn show_duration(duration: Duration) -> String {
     let ms = u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
     DURATIONS

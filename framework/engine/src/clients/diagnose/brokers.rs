@@ -1,9 +1,12 @@
-//! Why brokers cannot be used: from librdkafka's words about a connection to the cause and the key to mend.
+//! Explains why the brokers cannot be used, by translating librdkafka's connection errors into a cause and
+//! the option to fix.
 //!
-//! librdkafka tries for ever and says so in log lines; a question then only times out. Its last words are kept here, and when a question has failed they
-//! are looked into: what has answered and refuses is told from what does not answer. Where the words leave it open, the broker is met once more.
+//! librdkafka retries forever and only logs its errors, so a request simply times out. The last connection
+//! error is therefore kept here and examined when a request has failed. That distinguishes a broker that
+//! refuses us from one that does not answer. If the error is ambiguous, the broker is probed directly.
 //!
-//! Must not: put the value of a property into words, or take a doubtful word for a refusal; a broker that is starting closes connections too.
+//! A message must not contain the value of a property. An ambiguous error must not count as a refusal,
+//! because a broker that is starting also closes connections.
 
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
@@ -16,7 +19,7 @@ use crate::clients::diagnose::{self, Files, Keys, Met, Verify};
 use crate::clients::kafka::login;
 use crate::clients::kafka::refusal::is_login_unanswered;
 
-/// The names of the properties, as they stand in the section of the file.
+/// The names of the TLS properties in the `[kafka]` section.
 const KEYS: Keys = Keys {
     address: "brokers",
     ca: "ssl.ca.location",
@@ -24,18 +27,19 @@ const KEYS: Keys = Keys {
     key: "ssl.key.location",
 };
 
-/// Words are repeated no more often than every 30 s; older ones are of another time.
+/// How long a connection error stays relevant. librdkafka repeats an ongoing error only every 30 s.
 const FRESH: Duration = Duration::from_secs(60);
 const RECENT: Duration = Duration::from_secs(1);
-/// A broker that refuses one connection may be one of several: so long the others have to answer.
+/// The time that the other brokers get to answer after one of them has refused a connection.
 const OTHERS: Duration = Duration::from_millis(300);
 
-/// The last words about a connection.
+/// The last connection error that librdkafka logged, with its time.
 #[derive(Debug, Default)]
 pub(crate) struct LastWords(Mutex<Option<(Instant, String)>>);
 
 impl LastWords {
-    /// Keeps these, unless they say less than those before: what follows a refusal is often a bare "disconnected".
+    /// Records an error, unless it is less informative than the previous one. A refusal is often followed by
+    /// a bare "disconnected".
     pub(crate) fn note(&self, words: &str) {
         let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let telling = |words: &str| Hint::in_words(words).map_or(0, Hint::weight);
@@ -46,37 +50,39 @@ impl LastWords {
         }
     }
 
-    /// They were overtaken by an answer.
+    /// Forgets the error, because a broker has answered since.
     pub(crate) fn forget(&self) {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = None;
     }
 
-    /// What was said last, if it is not old.
+    /// Returns the last error, unless it is too old.
     pub(crate) fn get(&self) -> Option<String> {
         let last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         last.as_ref().filter(|(at, _)| at.elapsed() < FRESH).map(|(_, words)| words.clone())
     }
 
-    /// Whether a question that was asked at this time is not worth waiting for.
+    /// Returns whether a request that was sent at this time is not worth waiting for, because the brokers
+    /// refuse the connection.
     pub(crate) fn is_hopeless(&self, asked: Instant) -> bool {
         let last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         last.as_ref().is_some_and(|(at, words)| {
-            // Said once and then not again for 30 s: what was said just before counts.
+            // librdkafka logs an error only once in 30 s, so one from just before the request counts too.
             *at + RECENT >= asked && at.elapsed() >= OTHERS && Hint::in_words(words).is_some()
         })
     }
 }
 
-/// What librdkafka's words point at.
+/// The likely cause of a connection error that librdkafka logged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Hint {
     ServerCertificate,
     ClientCertificate,
     Password,
     Mechanism,
-    /// The listener has no SASL.
+    /// The listener does not use SASL.
     NoSasl,
-    /// The connection was closed: as a listener does that speaks otherwise, but also a broker that is going down.
+    /// The connection was closed. A listener with another protocol does that, but so does a broker that is
+    /// shutting down.
     Closed,
 }
 
@@ -104,13 +110,13 @@ impl Hint {
         })
     }
 
-    /// What is certain hides what is not.
+    /// Returns the priority of this cause. A certain cause outranks an ambiguous one.
     fn weight(self) -> u8 {
         if self == Self::Closed { 1 } else { 2 }
     }
 }
 
-/// Words without what changes from one time to the next, and without the name of a thread.
+/// Removes the thread name and the variable timing details from a librdkafka error.
 pub(crate) fn plain(words: &str) -> &str {
     let words = words.split(" (after ").next().unwrap_or_default();
     match words.split_once("]: ") {
@@ -119,12 +125,14 @@ pub(crate) fn plain(words: &str) -> &str {
     }
 }
 
-/// What refuses, with its address, the cause and the key to mend; none when nobody is known to refuse. Blocks for some seconds at most.
+/// Returns a message with the address of a broker that refuses us, the cause and the option to fix. Returns
+/// `None` if no broker is known to refuse. This can block for a few seconds.
 pub(crate) fn refusal(words: Option<&str>, config: &ClientConfig) -> Option<String> {
     let words = words.map(plain).unwrap_or_default();
     let told = |host: &str, port: u16, what: String| format!("{host}:{port}: {what}");
     let (Some(hint), Some((host, port))) = (Hint::in_words(words), place(words)) else {
-        // Not a word is said when a listener that demands a login closes the connection of one who has none.
+        // librdkafka logs nothing when a listener that requires a login closes the connection of a client
+        // without one.
         let brokers = config.get("bootstrap.servers").unwrap_or_default().split(',');
         let mut brokers = brokers.filter_map(|broker| address(broker.trim()));
         return brokers.find_map(|(host, port)| Some(told(host, port, listener(host, port, config)?)));
@@ -162,7 +170,8 @@ fn refused_token(words: &str, config: &ClientConfig) -> String {
     format!("the broker refuses the token ({said}). Check {cure}")
 }
 
-/// What a listener speaks, if it is not what the configuration says; none when it is, or nobody can be met.
+/// Probes a listener, and returns a message if its protocol differs from the configured one. Returns `None`
+/// if it matches or cannot be reached.
 fn listener(host: &str, port: u16, config: &ClientConfig) -> Option<String> {
     let protocol = config.get("security.protocol").unwrap_or("plaintext").to_ascii_lowercase();
     let (with_tls, with_sasl) = (protocol.ends_with("ssl"), protocol.starts_with("sasl"));
@@ -188,7 +197,7 @@ fn listener(host: &str, port: u16, config: &ClientConfig) -> Option<String> {
     ))
 }
 
-/// A flaw in the files of `[kafka]`, before a client is made of them.
+/// Checks the certificate files in `[kafka]` before a client is created with them.
 pub(crate) fn flaw_of_files(config: &ClientConfig) -> Option<String> {
     let protocol = config.get("security.protocol").unwrap_or_default().to_ascii_lowercase();
     protocol.contains("ssl").then(|| files(config).flaw(&KEYS)).flatten()
@@ -198,7 +207,7 @@ fn files(config: &ClientConfig) -> Files {
     let path = |key| config.get(key).filter(|path| !path.is_empty()).map(PathBuf::from);
     let ca = path(KEYS.ca).filter(|ca| ca.as_os_str() != "probe");
     match (path(KEYS.certificate), path(KEYS.key)) {
-        // One of the two may come in another form.
+        // The certificate or the key may be given in another form than a file, so neither is checked.
         (Some(certificate), Some(key)) => Files { ca, certificate: Some(certificate), key: Some(key) },
         _ => Files { ca, ..Files::default() },
     }
@@ -218,10 +227,11 @@ fn certificates(hint: Hint, host: &str, port: u16, config: &ClientConfig) -> Opt
     })
 }
 
-/// Host and port in front of words such as `sasl_ssl://broker:9093/bootstrap: ...`; there is no scheme where there is neither TLS nor SASL.
+/// Extracts the host and port from an error such as `sasl_ssl://broker:9093/bootstrap: ...`. There is no
+/// scheme if neither TLS nor SASL is used.
 pub(crate) fn place(words: &str) -> Option<(&str, u16)> {
     let rest = words.split_once("://").map_or(words, |(_, rest)| rest).split('/').next()?;
-    // A coordinator's name stands before its address: "GroupCoordinator: broker:9093".
+    // A coordinator's name precedes its address, as in "GroupCoordinator: broker:9093".
     address(rest.rsplit(' ').next()?)
 }
 
@@ -309,7 +319,7 @@ mod tests {
         let refused = "sasl_ssl://b:1/1: SASL authentication error: Authentication failed";
         let told = refusal(Some(refused), &config).expect("a refusal");
         assert!(told.starts_with("b:1: ") && told.contains("sasl.password"), "{told}");
-        // Nobody is there to be met again: no proof.
+        // The address cannot be probed, so there is no proof of a refusal.
         let doubtful = "sasl_ssl://127.0.0.1:1/1: SSL handshake failed: Disconnected: connecting to a PLAINTEXT broker listener?";
         assert_eq!(refusal(Some(doubtful), &config), None);
         assert_eq!(refusal(None, &config), None);

@@ -1,32 +1,34 @@
-//! What a database driver's failed connection comes to: the same for every driver that gives the client's files and the server's address in a url.
+//! Explains a failed database connection. It works for every driver whose URL has the server's address and
+//! the client's certificate files.
 //!
-//! Must not: put the url or anything of a key into words.
+//! A message must not contain the URL or any part of a private key.
 
 use super::{Files, Keys, Met, Verify};
 
-/// A connection that failed.
+/// The details of a failed attempt to connect to a database.
 pub struct Attempt {
-    /// The driver's words.
+    /// The driver's error message.
     pub said: String,
-    /// Whether the connection broke, instead of being refused.
+    /// Whether the connection broke, as opposed to being refused.
     pub broke: bool,
     pub host: String,
     pub port: u16,
     pub files: Files,
     pub verify: Verify,
     pub keys: Keys,
-    /// The parameter by which TLS is demanded.
+    /// The name of the URL parameter that requires TLS.
     pub mode: &'static str,
-    /// Meets the server once more, by its protocol.
+    /// Probes the server with a TLS handshake, using the database's protocol.
     pub meet: fn(&str, u16, &Files, Verify) -> Met,
 }
 
-/// What is wrong with the client's files, for people.
+/// Returns a message if something is wrong with the client's certificate files.
 pub fn flaw(files: &Files, keys: &Keys) -> Option<String> {
     files.flaw(keys).map(|flaw| format!("{flaw}. Fix this in the target's url"))
 }
 
-/// What cannot be mended by waiting; none when the reason is another one.
+/// Returns the cause and the fix of a TLS problem that retrying cannot solve, or `None` if the failure has
+/// another cause.
 pub async fn cause(attempt: Attempt) -> Option<String> {
     let Attempt { said, broke, host, port, files, verify, keys, mode, meet } = attempt;
     if said.contains("does not support TLS") {
@@ -44,7 +46,7 @@ pub async fn cause(attempt: Attempt) -> Option<String> {
             keys.key
         ));
     }
-    // A server that refuses a certificate closes the connection, and its words may be lost in that.
+    // A server that rejects a client certificate closes the connection, and its alert may be lost.
     if broke && files.certificate.is_none() && !super::refuses_a_certificate(&said) {
         return None;
     }
@@ -55,7 +57,7 @@ pub async fn cause(attempt: Attempt) -> Option<String> {
     match meeting.await.ok()? {
         (_, Some(words)) => Some(words),
         (Met::Disagreed, None) => Some(format!("{said}. The TLS handshake with the server failed")),
-        // It may be on its way down, or up.
+        // The server may be shutting down or starting.
         (_, None) => None,
     }
 }

@@ -1,4 +1,5 @@
-//! A client's certificate, its key, and the authorities that it trusts: files, looked at when a connection has failed.
+//! Checks the files with a client's certificate, its private key and its trusted CAs after a connection has
+//! failed.
 
 use std::path::{Path, PathBuf};
 
@@ -8,17 +9,18 @@ use openssl::x509::X509;
 
 use super::Keys;
 
-/// The files that the configuration names.
+/// The TLS files that the configuration names.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Files {
-    /// A file of authorities, or a folder of them.
+    /// A file or directory with CA certificates.
     pub ca: Option<PathBuf>,
     pub certificate: Option<PathBuf>,
     pub key: Option<PathBuf>,
 }
 
 impl Files {
-    /// The first thing that is wrong with them, by the names of the keys; none when all is well, or cannot be seen from here.
+    /// Returns the first problem with the files, in terms of the configuration's option names. Returns `None`
+    /// if none is found.
     pub fn flaw(&self, keys: &Keys) -> Option<String> {
         self.check(keys).err()
     }
@@ -36,7 +38,7 @@ impl Files {
         let certificates = certificates(certificate, keys.certificate)?;
         let Some(own) = certificates.first() else { return Ok(()) };
         let pem = read(key, keys.key)?;
-        // One that needs a password is left to whoever has it.
+        // An encrypted key is left to the driver, which has its password.
         if !contains(&pem, "ENCRYPTED") {
             let key_of = PKey::private_key_from_pem(&pem)
                 .map_err(|_| format!("{} = {}: no private key in PEM format", keys.key, key.display()))?;
@@ -61,7 +63,8 @@ impl Files {
         Ok(())
     }
 
-    /// Whether the key is in another form than PKCS #8 without a password, the only one that some drivers take.
+    /// Returns whether the key is in another format than unencrypted PKCS #8, which is the only one that some
+    /// drivers accept.
     pub fn key_is_not_pkcs8(&self) -> bool {
         self.key
             .as_ref()

@@ -1,32 +1,32 @@
-//! A word or two with a broker outside of librdkafka, to learn what a listener speaks: TLS or not, SASL or not.
+//! Probes a Kafka listener without librdkafka, to find out whether it uses TLS and SASL.
 //!
-//! Must not: send anything that is secret, or be used for anything but the words of an error.
+//! A probe must not send any secret. Its result is used only for error messages.
 
 use crate::clients::diagnose;
 
 const API_VERSIONS: i16 = 18;
 const SASL_HANDSHAKE: i16 = 17;
-/// Our number in the question, which the answer repeats: nobody but a broker does.
+/// The correlation id of our requests. Only a Kafka broker repeats it in its response.
 const NUMBER: i32 = 0x6f6e_6365;
-/// `UNSUPPORTED_SASL_MECHANISM`, with the list of those that are supported.
+/// The error code `UNSUPPORTED_SASL_MECHANISM`, which comes with the list of supported mechanisms.
 const UNSUPPORTED: i16 = 33;
 
-/// Whether a broker answers without TLS.
+/// Returns whether a broker answers without TLS.
 pub(crate) fn in_plain(host: &str, port: u16) -> bool {
     let Ok(mut stream) = diagnose::reach(host, port) else { return false };
     diagnose::ask(&mut stream, &question(API_VERSIONS, &[])).is_some_and(|answer| body(&answer).is_some())
 }
 
-/// Whether a broker answers through TLS, or refuses it as only somebody with TLS does.
+/// Returns whether a listener completes a TLS handshake, or rejects it in a way that only a TLS server does.
 pub(crate) fn through_tls(host: &str, port: u16) -> bool {
     let Ok(stream) = diagnose::reach(host, port) else { return false };
     let met = diagnose::meet(stream, host, &diagnose::Files::default(), diagnose::Verify::Nothing);
     matches!(met, diagnose::Met::Fine | diagnose::Met::Refused)
 }
 
-/// The mechanisms that a listener with SASL takes; none when it has no SASL or does not answer.
+/// Returns the SASL mechanisms that a listener supports, or `None` if it has no SASL or does not answer.
 pub(crate) fn mechanisms(host: &str, port: u16, with_tls: bool) -> Option<String> {
-    // A mechanism that nobody has: the answer lists those that are there, and no login has begun.
+    // Asking for a mechanism that does not exist returns the supported ones without starting a login.
     let name = b"NONE-OF-YOURS";
     let mut asked = (name.len() as i16).to_be_bytes().to_vec();
     asked.extend(name);
@@ -40,7 +40,7 @@ pub(crate) fn mechanisms(host: &str, port: u16, with_tls: bool) -> Option<String
     listed(body(&answer)?)
 }
 
-/// A request of version 0 without a client's name, in Kafka's framing.
+/// Builds a framed Kafka request of version 0 without a client id.
 fn question(key: i16, body: &[u8]) -> Vec<u8> {
     let mut request = Vec::new();
     request.extend(key.to_be_bytes());
@@ -53,7 +53,7 @@ fn question(key: i16, body: &[u8]) -> Vec<u8> {
     framed
 }
 
-/// What follows length and number of a broker's answer.
+/// Returns the body of a response, after its length and correlation id.
 pub(crate) fn body(answer: &[u8]) -> Option<&[u8]> {
     let rest = answer.get(4..)?;
     rest.strip_prefix(&NUMBER.to_be_bytes())

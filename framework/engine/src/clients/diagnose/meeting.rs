@@ -1,7 +1,8 @@
-//! A handshake of our own, after a driver's failed, to see what the server shows and whether it takes what we show.
+//! Makes a TLS handshake of our own after a driver's has failed. It shows whether the server's certificate is
+//! valid and whether the server accepts ours.
 //!
-//! Invariant: blocking, and never longer than some seconds. Nothing is sent once the handshake is done: a refusal that comes then is lost when it
-//! crosses with what the client sends.
+//! These functions block, but for no more than a few seconds. The probe sends nothing after the handshake,
+//! because a late rejection by the server can be lost if the client is sending at the same time.
 
 use std::io::{self, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
@@ -14,10 +15,10 @@ use openssl::x509::X509VerifyResult;
 use super::{Files, Flaw};
 
 const PATIENCE: Duration = Duration::from_secs(2);
-/// How long a server that refuses a certificate may take to say so.
+/// How long to wait after the handshake for the server to reject the client's certificate.
 const REFUSAL: Duration = Duration::from_millis(700);
 
-/// What is demanded of the server's certificate.
+/// How strictly the server's certificate is verified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verify {
     Nothing,
@@ -25,22 +26,22 @@ pub enum Verify {
     AuthorityAndName,
 }
 
-/// What came of it.
+/// The result of a TLS probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Met {
-    /// TLS was agreed upon, and nothing refused.
+    /// The handshake succeeded, and the server rejected nothing.
     Fine,
-    /// The server's certificate is not good.
+    /// The server's certificate failed verification.
     Unverified(Flaw),
-    /// The server refuses the client's certificate, or that there is none.
+    /// The server rejected the client's certificate, or the lack of one.
     Refused,
-    /// It answered, but not by TLS, or by none that we speak.
+    /// The server answered, but not with a TLS version that we support.
     Disagreed,
-    /// It could not be reached, or fell silent.
+    /// The server could not be reached, or stopped answering.
     Silent,
 }
 
-/// A plain connection with deadlines.
+/// Opens a TCP connection with connect, read and write timeouts.
 pub fn reach(host: &str, port: u16) -> io::Result<TcpStream> {
     let mut last = io::Error::from(io::ErrorKind::NotFound);
     for address in (host, port).to_socket_addrs()? {
@@ -56,14 +57,14 @@ pub fn reach(host: &str, port: u16) -> io::Result<TcpStream> {
     Err(last)
 }
 
-/// Sends a question and takes the first of the answer, through TLS to whoever it may be; none when there is no TLS or no answer. Must not: be used for
-/// anything that is secret, since the server's certificate is not looked at.
+/// Sends a request over TLS and returns the first bytes of the response, or `None` if the handshake fails or
+/// nothing comes back. The server's certificate is not verified, so the request must not contain a secret.
 pub fn ask_unverified(stream: TcpStream, host: &str, question: &[u8]) -> Option<Vec<u8>> {
     let mut stream = shake(stream, host, &Files::default(), Verify::Nothing).ok()?.ok()?;
     ask(&mut stream, question)
 }
 
-/// The same in plain.
+/// Sends a request on a stream and returns the first bytes of the response.
 pub fn ask(stream: &mut (impl Read + Write), question: &[u8]) -> Option<Vec<u8>> {
     stream.write_all(question).ok()?;
     let mut answer = vec![0; 512];
@@ -72,7 +73,7 @@ pub fn ask(stream: &mut (impl Read + Write), question: &[u8]) -> Option<Vec<u8>>
     (length > 0).then_some(answer)
 }
 
-/// Shakes hands over a connection on which the server expects that next.
+/// Makes a TLS handshake on a connection whose server expects one next.
 pub fn meet(stream: TcpStream, host: &str, files: &Files, verify: Verify) -> Met {
     match shake(stream, host, files, verify) {
         Ok(Ok(mut stream)) => {
@@ -120,26 +121,27 @@ fn shake(
     Ok(connection.connect(host, stream))
 }
 
-/// Whether something came that is no part of a handshake of ours; an end of the stream is nothing that came.
+/// Returns whether the server sent something that is not a supported TLS handshake. Closing the connection
+/// does not count.
 fn disagrees(errors: Option<&ErrorStack>) -> bool {
     let reasons = errors.into_iter().flat_map(ErrorStack::errors).filter_map(openssl::error::Error::reason);
     reasons.into_iter().any(|reason| !reason.contains("eof"))
 }
 
-/// Whether these are the words of a server that does not like the client's certificate.
+/// Returns whether these OpenSSL errors show that the server rejected the client's certificate.
 fn refuses(errors: Option<&ErrorStack>) -> bool {
     let reasons = errors.into_iter().flat_map(ErrorStack::errors).filter_map(openssl::error::Error::reason);
     reasons.into_iter().any(refuses_a_certificate)
 }
 
-/// The same in a driver's words.
+/// Returns whether an error message shows that the server rejected the client's certificate.
 pub fn refuses_a_certificate(reason: &str) -> bool {
     reason.contains("alert")
         && ["certificate", "unknown ca", "access denied"].iter().any(|word| reason.contains(word))
 }
 
 fn flaw(verdict: X509VerifyResult) -> Flaw {
-    // Numbers of x509_vfy.h.
+    // The numbers are the error codes in OpenSSL's x509_vfy.h.
     match verdict.as_raw() {
         62..=64 => Flaw::WrongName,
         10 => Flaw::Expired,

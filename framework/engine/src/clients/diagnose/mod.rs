@@ -1,11 +1,14 @@
-//! Why a connection did not come about, in words for people. Nothing here is needed to read or to write a record.
+//! Explains to the user why a connection failed. Nothing here is needed to read or write a record.
 //!
-//! This file and those beside `brokers` and `greeting` are about TLS, for brokers and databases alike.
+//! The modules `brokers` and `greeting` are specific to Kafka. The others deal with TLS, for brokers and
+//! databases alike.
 //!
-//! Both drivers speak to their servers by themselves and say little when it fails: one calls a wrong name, a strange authority and an expired certificate
-//! by the same words. So, after a failure and never before one, the client's files are looked at and the server is met once more, for its certificate.
+//! The drivers make their own connections and say little when one fails. One of them has the same message for
+//! a wrong host name, an unknown CA and an expired certificate. After a failure, and never before, this
+//! module therefore checks the client's files and probes the server's certificate.
 //!
-//! Must not: decide whether a connection may be used (the drivers do), send anything that the drivers would not, or put a key or a password into words.
+//! It must not decide whether a connection may be used, send anything that the drivers would not, or put a
+//! key or a password into a message.
 
 pub(crate) mod brokers;
 mod driver;
@@ -18,10 +21,10 @@ pub use driver::{Attempt, cause};
 pub use files::Files;
 pub use meeting::{Met, Verify, ask, ask_unverified, meet, reach, refuses_a_certificate};
 
-/// What the configuration calls the things that a person may have to mend.
+/// The names of the TLS options in the configuration, for use in messages.
 #[derive(Clone, Copy, Debug)]
 pub struct Keys {
-    /// Where the server's address stands.
+    /// The option that has the server's address.
     pub address: &'static str,
     pub ca: &'static str,
     pub certificate: &'static str,
@@ -34,11 +37,12 @@ pub enum Flaw {
     WrongName,
     Expired,
     NotYetValid,
-    /// Signed by an authority that is not trusted here.
+    /// The certificate is signed by a CA that is not trusted here.
     Stranger,
 }
 
-/// The cause and the key to mend, to stand behind the server's address; none when the meeting shows nothing wrong.
+/// Returns the cause and the fix for the result of a probe, as a message that follows the server's address.
+/// Returns `None` if the probe found nothing wrong.
 pub fn words(met: &Met, host: &str, files: &Files, keys: &Keys) -> Option<String> {
     let Keys { address, ca, certificate, key } = keys;
     Some(match met {

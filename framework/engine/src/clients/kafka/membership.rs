@@ -89,7 +89,8 @@ pub(super) struct RebalanceState {
 const REJOIN_MAX: Duration = Duration::from_secs(30);
 
 impl RebalanceState {
-    /// Creates the state of a member without partitions. A revocation may wait for its answer for `revoke_deadline`.
+    /// Creates the state of a member without partitions. A revocation may wait for its answer for
+    /// `revoke_deadline`.
     pub(super) fn new(revoke_deadline: Duration) -> Self {
         Self {
             revoke_deadline,

@@ -3,8 +3,8 @@
 //! A sink that writes to topics uses the store [`Kafka`], and sends [`Outgoing`] records through its [`Tx`].
 //! [`MockCluster`] runs brokers inside the process.
 
-// The other items of this module are the clients that are built on librdkafka. They are hidden, and are public
-// only for the command and for tests.
+// The other items of this module are the clients that are built on librdkafka. They are hidden, and are
+// public only for the command and for tests.
 //
 // The consumer thread turns rebalances into `Event`s and carries out `Command`s. Records reach a writer
 // through its own `DrainQueue`, and never pass through that thread. The `Monitor` queries topics and

@@ -1,8 +1,11 @@
-//! Questions about the cluster, asked on a client of its own without a group.
+//! Sends metadata requests to the cluster, with a separate client that joins no consumer group.
 //!
-//! A consumer's connection answers in order, so a question would wait behind a fetch that itself waits for records; here it takes milliseconds.
-//! Invariants: each question blocks a thread of the pool for that purpose, never the caller, and no longer than its timeout; offsets are read with a named
-//! isolation level. A client that keeps answering "unknown partition" for one of them is replaced: one was seen to do so for minutes after a broker had come back.
+//! A connection answers in order, so on the consumer's connection a request would wait behind a long-polling
+//! fetch.
+//!
+//! Invariants: each request runs on the blocking thread pool, never blocks the caller, and ends at its
+//! timeout. Offsets are read with an explicit isolation level. A client that keeps reporting a partition as
+//! unknown is replaced, because that can last for minutes after a broker has come back.
 
 mod advertised;
 mod api_versions;
@@ -46,23 +49,23 @@ use super::{ErrorCode, SecretsFingerprint};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A question without an answer.
+/// The error of a metadata request.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MonitorError {
-    /// No broker answered in time, or it could not; another time may do.
+    /// No broker answered in time, or the broker could not answer. A retry may succeed.
     #[error("Kafka does not answer: {0}")]
     Transient(String),
-    /// They and we do not come to terms: TLS, certificate, user or password. Has the address, the cause and the key to mend.
+    /// TLS or authentication failed. The text has the broker's address, the cause and the option to fix.
     #[error("no connection to Kafka: {0}")]
     Authentication(String),
-    /// The brokers know who we are and do not allow the question.
+    /// The brokers authenticated us, but do not allow the request.
     #[error("Kafka denies access: {0}")]
     Authorization(String),
 }
 
 impl MonitorError {
-    /// The error of the first question, with what helps; a refusal says that itself.
+    /// Returns the message for a failed first request, with a hint on how to fix it.
     pub fn with_remedy(&self, brokers: &str) -> String {
         match self {
             Self::Transient(words) => advertised::misled(words, brokers).unwrap_or_else(|| {
@@ -73,17 +76,17 @@ impl MonitorError {
     }
 }
 
-/// What a cluster is.
+/// The id and size of a Kafka cluster.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterFacts {
-    /// Its id.
+    /// Returns the cluster's id.
     pub id: String,
-    /// How many brokers are up.
+    /// The number of live brokers.
     pub brokers: usize,
 }
 
-/// Properties with the secrets as they are now.
+/// A function that returns the librdkafka properties with the current values of their secrets.
 #[doc(hidden)]
 pub type PropertySource = Arc<dyn Fn() -> Result<BTreeMap<String, String>, String> + Send + Sync>;
 
@@ -91,7 +94,7 @@ pub(super) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The monitor; cheap to clone.
+/// A Kafka client for metadata and offset requests, which joins no consumer group. It is cheap to clone.
 #[doc(hidden)]
 #[derive(Clone)]
 pub struct Monitor(Arc<Inner>);
@@ -103,24 +106,27 @@ impl std::fmt::Debug for Monitor {
 }
 
 impl Monitor {
-    /// A monitor with librdkafka's properties; what is about groups is left out. Nothing is contacted yet.
+    /// Creates a monitor from librdkafka properties, without those of a consumer group. It does not connect
+    /// yet.
     ///
     /// # Errors
-    /// When librdkafka refuses the properties.
+    /// Fails if librdkafka rejects the properties.
     pub fn new(properties: &BTreeMap<String, String>) -> Result<Self, ClientError> {
         Self::made_of(properties.clone(), None, None)
     }
 
-    /// The same with properties that are read again when a question fails: a rotated secret makes a new client.
+    /// Creates a monitor that reads its properties again after a failed request, so that it picks up rotated
+    /// secrets.
     ///
     /// # Errors
-    /// When a secret cannot be read, or librdkafka refuses the properties.
+    /// Fails if a secret cannot be read, or if librdkafka rejects the properties.
     pub fn renewing(source: PropertySource) -> Result<Self, ClientError> {
         let properties = source().map_err(ClientError)?;
         Self::made_of(properties, Some(source), None)
     }
 
-    /// The same as one of the clients of a store.
+    /// Creates a renewing monitor for a Kafka store. It reconnects after any client of the store has timed
+    /// out.
     pub(super) fn heeding(source: PropertySource, last_timeout: &LastTimeout) -> Result<Self, ClientError> {
         Self::made_of(source().map_err(ClientError)?, Some(source), Some(last_timeout))
     }
@@ -152,15 +158,15 @@ impl Monitor {
     /// The cluster's id.
     ///
     /// # Errors
-    /// As [`MonitorError`] says.
+    /// Fails if the brokers do not answer or deny access.
     pub async fn cluster_id(&self) -> Result<String, MonitorError> {
         self.cluster().await.map(|cluster| cluster.id)
     }
 
-    /// The cluster's id and size.
+    /// Returns the cluster's id and its number of brokers.
     ///
     /// # Errors
-    /// As [`MonitorError`] says.
+    /// Fails if the brokers do not answer.
     pub async fn cluster(&self) -> Result<ClusterFacts, MonitorError> {
         let (id, brokers) = self.ask(|client| ffi::describe_cluster(client, TIMEOUT)).await?;
         Ok(ClusterFacts { id, brokers: brokers.len() })

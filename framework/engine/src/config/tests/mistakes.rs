@@ -1,4 +1,4 @@
-//! Every kind of mistake, with the message that names place, key and remedy.
+//! Tests that the message for every kind of error names the location, the option and the fix.
 
 use super::*;
 
@@ -11,11 +11,11 @@ fn mistakes_are_named_with_place_key_and_remedy() {
     let variables = [(deep.as_str(), "1")];
     let too_deep = format!("{deep}: no option is nested more than 32 sections");
     let cases: Vec<Case<'_>> = vec![
-        // No TOML.
+        // Invalid TOML.
         ("[kafka\n".into(), &[], "oncesink.toml:1: invalid TOML: "),
         ("[kafka]\nbrokers = localhost\n".into(), &[], "oncesink.toml:2: invalid TOML: "),
         (kafka("brokers = \"again\""), &[], "oncesink.toml:3: invalid TOML: duplicate key"),
-        // Unknown keys.
+        // Unknown options.
         (
             sink("wrtiers = 2"),
             &[],
@@ -51,7 +51,7 @@ fn mistakes_are_named_with_place_key_and_remedy() {
             &[("ONCESINK_HTPP__LISTEN", "1")],
             "ONCESINK_HTPP__LISTEN: unknown option \"htpp\" at the top level; did you mean \"http\"?",
         ),
-        // Planned.
+        // Planned options.
         (
             sink("[http]\nadmin = { listen = \"x\" }"),
             &[],
@@ -62,7 +62,7 @@ fn mistakes_are_named_with_place_key_and_remedy() {
             &[],
             "oncesink.toml:6: option \"dead_letters\" in [sinks.o] is not supported yet: it is planned",
         ),
-        // What a store does not have.
+        // Features that a store does not support.
         (
             target("pooler = true").replace("ledger", "sqlite").replace("postgres://h/d", "sqlite:x.db"),
             &[],
@@ -121,7 +121,7 @@ fn mistakes_are_named_with_place_key_and_remedy() {
             &[("ONCESINK_SINKS__O__TOPICS", "[\"t\", 1]")],
             "ONCESINK_SINKS__O__TOPICS: sinks.o.topics: a value that begins with [ must be a TOML list of strings",
         ),
-        // Missing.
+        // Missing options.
         ("".into(), &[], "oncesink.toml: option \"brokers\" is missing in [kafka]; write for instance"),
         ("[kafka]\nbrokers = \"b\"\n".into(), &[], "oncesink.toml: there is no sink; add a [sinks.<name>]"),
         (
@@ -189,7 +189,7 @@ fn mistakes_are_named_with_place_key_and_remedy() {
             &[],
             "oncesink.toml:6: sinks.o.batch.bytes: 1 GiB is out of range; the allowed range is 1 KiB to 512 MiB",
         ),
-        // Words.
+        // Unknown values.
         (
             sink("start = \"earlyest\""),
             &[],
@@ -408,7 +408,7 @@ fn mistakes_are_named_with_place_key_and_remedy() {
             "oncesink.toml:4: sinks.o.topics: \"top ${env:S}\" is not a valid topic",
         ),
         (sink(""), &variables, &too_deep),
-        // Several keys together.
+        // Combinations of options.
         (
             sink("memory = \"5 MiB\""),
             &[],

@@ -1,4 +1,4 @@
-//! Tables of good and bad configuration.
+//! Tests of valid and invalid configurations.
 
 use std::time::Duration;
 
@@ -76,21 +76,21 @@ topics = ["orders"]
 target = { kind = "postgres", url = "postgres://app@localhost/shop" }
 "#;
 
-/// One sink with these lines, which begin at line 6.
+/// Returns a configuration with one sink that has these lines, starting at line 6.
 fn sink(lines: &str) -> String {
     format!(
         "[kafka]\nbrokers = \"b:9092\"\n[sinks.o]\ntopics = [\"t\"]\ntarget = {{ kind = \"postgres\", url = \"postgres://h/d\" }}\n{lines}\n"
     )
 }
 
-/// A target with these lines, which begin at line 8.
+/// Returns a configuration whose target has these lines, starting at line 8.
 fn target(lines: &str) -> String {
     format!(
         "[kafka]\nbrokers = \"b:9092\"\n[sinks.o]\ntopics = [\"t\"]\n[sinks.o.target]\nkind = \"ledger\"\nurl = \"postgres://h/d\"\n{lines}\n"
     )
 }
 
-/// `[kafka]` with these lines, which begin at line 3.
+/// Returns a configuration whose `[kafka]` section has these lines, starting at line 3.
 fn kafka(lines: &str) -> String {
     format!(
         "[kafka]\nbrokers = \"b:9092\"\n{lines}\n[sinks.o]\ntopics = [\"t\"]\ntarget = {{ kind = \"postgres\", url = \"postgres://h/d\" }}\n"

@@ -1,4 +1,4 @@
-//! The effective configuration as it is printed.
+//! Tests how the effective configuration is printed.
 
 use super::*;
 
@@ -13,7 +13,8 @@ fn from(resolved: &Resolved, path: &str) -> (serde_json::Value, String) {
     (key.value.clone(), key.from.clone())
 }
 
-/// Keys of tables know where they stand; what they say is compared as it is printed.
+/// Removes the table mappings, because they contain locations. Their values are compared in printed form
+/// instead.
 fn without_places(mut config: Config) -> Config {
     config.sinks.iter_mut().for_each(|sink| sink.tables.clear());
     config

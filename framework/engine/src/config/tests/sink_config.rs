@@ -1,4 +1,4 @@
-//! The keys of a third party's sink get the same errors.
+//! Tests that the options of a third party's sink get the same errors as ours.
 
 use serde::Deserialize;
 

@@ -7,29 +7,29 @@ use crate::model::position::StartPolicy;
 /// What to do when a stored offset has expired.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum OnExpired {
-    /// The partition stops; the lost range is named.
+    /// The partition stops, and the error names the lost range.
     #[default]
     Stop,
-    /// Goes on from there; the lost range is named and counted.
+    /// The partition continues at the position of this policy. The lost range is logged and recorded.
     Continue(StartPolicy),
 }
 
 /// What to do with a record that cannot become a row.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum OnBadRecord {
-    /// The partition stops before it.
+    /// The partition stops before the record.
     #[default]
     Stop,
-    /// It is kept among the dead letters, in the transaction of the records around it.
+    /// The record is saved as a dead letter, in the same transaction as the records around it.
     DeadLetter,
-    /// It is passed over, counted and told in the log.
+    /// The record is skipped, counted and logged.
     Skip,
 }
 
 impl OnBadRecord {
     pub(crate) const WORDS: [&str; 3] = ["stop", "dead-letter", "skip"];
 
-    /// The word in the file.
+    /// Returns the name of the policy in the configuration file.
     pub const fn word(self) -> &'static str {
         let [stop, dead_letter, skip] = Self::WORDS;
         match self {
@@ -40,12 +40,14 @@ impl OnBadRecord {
     }
 }
 
-/// From when on the bad records of a partition are an outage and no data: it stops, instead of setting all of them aside.
+/// The limit at which the bad records of a partition are treated as an outage. The partition then stops,
+/// instead of rejecting all its records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct BadRecordsMax {
-    /// So many of them, for one reason.
+    /// The number of bad records with the same reason.
     pub number: u64,
-    /// Percent of the records from the first of them on; 100: one behind the other, with no good one between.
+    /// The percentage of bad records among all records since the first bad one. 100 means that they are
+    /// consecutive.
     pub share: u64,
 }
 

@@ -1,6 +1,8 @@
-//! What a claim and a settle make of the rows that they read under the lock: the decisions, without a database. For the bundled stores and for those of others.
+//! The decisions of a claim and of a settle, given the offset rows that they have locked. These functions use
+//! no database, so bundled and third-party stores can share them.
 //!
-//! Invariant: nothing is raised whose identity differs; in a settle, mine is only what carried my fence under the lock, or what this very settle wrote.
+//! Invariants: a fence is never raised on a row with another identity. A settle treats a row as ours only if
+//! it had our fence under the lock, or has the fence that this same settle wrote.
 
 use std::collections::HashMap;
 
@@ -10,29 +12,31 @@ use crate::model::error::{Class, Failure};
 use crate::model::record::TopicPartition;
 use crate::model::store::{Claim, Claimed, Fence, Identity, Refusal, Settled, Step, Wanted};
 
-/// A row as a claim reads it under its lock.
+/// An offset row, as a claim reads it while it holds the row's lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Locked {
-    /// Next offset to read.
+    /// The next offset to read.
     pub offset: i64,
-    /// Its fence before the claim.
+    /// The row's fence before the claim.
     pub fence: Fence,
-    /// The cluster that the offset belongs to; none in a row that was taken over from elsewhere, then the claim fills it. So with the next two.
+    /// The id of the cluster that the offset belongs to. It is `None` in an adopted row, and the claim then
+    /// fills it in. The same applies to `topic_id` and `sink`.
     pub cluster_id: Option<String>,
     /// The topic's id.
     pub topic_id: Option<String>,
     /// The sink's name and its target.
     pub sink: Option<String>,
-    /// Leader epoch that belongs to the offset.
+    /// The leader epoch of the stored offset.
     pub leader_epoch: Option<i32>,
-    /// Who claimed it last.
+    /// The process that claimed the row last.
     pub owner: Option<String>,
-    /// `running`, `stopped`, `paused`; none before the first claim.
+    /// The partition's state, such as `running`, `stopped` or `paused`. It is `None` before the first claim.
     pub state: Option<String>,
 }
 
 impl Locked {
-    /// What of the identity differs. A column without a value, as in a row taken over from the old recipe, is filled by the claim.
+    /// Returns the first part of the identity that differs. A NULL column, as in an adopted row, does not
+    /// differ, because the claim fills it in.
     fn differs(&self, identity: &Identity, want: &Wanted) -> Option<Refusal> {
         Refusal::unless_same(Refusal::CLUSTER, self.cluster_id.as_deref(), &identity.cluster_id)
             .or_else(|| Refusal::unless_same(Refusal::TOPIC_ID, self.topic_id.as_deref(), &want.topic.id))
@@ -52,9 +56,14 @@ impl Locked {
     }
 }
 
-/// One answer per wanted partition, in order, and the fences to be written for those that are claimed. `absent` are the partitions without a row, with what
-/// that means ([`absent`]); a wanted partition that is neither there nor locked is busy. A claim writes each fence together with what the identity lacked, the
-/// owner, and the state `running` where it was not `paused`.
+/// Decides the claims of several partitions. Returns one result per wanted partition, in order, and the
+/// fences to write for those that are claimed.
+///
+/// `absent` has the result of [`absent`] for each partition without a row. A wanted partition that is in
+/// neither `absent` nor `locked` is busy.
+///
+/// With each fence, the store must write the missing parts of the identity, the owner, and the state
+/// `running` unless the row is `paused`.
 pub fn claims<'a>(
     identity: &Identity,
     wanted: &'a [Wanted],
@@ -79,10 +88,11 @@ pub fn claims<'a>(
     (claims, raises)
 }
 
-/// What it means that a wanted partition has no row, by what is recorded of its topic: partition count and topic id.
+/// Decides the claim of a partition that has no offset row, given the recorded partition count and id of its
+/// topic.
 ///
 /// # Errors
-/// Transient when the partition is only not registered yet.
+/// Returns a transient failure if the partition has just not been registered yet.
 pub fn absent(want: &Wanted, count: Option<i32>, topic_id: Option<&str>) -> Result<Claim, Failure> {
     if let Some(refusal) = Refusal::unless_same(Refusal::TOPIC_ID, topic_id, &want.topic.id) {
         return Ok(Claim::Refused(refusal));
@@ -96,8 +106,9 @@ pub fn absent(want: &Wanted, count: Option<i32>, topic_id: Option<&str>) -> Resu
     Err(failure)
 }
 
-/// The verdict of a settle on one step; `found` is fence and offset of the row as it stood under the lock, before anything was raised. Where the row still bears
-/// the step's fence, the settle raises it: one epoch more, and `token`.
+/// Decides the result of a settle for one step. `found` is the row's fence and offset under the lock, before
+/// anything was raised. If the row still has the step's fence, the settle raises it to the next epoch with
+/// `token`.
 pub fn settled(step: &Step, token: Uuid, found: Option<&(Fence, i64)>) -> Settled {
     let fence = Fence { epoch: step.fence.epoch + 1, token };
     match found {
@@ -106,10 +117,10 @@ pub fn settled(step: &Step, token: Uuid, found: Option<&(Fence, i64)>) -> Settle
     }
 }
 
-/// How many rows a claim raised must be as many as it locked.
+/// Checks that a claim updated as many rows as it locked.
 ///
 /// # Errors
-/// Where they are not; the claim is tried again.
+/// Returns a transient failure if the numbers differ, so that the claim is retried.
 pub fn all_raised(locked: usize, raised: u64) -> Result<(), Failure> {
     if raised == locked as u64 {
         return Ok(());

@@ -70,7 +70,7 @@ pub trait DeadLetterRanges: Send + Sync {
     /// `on_bad_record` and `bad_records_max` say.
     ///
     /// # Errors
-    /// The database fails.
+    /// Returns the classified database error.
     async fn dead_letter_ranges(&self) -> Result<HashMap<TopicPartition, i64>, Failure>;
 }
 
@@ -83,7 +83,7 @@ impl fmt::Debug for dyn DeadLetterRanges {
 /// The controls of a store's consumer group.
 ///
 /// # Errors
-/// The database fails.
+/// Every method returns the classified database error.
 #[async_trait]
 pub trait Controls: DeadLetterRanges {
     /// Returns the latest `limit` events that the filter selects, the newest first.

@@ -1,6 +1,7 @@
-//! From an error of the driver to what is to be done, whichever database it comes from.
+//! Classifies sqlx errors as [`Failure`]s, for any database.
 //!
-//! Must not: keep an error that may quote a record. What a server says of data is put into our own words by the database's part.
+//! An error that may quote a record must not be kept. Each database's classifier replaces what the server
+//! says about data with our own text.
 
 use std::collections::BTreeMap;
 use std::sync::{PoisonError, RwLock};
@@ -14,7 +15,7 @@ impl From<sqlx::Error> for Failure {
     fn from(error: sqlx::Error) -> Self {
         match error {
             sqlx::Error::Database(error) => answered(&*error),
-            // Our own call, or a catalog that no longer fits it: the session is as it was.
+            // Our own call is wrong, or no longer fits the catalog. The session is unaffected.
             error @ (sqlx::Error::RowNotFound
             | sqlx::Error::TypeNotFound { .. }
             | sqlx::Error::ColumnIndexOutOfBounds { .. }
@@ -25,7 +26,8 @@ impl From<sqlx::Error> for Failure {
                 failure.session_alive = true;
                 failure
             }
-            // What cannot be bound is data: text with a NUL, more parameters than the protocol counts.
+            // A value that cannot be bound is a data error, such as text with a NUL or more parameters than
+            // the protocol allows.
             sqlx::Error::Encode(_) | sqlx::Error::InvalidArgument(_) => {
                 let mut failure = Self::new(Class::BadRecord, "a value cannot be sent to the database");
                 failure.data =
@@ -34,19 +36,21 @@ impl From<sqlx::Error> for Failure {
                 failure
             }
             error @ sqlx::Error::Configuration(_) => Self::fatal(error.to_string()).with_source(error),
-            // Reset, TLS, DNS, a broken protocol: no state, their own message.
+            // A connection reset, or a TLS, DNS or protocol error, has no SQLSTATE and keeps its own message.
             error => Self::new(Class::Transient, error.to_string()).with_source(error),
         }
     }
 }
 
-/// Reads what its own driver took from a server; none where the error is another driver's.
+/// A function that classifies the server errors of one driver. It returns `None` for the errors of other
+/// drivers.
 pub type Translation = fn(&(dyn DatabaseError + 'static)) -> Option<Failure>;
 
 static TRANSLATIONS: RwLock<BTreeMap<&'static str, Translation>> = RwLock::new(BTreeMap::new());
 
-/// Has [`Failure::from`] read the errors of this database's driver by this from now on. Each store says so when it is made, so that an author's `?`
-/// has the right class at once, and no driver needs to be known here.
+/// Registers the function with which [`Failure::from`] classifies the errors of one database's driver. Each
+/// store calls this when it is created, so that `?` in a connector gives the right class although this crate
+/// knows no driver.
 pub fn translate_errors_of(database: &'static str, translation: Translation) {
     let is_known = TRANSLATIONS.read().unwrap_or_else(PoisonError::into_inner).contains_key(database);
     if !is_known {
@@ -81,7 +85,7 @@ mod tests {
 
     use super::*;
 
-    /// What a driver of a third party's database would give.
+    /// A disk-full error, as the driver of a third-party database would return it.
     #[derive(Debug)]
     struct Full;
 

@@ -1,7 +1,9 @@
-//! Where offsets live: claims, and the transaction that rows and offsets share.
+//! The [`Store`] trait, which keeps the offsets: it claims partitions, and provides the transaction that rows
+//! and offsets share.
 //!
-//! Invariant: the stored offset moves only in [`Store::advance`] of the transaction that holds the rows of exactly the offsets passed over, and only
-//! when the row is *mine* (its epoch and token are those that my last claim or settle wrote) and still stands at the offset expected.
+//! Invariant: a stored offset moves only in [`Store::advance`], in the transaction that holds the rows of
+//! exactly the offsets that it passes. It moves only if the offset row is still at the expected offset and is
+//! *ours*, which means that it has the epoch and token that our last claim or settle wrote.
 
 use std::fmt;
 use std::sync::Arc;
@@ -32,83 +34,93 @@ pub mod operator_rules;
 #[doc(hidden)]
 pub mod pauses;
 pub(crate) mod seat;
-/// The names that these had at first.
+/// These module names were released, and must keep working.
 #[doc(hidden)]
 pub use self::{claim_rules as judge, operator_rules as operate};
 
 /// The kind of an event that says why a partition could not be claimed.
 pub const UNCLAIMED: &str = "blocked";
 
-/// Who owns a row: written by a claim or a settle, compared by every advance.
+/// The fencing token of an offset row, which identifies its current owner. A claim or a settle writes it, and
+/// every advance compares it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Fence {
-    /// Raised by every claim, settle and verb.
+    /// A counter that every claim, settle and operator command increments.
     pub epoch: i64,
-    /// Random per claim: epochs can recur after a failover, tokens cannot.
+    /// A random value for each claim. An epoch can recur after a database failover, but a token cannot.
     pub token: Uuid,
 }
 
-/// Whose rows these are: written once, compared under the row lock before every claim.
+/// Identifies the sink and the Kafka cluster that offset rows belong to. It is written once, and every claim
+/// compares it under the row lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Identity {
-    /// Kafka group and `kafka_offsets.consumer_group`, at most 255 characters.
+    /// The Kafka consumer group, which is also stored in `kafka_offsets.consumer_group`. It has at most 255
+    /// characters.
     pub group: Arc<str>,
     /// The sink's name.
     pub sink: Arc<str>,
-    /// The cluster's id as the brokers tell it.
+    /// The cluster id that the brokers report.
     pub cluster_id: Arc<str>,
-    /// For people: host and process id.
+    /// The host and process id of this process, for display only.
     pub owner: Arc<str>,
 }
 
-/// A topic as the brokers know it now.
+/// Identifies a topic as the brokers report it now, and the target that its records go to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopicIdentity {
-    /// Name, at most 249 characters.
+    /// The topic's name, which has at most 249 characters.
     pub name: Arc<str>,
-    /// Kafka's topic id in its base64 form: changes when a topic is deleted and created again, and never recurs. Empty when the brokers tell none, as before
-    /// Kafka 2.8: stored as NULL, and later filled by the first claim that knows it. Where an id is stored already, claims wait until it can be compared.
+    /// Kafka's topic id in base64. It changes when the topic is deleted and created again, and is never
+    /// reused.
+    ///
+    /// It is empty if the brokers report none, as before Kafka 2.8. It is then stored as NULL, and the first
+    /// claim that knows the id fills it in. If an id is already stored, claims wait until the brokers report
+    /// one to compare it with.
     pub id: Arc<str>,
-    /// The sink and the resolved target, for instance `orders: public.orders`; another sink in the same group differs here.
+    /// The sink's name and the resolved target, such as `orders: public.orders`. It distinguishes two sinks
+    /// that use the same consumer group.
     pub target: Arc<str>,
 }
 
-/// A partition to be claimed.
+/// A request to claim one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Wanted {
     /// The partition.
     pub place: TopicPartition,
-    /// Its topic's identity now.
+    /// The current identity of the partition's topic.
     pub topic: TopicIdentity,
 }
 
-/// What became of a claim.
+/// The result of claiming one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Claim {
-    /// The row is mine now.
+    /// The offset row is now ours.
     Claimed(Claimed),
-    /// Another transaction holds the row; try again, alone.
+    /// Another transaction has locked the row. The claim should be retried for this partition alone.
     Busy,
-    /// Identity differs: nothing was touched.
+    /// The row has another identity, and was not changed.
     Refused(Refusal),
-    /// No row although the topic's recorded count covers the partition: a position that cannot be.
+    /// The row is missing although the topic's recorded partition count covers the partition, so the position
+    /// is lost.
     Missing,
 }
 
-/// A row after its claim.
+/// An offset row after a successful claim.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Claimed {
     /// The fence that this claim wrote.
     pub fence: Fence,
-    /// Stored offset: next to read.
+    /// The stored offset, which is the next one to read.
     pub offset: i64,
-    /// Leader epoch that belongs to the stored offset.
+    /// The leader epoch of the stored offset.
     pub leader_epoch: Option<i32>,
-    /// The fence found under the lock, before it was raised: ours, when nobody else has been here.
+    /// The fence that the row had before the claim. It is our own previous fence unless somebody else has
+    /// changed the row.
     pub previous: Fence,
-    /// Whose row it was before this claim, for people.
+    /// The previous owner of the row, for display only.
     pub owner: Option<String>,
-    /// Set when a person ordered a pause, or the limit on bad records did.
+    /// Whether the partition is paused, by an operator or by the limit on bad records.
     pub paused: bool,
 }
 
@@ -117,11 +129,11 @@ pub struct Claimed {
 pub struct Refusal {
     /// What differs: `cluster`, `topic id` or `sink`.
     pub what: &'static str,
-    /// The value in the row.
+    /// The value that is stored in the row.
     pub stored: String,
-    /// The value here; empty when nothing is told here, and so nothing could be compared.
+    /// The current value. It is empty if the brokers report none, in which case nothing could be compared.
     pub here: String,
-    /// The fence of the row, which was not touched; none when there is no row.
+    /// The row's unchanged fence, or `None` if there is no row.
     pub fence: Option<Fence>,
 }
 
@@ -134,13 +146,15 @@ impl Refusal {
     /// word of a refusal.
     pub(crate) const SINK: &'static str = "sink";
 
-    /// Whether nothing differs as far as is known: what is stored is not told here now. That may pass, as when brokers are upgraded one by one.
+    /// Returns whether the current value is unknown, rather than different from the stored one. This can be
+    /// temporary, for example during a rolling upgrade of the brokers.
     pub fn is_unknown(&self) -> bool {
         self.here.is_empty()
     }
 
-    /// Compares a stored part of an identity with what it is here. What was never stored, as in a row taken over from the old recipe, is filled by the claim; what
-    /// is stored must be met, and that nothing is told here does not meet it.
+    /// Compares a stored part of an identity with its current value, and returns a refusal unless they match.
+    /// A part that was never stored, as in an adopted row, always matches, and the claim fills it in. An
+    /// unknown current value does not match a stored one.
     pub fn unless_same(what: &'static str, stored: Option<&str>, here: &str) -> Option<Self> {
         let stored = stored.filter(|stored| *stored != here)?;
         Some(Self { what, stored: stored.to_owned(), here: here.to_owned(), fence: None })
@@ -174,23 +188,23 @@ impl fmt::Display for Refusal {
     }
 }
 
-/// One partition's step in a transaction.
+/// The change that a transaction makes to the stored offset of one partition.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Step {
     /// The partition.
     pub place: TopicPartition,
-    /// The fence that makes the row mine.
+    /// The fence that the offset row must have.
     pub fence: Fence,
-    /// Expected offset and the one left behind.
+    /// The offset that the row must have, and the offset to store.
     pub interval: Interval,
-    /// Stored beside the offset.
+    /// The leader epoch and timestamp to store with the offset.
     pub end: SliceEnd,
 }
 
-/// The verdict of a settle on one step, read after the row was shut for the old session.
+/// The result of a settle for one step. It is read after the old session has been fenced out of the row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Settled {
-    /// Still mine; the offset that stands there, and the fence from now on.
+    /// The row is still ours.
     Mine {
         /// The stored offset.
         offset: i64,
@@ -201,16 +215,16 @@ pub enum Settled {
     Fenced,
 }
 
-/// A row as the words-from-outside look sees it.
+/// An offset row as it is read without a lock, for example to detect changes by other processes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Row {
     /// The partition.
     pub place: TopicPartition,
-    /// Its fence.
+    /// The row's fence.
     pub fence: Fence,
-    /// Its stored offset.
+    /// The stored offset.
     pub offset: i64,
-    /// Leader epoch that belongs to the stored offset; none where no record stands before it.
+    /// The leader epoch of the stored offset. It can be `None` if no record directly precedes the offset.
     pub leader_epoch: Option<i32>,
 }
 
@@ -219,87 +233,104 @@ pub struct Row {
 pub struct Starts {
     /// The topic.
     pub topic: TopicIdentity,
-    /// The policy that `first` was resolved by.
+    /// The policy from which `first` was resolved.
     pub policy: StartPolicy,
-    /// By partition number: for the first claim of the topic, resolved by the policy.
+    /// The start offsets for the topic's first claim, indexed by partition number.
     pub first: Vec<i64>,
-    /// By partition number: the log start, for partitions beyond the recorded count.
+    /// The log start offsets, indexed by partition number. They apply to partitions beyond the recorded
+    /// count.
     pub beginning: Vec<i64>,
 }
 
-/// Where offsets live. One implementation per database; `Tx` is the transaction that rows and offsets share, so that an author of a sink cannot forget the offset.
+/// Keeps the offsets of a consumer group in a database. There is one implementation per database. `Tx` is the
+/// transaction that rows and offsets share, so the author of a sink cannot forget to store the offset.
 ///
-/// Every call is raced by a timer of the framework: a dropped future means that its session or transaction is dropped with it, and dropping one **must** close
-/// the connection, never return it to a pool.
+/// The framework applies a timeout to every call. When it drops the future, the session or transaction is
+/// dropped with it. Dropping either **must** close the connection, and never return it to a pool.
 ///
 /// # Errors
-/// A [`Failure`] whose class tells what the framework does. `session_alive` says whether the session can be used again.
+/// The methods return a [`Failure`] whose class decides what the framework does. Its `session_alive` field
+/// says whether the session can be used again.
 #[async_trait]
 pub trait Store: Send + Sync + 'static {
-    /// A connection between transactions.
+    /// A connection that has no open transaction.
     type Session: Send + Sync + 'static;
-    /// What identifies a session on the server after its connection was dropped.
+    /// Identifies a session on the server, even after its connection was dropped.
     type SessionId: Clone + Send + Sync + fmt::Debug + 'static;
-    /// An open transaction; owns its connection.
+    /// An open transaction, which owns its connection.
     type Tx: Send + Sync + 'static;
 
-    /// A new session on a writable server, with a connect timeout of its own.
+    /// Opens a session on a writable server. The store applies its own connect timeout.
     async fn connect(&self) -> Result<Self::Session, Failure>;
 
-    /// Looks at the store's own tables before a start: they exist in the version needed, keep their rows through a crash, and may be used. Answers the name
-    /// of the offsets table for people.
+    /// Checks the store's own tables before a start. They must exist in the required version, be crash-safe,
+    /// and be accessible. Returns the name of the offsets table, for use in messages.
     ///
     /// # Errors
-    /// `Fatal`, naming every object that a person must mend and what helps.
+    /// Returns `Fatal`, with every object that an operator must fix and how to fix it.
     async fn verify(&self) -> Result<String, Failure>;
 
-    /// Makes this process the one that may claim, where a database takes only one: asked once, before a sink joins its group.
+    /// Takes exclusive ownership of a database that supports only one process. It is called once, before a
+    /// sink joins its consumer group.
     ///
     /// # Errors
-    /// `Fatal`, naming the process that has it.
+    /// Returns `Fatal`, with the process that owns the database.
     async fn take_possession(&self) -> Result<(), Failure> {
         Ok(())
     }
 
-    /// Of a store whose offsets are those of the Kafka group: where the consumer tells it who it is there.
+    /// Returns the handle through which the consumer shares its group membership, if this store keeps its
+    /// offsets in Kafka.
     fn seat(&self) -> Option<seat::Seat> {
         None
     }
 
-    /// Whether records may be written to this [target](crate::Sink::target) from their beginning, for a store that knows so for all of its sinks. Asked
-    /// wherever [`holds_rows`](crate::Sink::holds_rows) is.
+    /// Checks that a topic may be written to this [target](crate::Sink::target) from its beginning. It is for
+    /// stores that can tell this for all their sinks, and is called whenever
+    /// [`holds_rows`](crate::Sink::holds_rows) is.
     ///
     /// # Errors
-    /// `Fatal`, with what helps, where they may have been written before.
+    /// Returns `Fatal`, with the fix, if the records may have been written before.
     async fn may_begin(&self, target: &str) -> Result<(), Failure> {
         let _ = target;
         Ok(())
     }
 
-    /// Identifies a session on the server.
+    /// Returns the server's id of a session.
     fn session_id(session: &Self::Session) -> Self::SessionId;
 
-    /// Identifies the session of a transaction on the server.
+    /// Returns the server's id of a transaction's session.
     fn tx_session_id(tx: &Self::Tx) -> Self::SessionId;
 
-    /// Ends a session on the server whose connection was dropped in mid-statement: the server may not notice before the statement ends, and keeps its
-    /// locks. Only if it is still ours; answers whether it was there. Called in the background.
+    /// Terminates a session whose connection was dropped during a statement. The server may otherwise keep
+    /// its locks until the statement ends. The store must first check that the session is still ours. Returns
+    /// whether the session existed. The framework calls this in the background.
     async fn end_session(&self, id: Self::SessionId) -> Result<bool, Failure>;
 
-    /// The recorded partition count of each topic; none for a topic that was never claimed in this group.
+    /// Returns the recorded partition count of each topic, or `None` for a topic that this group has never
+    /// claimed.
     async fn recorded(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure>;
 
-    /// Under the topic's row in `oncesink_topics`: at the first claim a row for every partition at `first`; for partitions beyond the recorded count rows
-    /// at `beginning`, all at once with the new count. Rows that exist are never touched. Idempotent. A topic that does not exist yet is registered with no
-    /// partitions, so that all its partitions begin at their beginning later.
+    /// Creates the missing offset rows of a topic, while it holds the lock on the topic's row in
+    /// `oncesink_topics`.
+    ///
+    /// At the topic's first claim, every partition gets a row at `starts.first`. Later, the partitions beyond
+    /// the recorded count get rows at `starts.beginning`, atomically with the new count. Existing rows are
+    /// never changed, so the call is idempotent.
+    ///
+    /// A topic that does not exist yet is registered with no partitions, so that all its partitions later
+    /// start at their beginning.
     async fn register(&self, identity: &Identity, starts: &Starts) -> Result<(), Failure>;
 
-    /// Claims rows, in sorted order: locks those that are free (skipping locked ones, reported [`Claim::Busy`]), compares the identity under the lock, raises
-    /// epoch and token, commits durably. One answer per wanted partition, in order.
+    /// Claims offset rows, and returns one result per wanted partition, in order.
+    ///
+    /// The store locks the rows in sorted order, and reports those that are already locked as
+    /// [`Claim::Busy`]. It compares the identity under the lock, raises the epoch and the token, and commits
+    /// durably.
     async fn claim(&self, identity: &Identity, wanted: &[Wanted]) -> Result<Vec<Claim>, Failure>;
 
-    /// Claims one row, waiting for its lock (up to the lock timeout, then [`Claim::Busy`]). With `end_frozen`, a session of our own group that blocks it is
-    /// ended; foreign sessions never are.
+    /// Claims one row and waits for its lock. Returns [`Claim::Busy`] after the lock timeout. If `end_frozen`
+    /// is set, a blocking session of our own consumer group is terminated. Other sessions never are.
     async fn claim_waiting(
         &self,
         identity: &Identity,
@@ -307,62 +338,77 @@ pub trait Store: Send + Sync + 'static {
         end_frozen: bool,
     ) -> Result<Claim, Failure>;
 
-    /// The session, if it can still be used; none when the server has closed it while it rested, which is no error: a new one is opened. Asked before each
-    /// transaction, of stores whose servers do so.
+    /// Returns the session if it is still usable, or `None` if the server closed it while it was idle. That
+    /// is not an error, and the framework opens a new session. This is called before each transaction, and is
+    /// for servers that close idle connections.
     async fn rested(&self, session: Self::Session) -> Option<Self::Session> {
         Some(session)
     }
 
-    /// Begins a transaction with the session's pins and the guard's savepoint, in one trip; `statements` says whose will run in it.
+    /// Begins a transaction. The pinned session settings and the savepoint for [`guard`](Store::guard) are
+    /// sent in the same round trip. `statements` says what kind of statements the sink will run.
     async fn begin(&self, session: Self::Session, statements: Statements) -> Result<Self::Tx, Failure>;
 
-    /// Moves all offsets in one statement, where mine and at the expected offset; answers which steps matched. Steps are sorted.
+    /// Moves all offsets in one statement, for the rows that have the step's fence and expected offset.
+    /// Returns whether each step matched. The steps are sorted by partition.
     async fn advance(&self, tx: &mut Self::Tx, steps: &[Step]) -> Result<Vec<bool>, Failure>;
 
-    /// Keeps bad records within the transaction that passes over them: an upsert on group, topic, partition and offset, so that one that comes again (after a
-    /// reset) raises `attempts` and `last_seen` of its row, takes what is wrong with it now, and is new again. In the order of the batch; never empty.
+    /// Saves bad records as dead letters, in the transaction that moves the offset past them. `letters` is in
+    /// batch order and is never empty.
+    ///
+    /// This is an upsert on group, topic, partition and offset. If a record is read again after a reset, its
+    /// row gets a higher `attempts`, a new `last_seen`, the current error and the status `new`.
     ///
     /// # Errors
-    /// `SickObject`, naming the table, when it takes fewer than all of them or none: no bad record is passed over that is not kept.
+    /// Returns `SickObject`, with the table's name, if not all letters were stored. The offset must never
+    /// pass a bad record that was not saved.
     async fn dead_letters(&self, tx: &mut Self::Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure>;
 
-    /// How large a dead letter may be to be kept by this transaction; none where there is no limit. A larger one is never given to
-    /// [`dead_letters`](Store::dead_letters): waiting would not help it, so that its partition stops before it.
+    /// Returns the maximum size of a dead letter in this transaction, or `None` if there is no limit. A
+    /// larger one is never passed to [`dead_letters`](Store::dead_letters). Its partition stops before it
+    /// instead, because retrying would not help.
     fn letter_room(&self, _tx: &Self::Tx) -> Option<LetterRoom> {
         None
     }
 
-    /// The event ids of sinks with `dedupe`. Over a store without them such a sink does not start.
+    /// Returns the storage for the event ids of sinks with `dedupe`. Such a sink does not start if this
+    /// returns `None`.
     fn seen_ids(&self) -> Option<Box<dyn SeenIds<Self::Tx> + '_>> {
         None
     }
 
-    /// What makes and extends tables for sinks that ask for it.
+    /// Returns the operations that create tables and add columns, for sinks that are configured to do so.
     fn tables(&self) -> Option<Box<dyn crate::model::tables::Tables + '_>> {
         None
     }
 
-    /// Fails when the transaction is not the one that [`begin`](Store::begin) opened or is aborted: an error swallowed by the connector, or a COMMIT of its own
-    /// (`Fatal`). Checks deferred constraints.
+    /// Checks, just before COMMIT, that the transaction is still the one that [`begin`](Store::begin) opened
+    /// and is not aborted. It fails if the connector ignored an error, and is `Fatal` if the connector ran
+    /// its own COMMIT. It also checks deferred constraints.
     async fn guard(&self, tx: &mut Self::Tx) -> Result<(), Failure>;
 
-    /// Sends COMMIT once. Never resent.
+    /// Sends COMMIT exactly once, and never resends it.
     async fn commit(&self, tx: Self::Tx) -> Result<Self::Session, CommitFailure>;
 
-    /// Rolls back and gives the session back when it is still usable.
+    /// Rolls back, and returns the session if it is still usable.
     async fn rollback(&self, tx: Self::Tx) -> Option<Self::Session>;
 
-    /// Which of these rows another transaction holds locked now.
+    /// Returns the partitions whose offset rows are currently locked by another transaction.
     async fn locked(&self, steps: &[Step]) -> Result<Vec<TopicPartition>, Failure>;
 
-    /// Settles a transaction in doubt on a new session: a conditional write that raises epoch and token where mine, then a read. Waits for the old backend and
-    /// shuts it out for good. `token` is the new token of all rows; calling again with the same token after a failure is safe. One answer per step, in order.
+    /// Resolves a transaction whose commit is in doubt, on a new session. Returns one result per step, in
+    /// order.
+    ///
+    /// The store raises the epoch and sets `token` in each row that is still ours, and then reads the rows.
+    /// The write waits for the old session and fences it out permanently. It is safe to call this again with
+    /// the same token after a failure.
     async fn settle(&self, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, Failure>;
 
-    /// The present rows of these partitions, without a lock; partitions without a row are left out.
+    /// Reads the offset rows of these partitions without a lock. Partitions without a row are left out.
     async fn rows(&self, places: &[TopicPartition]) -> Result<Vec<Row>, Failure>;
 
-    /// Moves an expired offset forward, where mine and still at `from`, with an event row in the same transaction; answers whether it did.
+    /// Moves an expired offset forward if the row has this fence and is still at `from`. An event is recorded
+    /// in the same transaction. Returns whether the offset was moved.
     async fn forward(
         &self,
         place: &TopicPartition,
@@ -372,11 +418,14 @@ pub trait Store: Send + Sync + 'static {
         reason: &str,
     ) -> Result<bool, Failure>;
 
-    /// Records an event: `rewound`, `stopped`, `reset` and their like, with the offsets before and after.
+    /// Records an event, such as `rewound`, `stopped` or `reset`, with the offsets before and after it.
     async fn record(&self, event: &EventRow) -> Result<(), Failure>;
 
-    /// Writes down for people that a partition stopped or runs, where mine. Where it stopped at a bad record, `leader_epoch` is that record's and is stored beside
-    /// the offset, so that a person who skips the record leaves behind an offset with its epoch: a log that was cut meanwhile is noticed.
+    /// Stores a partition's state and its reason for operators to read, if the row has this fence.
+    ///
+    /// If the partition stopped at a bad record, `leader_epoch` is that record's epoch and is stored with the
+    /// offset. The offset then still has its epoch after an operator skips the record, so a truncation of the
+    /// log in the meantime is detected.
     async fn note_state(
         &self,
         place: &TopicPartition,
@@ -386,56 +435,64 @@ pub trait Store: Send + Sync + 'static {
         leader_epoch: Option<i32>,
     ) -> Result<(), Failure>;
 
-    /// Why a partition is in the state that its row tells, as [`note_state`](Store::note_state) or a person wrote it. Asked of those that are paused: without this all
-    /// pauses are taken for a person's.
+    /// Returns the reason for a partition's stored state, as [`note_state`](Store::note_state) or an operator
+    /// wrote it. This is called for paused partitions. With the default implementation, every pause counts as
+    /// an operator's.
     async fn state_reason(&self, place: &TopicPartition) -> Result<Option<String>, Failure> {
         let _ = place;
         Ok(None)
     }
 
-    /// Stores the leader epoch beside an offset that has none, as behind control records. Only where the row is still as it was `seen`. A store without this
-    /// cannot tell a log that was cut there, and has grown since, from the one that was read.
+    /// Stores the leader epoch of an offset that has none, such as one after control records. The row is
+    /// updated only if it is still as in `seen`. Without this method, the sink cannot detect that a log was
+    /// truncated below such an offset and has since grown past it.
     async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {
         let _ = (seen, leader_epoch);
         Ok(())
     }
 
-    /// Writes down for readers that topics are complete until the times of these marks: for each that [belongs](Mark::is_of) to the offsets that are committed
-    /// now, and [is reached](Mark::is_reached) by them. A reset takes it back. No decision is ever read from it. A store without this tells its readers no time.
+    /// Stores the times until which topics are complete, for readers of the tables. A mark is stored only if
+    /// it [belongs](Mark::is_of) to the committed offsets and they have [reached](Mark::is_reached) it. A
+    /// reset clears the time.
+    ///
+    /// The sink never bases a decision on this value. With the default implementation, no time is published.
     async fn note_complete(&self, marks: &[Mark]) -> Result<(), Failure> {
         let _ = marks;
         Ok(())
     }
 
-    /// Writes down for people that a sink has ended and let go of these partitions, in sorted order: the state `ended`, with why where nobody told it to stop.
-    /// Where mine and `running` only: a row that another process claimed meanwhile, and what a person ordered, stay as they are. No decision is ever read from
-    /// it. A store without this shows the partitions as running.
+    /// Stores the state `ended` for the partitions that a sink has released, so that operators can see it.
+    /// `held` is sorted, and `why` is set if the sink was not asked to stop.
+    ///
+    /// Only rows that have the given fence and the state `running` are updated, so another process's claim or
+    /// an operator's command is preserved. The sink never bases a decision on this state. With the default
+    /// implementation, the partitions still appear as running.
     async fn let_go(&self, held: &[(TopicPartition, Fence)], why: Option<&str>) -> Result<(), Failure> {
         let _ = (held, why);
         Ok(())
     }
 }
 
-/// How large a dead letter may be.
+/// The maximum size of a dead letter that a store can save.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LetterRoom {
-    /// Bytes of its key, value and headers together.
+    /// The maximum total size of the key, the value and the headers.
     pub bytes: usize,
-    /// What sets the limit, and whether it can be raised, for people.
+    /// A description of what sets the limit and whether it can be raised, for use in messages.
     pub limit: &'static str,
 }
 
-/// A line for `oncesink_events`.
+/// An event to insert into `oncesink_events`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EventRow {
     /// The partition.
     pub place: TopicPartition,
-    /// `rewound`, `stopped`, `skipped`, `reset`, `resumed`.
+    /// The kind of the event, such as `rewound`, `stopped`, `skipped`, `reset` or `resumed`.
     pub kind: &'static str,
-    /// Offset before.
+    /// The stored offset before the event.
     pub old_offset: Option<i64>,
-    /// Offset after.
+    /// The stored offset after the event.
     pub new_offset: Option<i64>,
-    /// For people.
+    /// An explanation for operators.
     pub reason: String,
 }

@@ -1,6 +1,7 @@
-//! What people order of a store and what it answers, the same for every database: skip, resume, reset, status, checks before a start, adoption.
+//! The types and rules of operator commands, which are the same for every database: skip, resume, reset,
+//! status, the checks before a start, and the adoption of existing offsets.
 //!
-//! Invariant: a verb that is refused has changed nothing, and its refusal says what stands there.
+//! Invariant: a refused command has changed nothing, and its error describes the current state.
 
 use std::fmt;
 
@@ -10,57 +11,62 @@ use crate::model::record::TopicPartition;
 use crate::model::store::TopicIdentity;
 use crate::util::plural::counted;
 
-/// What a verb did to a partition.
+/// How an operator command changed the stored offset of a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Moved {
     /// The partition.
     pub place: TopicPartition,
-    /// Stored offset before; none when there was no row.
+    /// The stored offset before the command, or `None` if there was no row.
     pub old: Option<i64>,
-    /// Stored offset after; none when the row is gone.
+    /// The stored offset after the command, or `None` if the row was deleted.
     pub new: Option<i64>,
 }
 
-/// A stored offset with everything beside it. Times are milliseconds since the epoch by the database's clock.
+/// An offset row with all its details, as `status` shows it. Times are in milliseconds since the Unix epoch,
+/// by the database's clock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StatusRow {
-    /// Kafka group.
+    /// The Kafka consumer group.
     pub group: String,
     /// The partition.
     pub place: TopicPartition,
-    /// Next offset to read.
+    /// The next offset to read.
     pub offset: i64,
-    /// Who claimed it last.
+    /// The process that claimed the row last.
     pub owner: Option<String>,
-    /// Raised by every claim, settle and verb.
+    /// The fence's epoch, which every claim, settle and operator command increments.
     pub epoch: i64,
-    /// The id of the topic that the offset belongs to; none where none was told.
+    /// The id of the topic that the offset belongs to, or `None` if the brokers reported none.
     pub topic_id: Option<String>,
     /// The sink's name and its target.
     pub sink: Option<String>,
-    /// `running`; `blocked` while it is tried again and again; `stopped` before a bad record, `stuck` for any other reason; `paused`, `refused`, `ended`; `waiting` behind a
-    /// person's word until a sink claims it. None before the first claim.
+    /// The partition's state, or `None` before the first claim:
+    /// - `running`, `paused`, `refused` or `ended`;
+    /// - `blocked` while the sink keeps retrying;
+    /// - `stopped` at a bad record, or `stuck` if it stopped for any other reason;
+    /// - `waiting` after an operator command, until a sink claims it.
     pub state: Option<String>,
-    /// Why it is in that state.
+    /// Why the partition is in its state.
     pub state_reason: Option<String>,
-    /// Since when.
+    /// When the partition entered its state.
     pub state_since: Option<i64>,
-    /// Timestamp of the last record passed over.
+    /// The timestamp of the last record that was processed.
     pub record_timestamp: Option<i64>,
     /// When the row was last written.
     pub updated_at: i64,
-    /// Dead letters of the partition that nobody has dealt with yet.
+    /// The number of the partition's dead letters that have been neither replayed nor discarded.
     pub new_dead_letters: i64,
 }
 
 impl StatusRow {
-    /// Whether it waits for a person's word: nobody paused it, and it does not go on by itself.
+    /// Returns whether the partition has stopped without being paused, and needs an operator to continue.
     pub fn is_halted(&self) -> bool {
         matches!(self.state.as_deref(), Some("stopped" | "stuck"))
     }
 
-    /// With the reason why nobody could claim it since it was last written, from the events: its row itself could not be written to.
-    /// A paused partition stays paused, because a successful claim would not let it continue.
+    /// Marks the partition as blocked if `why` is set. `why` is the reason, taken from the events, why the
+    /// row could not be claimed since it was last written. A paused partition stays paused, because a
+    /// successful claim would not let it continue.
     #[must_use]
     pub fn unclaimed(self, why: Option<String>) -> Self {
         match why.filter(|_| self.state.as_deref() != Some("paused")) {
@@ -70,27 +76,28 @@ impl StatusRow {
     }
 }
 
-/// What the checks before a start found.
+/// The result of a store's checks before a start.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Preflight {
-    /// The version of the server or the library, as it tells it.
+    /// The version that the server or the library reports.
     pub server_version: String,
-    /// The table of the offsets, for people.
+    /// The name of the offsets table, for use in messages.
     pub offsets: String,
-    /// Whom this store acts as; none where a database knows no roles.
+    /// The database user that the store connects as, or `None` if the database has no users.
     pub role: Option<String>,
-    /// How this store's sessions are protected, for people: `TLSv1.3`, `not encrypted`, `local socket`; none where there is no connection to protect.
+    /// How the store's connections are protected, such as `TLSv1.3`, `not encrypted` or `local socket`. It is
+    /// `None` if the store has no connections.
     pub encryption: Option<String>,
-    /// What must be mended before a start, each naming the object and what helps. Empty when all is well.
+    /// The problems that must be fixed before a start, each with the affected object and the fix.
     pub problems: Vec<String>,
 }
 
-/// Why a verb did nothing.
+/// Why an operator command did nothing.
 #[derive(Debug)]
 pub enum VerbError {
-    /// The state of things is not what the person expected; the text says what it is.
+    /// The current state is not what the operator expected. The text describes the state.
     Refused(String),
-    /// This store has no such verb; the text names both.
+    /// The store does not support the command. The text names both.
     Unsupported(String),
     /// The database failed.
     Failed(Failure),
@@ -113,51 +120,51 @@ impl From<Failure> for VerbError {
     }
 }
 
-/// What `reset` does.
+/// The arguments of the `reset` command.
 #[derive(Clone, Debug)]
 pub struct Reset<'a> {
     /// The topic as the brokers and the configuration know it now.
     pub topic: &'a TopicIdentity,
     /// The cluster's id.
     pub cluster_id: &'a str,
-    /// Which partitions, and where to.
+    /// The partitions to reset, and their new offsets.
     pub to: ResetTo<'a>,
-    /// For people.
+    /// The operator's explanation.
     pub reason: &'a str,
 }
 
-/// Which partitions, and where to.
+/// The partitions that a reset applies to, and their new offsets.
 #[derive(Clone, Debug)]
 pub enum ResetTo<'a> {
-    /// One partition below the recorded count.
+    /// One partition, whose number must be below the recorded partition count.
     One {
-        /// Its number.
+        /// The partition number.
         partition: i32,
-        /// Where it must stand, if the person said so.
+        /// The offset that must currently be stored, if the operator gave one.
         expect: Option<i64>,
-        /// Next offset to read.
+        /// The next offset to read.
         to: i64,
     },
-    /// All partitions that the topic has now, by number; rows of others go.
+    /// All current partitions of the topic. The rows of any other partitions are deleted.
     All {
-        /// Next offsets to read.
+        /// The next offsets to read, indexed by partition number.
         to: &'a [i64],
-        /// By which they were resolved.
+        /// The policy from which the offsets were resolved.
         policy: StartPolicy,
     },
 }
 
-/// What the offsets of a table of the three-column recipe mean.
+/// What the numbers mean in an existing three-column offsets table that oncesink adopts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Meaning {
-    /// The next offset to read, as here.
+    /// The number is the next offset to read, as in oncesink's own table.
     Next,
-    /// The last offset that was processed.
+    /// The number is the last offset that was processed.
     Processed,
 }
 
 impl Meaning {
-    /// By how much a stored number falls short of the next offset to read.
+    /// Returns the amount to add to a stored number to get the next offset to read.
     pub fn shortfall(self) -> i64 {
         match self {
             Self::Next => 0,
@@ -175,12 +182,12 @@ impl fmt::Display for Meaning {
     }
 }
 
-/// A row as a verb finds it under its lock.
+/// An offset row, as an operator command reads it while it holds the row's lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Standing {
-    /// Next offset to read.
+    /// The next offset to read.
     pub offset: i64,
-    /// As in [`StatusRow::state`].
+    /// The partition's state, as in [`StatusRow::state`].
     pub state: Option<String>,
 }
 
@@ -190,15 +197,15 @@ impl Standing {
     }
 }
 
-/// A place without a row is refused.
+/// Returns the offset row that a command found, or refuses the command if there is none.
 ///
 /// # Errors
-/// [`VerbError::Refused`], here and in the decisions below, with what stands there.
+/// Returns [`VerbError::Refused`] if the partition has no row.
 pub fn standing(found: Option<Standing>, group: &str, place: &TopicPartition) -> Result<Standing, VerbError> {
     found.ok_or_else(|| VerbError::Refused(format!("{place} has no stored offset in group {group}")))
 }
 
-/// Compares what a person expects.
+/// Refuses a command unless the stored offset is the one that the operator expects.
 pub fn expected(place: &TopicPartition, expect: i64, stands: i64) -> Result<(), VerbError> {
     if expect == stands {
         return Ok(());
@@ -206,11 +213,13 @@ pub fn expected(place: &TopicPartition, expect: i64, stands: i64) -> Result<(), 
     Err(VerbError::Refused(format!("{place} is at offset {stands}, not at {expect}; nothing was changed")))
 }
 
-/// `skip`: past the one record at which the partition stopped. The row then takes the new offset and keeps its leader epoch, which is that of this record; it takes a raised
-/// epoch, a new token and the state `waiting`.
+/// Decides the `skip` command, which moves past the one record at which the partition stopped. The store must
+/// then write the new offset, a raised epoch, a new token and the state `waiting`. It keeps the leader epoch,
+/// which is that of the skipped record.
 ///
 /// # Errors
-/// Refused when the partition stands elsewhere, or has not stopped before a bad record: what is there then is a good one, or none yet.
+/// Refuses the command if the partition is at another offset or has not stopped at a bad record, because the
+/// next record may then be a good one.
 pub fn skipped(place: &TopicPartition, expect: i64, row: &Standing) -> Result<Moved, VerbError> {
     expected(place, expect, row.offset)?;
     if row.state() != "stopped" {
@@ -249,10 +258,11 @@ pub fn skipped_record(
     Ok(Moved { place: place.clone(), old: Some(row.offset), new: Some(after(row.offset)) })
 }
 
-/// `resume`: only what is stopped, stuck or paused. The row then takes a raised epoch, a new token and the state `waiting`.
+/// Decides the `resume` command, which applies only to a stopped, stuck or paused partition. The store must
+/// then write a raised epoch, a new token and the state `waiting`.
 ///
 /// # Errors
-/// Refused when there is nothing to resume.
+/// Refuses the command if the partition is in any other state.
 pub fn resumed(place: &TopicPartition, row: &Standing) -> Result<Moved, VerbError> {
     let (state, offset) = (row.state(), row.offset);
     if !matches!(state, "stopped" | "stuck" | "paused") {
@@ -263,7 +273,8 @@ pub fn resumed(place: &TopicPartition, row: &Standing) -> Result<Moved, VerbErro
     Ok(Moved { place: place.clone(), old: Some(row.offset), new: Some(row.offset) })
 }
 
-/// Why offsets cannot stay where they stand.
+/// Returns the message for stored offsets that cannot be kept, because they belong to another cluster or
+/// topic id.
 pub fn other_log(topic: &str) -> String {
     format!(
         "the stored offsets of {topic} belong to another cluster, or to a deleted topic of the same name, \
@@ -271,10 +282,12 @@ pub fn other_log(topic: &str) -> String {
     )
 }
 
-/// `reset` of one partition; `count` is the topic's recorded one, `row` what stands there.
+/// Decides the `reset` of one partition. `count` is the topic's recorded partition count, and `row` is the
+/// partition's offset row.
 ///
 /// # Errors
-/// Refused when the topic's record does not cover the partition, or it stands elsewhere than expected.
+/// Refuses the command if the recorded count does not cover the partition, or if the stored offset is not the
+/// expected one.
 pub fn reset_one(
     group: &str,
     place: &TopicPartition,
@@ -307,7 +320,9 @@ pub fn reset_one(
     Ok(Moved { place: place.clone(), old: row.map(|row| row.offset), new: Some(to) })
 }
 
-/// `reset` of a topic: the partitions that it has now with their targets, then rows of partitions that it no longer has. `rows` are partition and offset.
+/// Decides the `reset` of a whole topic. Returns a move for each current partition, followed by a deletion
+/// for each row whose partition no longer exists. `rows` has the partition number and offset of each existing
+/// row.
 pub fn reset_all(topic: &TopicIdentity, to: &[i64], rows: &[(i32, i64)]) -> Vec<Moved> {
     let place = |partition| TopicPartition::new(topic.name.clone(), partition);
     let mut moves: Vec<Moved> =

@@ -22,7 +22,7 @@ pub enum Scope {
     Sink,
     /// Every partition of a topic, including those that are added later.
     Topic(Arc<str>),
-    /// One partition.
+    /// What the supervisor knows about one assigned partition.
     Partition(TopicPartition),
 }
 

@@ -1,6 +1,6 @@
-//! Emitting the counters and histograms of the closed list, with the labels that the list names.
+//! Functions that emit the counters and histograms in the list of metrics, with the labels that it defines.
 //!
-//! Must not: emit a name that is not in the list.
+//! This module must not emit a metric that is not in the list.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -13,18 +13,19 @@ use crate::model::batch::{Batch, Part};
 use crate::model::error::{BadRecord, Class};
 use crate::model::settings::OnBadRecord;
 
-/// Why an offset was not followed by the next.
+/// Why a record did not have the next expected offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Gap {
-    /// Offsets without a delivered record: control records, aborted or compacted ones.
+    /// Some offsets were not delivered, because they belong to control records or to aborted or compacted
+    /// records.
     Missing,
-    /// A record below the next offset to take; dropped.
+    /// The record was below the next expected offset, and was dropped.
     Below,
-    /// A record of a partition that is not here (any more); dropped.
+    /// The record belonged to a partition that this writer does not have, and was dropped.
     Unwanted,
 }
 
-/// Handles for one topic: looked up once, not per record.
+/// The metric handles of one topic, which are looked up once and not for each record.
 pub(crate) struct TopicMeter {
     read: Counter,
     written: Counter,
@@ -75,7 +76,7 @@ impl TopicMeter {
         }
     }
 
-    /// The books of a topic in a committed transaction.
+    /// Counts the records of a topic in a committed transaction.
     pub(crate) fn committed(&self, books: &TopicBooks) {
         let TopicBooks { read, counts, dead_lettered, .. } = books;
         self.read.increment(*read as u64);
@@ -91,7 +92,7 @@ impl TopicMeter {
         }
     }
 
-    /// From the last record's timestamp to now.
+    /// Records the time from the last record's timestamp until now.
     pub(crate) fn latency(&self, part: &Part) {
         let Some(timestamp) = part.end().timestamp else { return };
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
@@ -104,7 +105,8 @@ fn dead_lettered(group: &Arc<str>, topic: &Arc<str>, reason: &'static str) -> Co
     counter!(names::RECORDS_DEAD_LETTERED, "group" => Arc::clone(group), "topic" => Arc::clone(topic), "reason" => reason)
 }
 
-/// Who this process is, and every series of the group whose labels are known beforehand, at 0: what first happens later is then seen as a rise.
+/// Publishes the identity of this process, and sets every series with known labels to 0, so that its first
+/// increment is visible as a rise.
 pub(crate) fn begin(group: &Arc<str>, owner: &Arc<str>) {
     let host = owner.split('/').next().unwrap_or_default().to_owned();
     gauge!(names::INFO, "group" => Arc::clone(group), "owner" => Arc::clone(owner), "host" => host, "version" => env!("CARGO_PKG_VERSION"))
@@ -121,7 +123,7 @@ pub(crate) fn begin(group: &Arc<str>, owner: &Arc<str>) {
     zero(names::CLIENTS_REPLACED, "cause", &["starved", "login", "died"]);
 }
 
-/// The classes after which a transaction runs again, as it is or in parts.
+/// The failure classes after which a transaction is retried, whole or in parts.
 const RETRIED: [Class; 6] = [
     Class::Transient,
     Class::WrongServer,
@@ -131,24 +133,24 @@ const RETRIED: [Class; 6] = [
     Class::BadRecord,
 ];
 
-/// A transaction ended.
+/// Counts a transaction that has ended.
 pub(crate) fn transaction(group: &Arc<str>, outcome: &'static str) {
     counter!(names::TRANSACTIONS, "group" => Arc::clone(group), "outcome" => outcome).increment(1);
 }
 
-/// A committed transaction's time by phase.
+/// Records the duration of one phase of a committed transaction.
 pub(crate) fn took(group: &Arc<str>, phase: &'static str, took: Duration) {
     histogram!(names::TRANSACTION_SECONDS, "group" => Arc::clone(group), "phase" => phase)
         .record(took.as_secs_f64());
 }
 
-/// A committed batch's size.
+/// Records the size of a committed batch.
 pub(crate) fn batch(group: &Arc<str>, batch: &Batch) {
     histogram!(names::BATCH_ROWS, "group" => Arc::clone(group)).record(batch.read() as f64);
     histogram!(names::BATCH_BYTES, "group" => Arc::clone(group)).record(batch.bytes() as f64);
 }
 
-/// A transaction is to be run again; the end of a sink is no retry.
+/// Counts a retry. A failure that ends the sink is not counted.
 pub(crate) fn retry(group: &Arc<str>, class: Class) {
     if !RETRIED.contains(&class) {
         return;
@@ -156,43 +158,43 @@ pub(crate) fn retry(group: &Arc<str>, class: Class) {
     counter!(names::RETRIES, "group" => Arc::clone(group), "class" => class.label()).increment(1);
 }
 
-/// A settle's verdict on a transaction.
+/// Counts the outcome that a settle found for a commit in doubt.
 pub(crate) fn settled(group: &Arc<str>, verdict: &'static str) {
     counter!(names::IN_DOUBT, "group" => Arc::clone(group), "settled" => verdict).increment(1);
 }
 
-/// A partition's row was not ours any more.
+/// Counts a partition whose offset row was no longer ours.
 pub(crate) fn fenced(group: &Arc<str>, topic: &Arc<str>) {
     counter!(names::FENCED, "group" => Arc::clone(group), "topic" => Arc::clone(topic)).increment(1);
 }
 
-/// A stored offset was found below the one expected.
+/// Counts a stored offset that was lower than expected.
 pub(crate) fn rewound(group: &Arc<str>, topic: &Arc<str>) {
     counter!(names::REWOUND, "group" => Arc::clone(group), "topic" => Arc::clone(topic)).increment(1);
 }
 
-/// Records were lost between the queue and the transaction.
+/// Counts a loss of records between the queue and the transaction.
 pub(crate) fn write_gap(group: &Arc<str>, topic: &Arc<str>) {
     counter!(names::WRITE_GAPS, "group" => Arc::clone(group), "topic" => Arc::clone(topic)).increment(1);
 }
 
-/// The group changed our assignment.
+/// Counts a change of this member's assignment.
 pub(crate) fn rebalance(group: &Arc<str>, kind: &'static str) {
     counter!(names::REBALANCES, "group" => Arc::clone(group), "kind" => kind).increment(1);
 }
 
-/// A Kafka client does not do any more, and a new one is made.
+/// Counts the replacement of a Kafka client.
 pub(crate) fn client_replaced(group: &Arc<str>, cause: &'static str) {
     counter!(names::CLIENTS_REPLACED, "group" => Arc::clone(group), "cause" => cause).increment(1);
 }
 
-/// How long partitions did not flow.
+/// Records how long a rebalance stalled partitions.
 pub(crate) fn stall(group: &Arc<str>, kind: &'static str, lasted: Duration) {
     histogram!(names::REBALANCE_STALL_SECONDS, "group" => Arc::clone(group), "kind" => kind)
         .record(lasted.as_secs_f64());
 }
 
-/// From the wish for a claim to its answer.
+/// Records the time from requesting a claim until its result.
 pub(crate) fn claim(group: &Arc<str>, lasted: Duration) {
     histogram!(names::CLAIM_SECONDS, "group" => Arc::clone(group)).record(lasted.as_secs_f64());
 }

@@ -1,10 +1,11 @@
-//! The closed list: name, kind, labels, unit and meaning of each metric that goes through the facade.
+//! The complete list of the metrics that go through the `metrics` facade, each with its name, kind, labels,
+//! unit and help text.
 //!
-//! Must not: hold a label whose values grow with the records, such as a key or an SQL state; those go to the log.
+//! No label may have values that grow with the records, such as a key or a SQLSTATE. Those belong in the log.
 
 use metrics::{Unit, describe_counter, describe_gauge, describe_histogram};
 
-/// Names, for those who emit.
+/// The names of the metrics.
 pub mod names {
     /// See [`super::LIST`].
     pub const RECORDS_READ: &str = "oncesink_records_read_total";
@@ -56,35 +57,35 @@ pub mod names {
     pub const INFO: &str = "oncesink_info";
 }
 
-/// How a metric behaves.
+/// The type of a metric.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Kind {
-    /// Only rises.
+    /// A value that only increases.
     Counter,
-    /// Any value.
+    /// A value that can go up and down.
     Gauge,
-    /// Counts by upper bounds.
+    /// A histogram with these upper bucket bounds.
     Histogram(&'static [f64]),
 }
 
-/// One metric of the facade.
+/// The definition of one metric.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Metric {
-    /// Name, its unit last.
+    /// The metric's name, which includes its unit.
     pub name: &'static str,
-    /// Counter, gauge or histogram.
+    /// Whether the metric is a counter, a gauge or a histogram.
     pub kind: Kind,
-    /// Label names.
+    /// The names of the metric's labels.
     pub labels: &'static [&'static str],
-    /// Unit.
+    /// The metric's unit.
     pub unit: Unit,
-    /// For people.
+    /// The metric's help text.
     pub help: &'static str,
 }
 
 pub(super) const SECONDS: &[f64] =
     &[0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0];
-/// From a commit at once to a backlog of a day.
+/// The bucket bounds for commit latencies, from an immediate commit to a backlog of one day.
 const LATENCIES: &[f64] =
     &[0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 60.0, 300.0, 3600.0, 86400.0];
 const ROWS: &[f64] = &[1.0, 10.0, 50.0, 100.0, 200.0, 500.0, 1e3, 2e3, 5e3, 1e4, 2e4, 5e4, 1e5];
@@ -114,7 +115,7 @@ pub(super) const fn histogram(
     Metric { name, kind: Kind::Histogram(bounds), labels, unit, help }
 }
 
-/// All metrics of the facade that every sink has.
+/// The metrics that every sink emits through the `metrics` facade.
 pub const LIST: &[Metric] = &[
     counter(
         names::RECORDS_READ,
@@ -245,7 +246,7 @@ pub const LIST: &[Metric] = &[
     },
 ];
 
-/// Gives every metric its help text and unit; call once, after a recorder is installed.
+/// Registers the help text and unit of every metric. Call it once, after installing a recorder.
 pub fn describe() {
     for metric in LIST.iter().chain(super::RELAY_METRICS) {
         match metric.kind {

@@ -1,10 +1,14 @@
-//! What is measured: the closed list of metrics, and the series of the partitions that are here now.
+//! The metrics of sinks and relays.
 //!
-//! Counters and histograms go through the `metrics` facade, which an embedding program may record as it likes. The series of partitions do not: the
-//! facade cannot take a series back, and a partition that went elsewhere must be gone at once, so that sums over instances are right. They are a snapshot
-//! ([`Live`]), as are those of the sinks; [`render`] and [`render_sinks`] write it as text behind what a Prometheus exporter of the facade says.
+//! Counters and histograms go through the `metrics` facade, so an embedding program can record them as it
+//! likes. The series of partitions and sinks do not, because the facade cannot remove a series. A partition
+//! that has moved to another process must disappear at once, or sums across processes would be wrong.
 //!
-//! Invariant: nothing is emitted that is not in [`LIST`] or [`RELAY_METRICS`]; a test of the command compares a scrape with it.
+//! Those series are read as a snapshot from [`Live`]. [`render`] and [`render_sinks`] format them as text, to
+//! be appended to the output of a Prometheus exporter.
+//!
+//! Invariant: every metric that is emitted is in [`LIST`] or [`RELAY_METRICS`]. A test of the command
+//! compares a scrape with them.
 
 mod list;
 pub use list::{Kind, LIST, Metric, describe, names};
@@ -17,7 +21,7 @@ pub use sinks::{SINK_METRICS, SinkSeries, render_sinks};
 
 pub(crate) mod emit;
 
-/// Every metric there is, by what it tells of.
+/// Returns all metrics, grouped by subject.
 #[doc(hidden)]
 pub fn catalog() -> [(&'static str, Vec<Metric>); 4] {
     [

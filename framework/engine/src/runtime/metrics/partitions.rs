@@ -1,65 +1,72 @@
-//! Series of the partitions that are here now, written as Prometheus text when somebody asks.
+//! The metric series of the currently assigned partitions, which are formatted as Prometheus text for each
+//! scrape.
 //!
-//! Invariants: a series whose value is unknown is absent; a lag is never negative; each metric's lines stand together under one HELP and TYPE.
+//! Invariants: a series with an unknown value is omitted, a lag is never negative, and the lines of each
+//! metric are grouped under one HELP and TYPE.
 
 use std::fmt::Write;
 
 use super::list::{Metric, gauge};
 use super::sinks::SinkSeries;
 
-/// What is known of one partition, at the moment of the question. What is unknown is `None`, and absent in the text.
+/// A snapshot of the metric values of one partition. An unknown value is `None`, and is omitted from the
+/// output.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartitionSeries {
-    /// Kafka group.
+    /// The Kafka consumer group.
     pub group: String,
-    /// Topic.
+    /// The topic's name.
     pub topic: String,
     /// Partition number.
     pub partition: i32,
-    /// High watermark minus stored offset.
+    /// The high watermark minus the stored offset.
     pub lag_records: Option<i64>,
-    /// Last stable offset minus stored offset: what of the lag can be read now.
+    /// The last stable offset minus the stored offset, which is the part of the lag that can be read now.
     pub lag_readable_records: Option<i64>,
-    /// Age of the first record not yet stored, in seconds; 0 at the end. None when a record has no timestamp.
+    /// The age in seconds of the first record that is not stored yet, or 0 if there is no lag. It is `None`
+    /// if that record has no timestamp.
     pub lag_seconds: Option<f64>,
-    /// Next offset to read, as the database has it.
+    /// The next offset to read, as stored in the database.
     pub stored_offset: Option<i64>,
-    /// Next offset that a producer would get.
+    /// The offset that the next produced record will get.
     pub high_watermark: Option<i64>,
-    /// First offset of an open transaction, else the high watermark.
+    /// The first offset of the oldest open transaction, or the high watermark if there is none.
     pub last_stable_offset: Option<i64>,
-    /// First offset that the broker still has.
+    /// The first offset that the broker still has.
     pub log_start_offset: Option<i64>,
-    /// Records read and not yet committed.
+    /// The number of records that are read but not yet committed.
     pub buffered_records: u64,
-    /// `claiming`, `running`, `blocked`, `stopped`, `paused` or `refused`; `elsewhere` where a member of the group has it that is no sink.
+    /// The partition's state: `claiming`, `running`, `blocked`, `stopped`, `paused` or `refused`. It is
+    /// `elsewhere` if the partition is assigned to a group member that is not a sink.
     pub state: &'static str,
 }
 
-/// What the runtime answers about itself, at any moment and without waiting.
+/// The current status of running sinks. Its methods can be called at any time and do not block.
 pub trait Live: Send + Sync + 'static {
-    /// The partitions that are here now, in any order.
+    /// Returns the series of the currently assigned partitions, in any order.
     fn partition_series(&self) -> Vec<PartitionSeries>;
 
-    /// Whether poll loops and writers tick.
+    /// Checks that the poll loops and the writers are responsive.
     ///
     /// # Errors
-    /// What does not, for people. A stopped partition is no reason: a restart would not help.
+    /// Returns a message that says what is hanging. A stopped partition is not an error here, because a
+    /// restart would not help.
     fn healthy(&self) -> Result<(), String>;
 
-    /// Whether each sink works as a whole: it is connected, has joined its group and holds claims on what is assigned, of which something moves; no assigned partition is
-    /// fine.
+    /// Checks that each sink works as a whole. It must be connected, have joined its consumer group and have
+    /// claimed its partitions, and some of them must make progress. A sink without assigned partitions is
+    /// ready.
     ///
     /// # Errors
-    /// What is waited for, for people, with what helps.
+    /// Returns a message that says what the sink is waiting for, and how to fix it.
     fn ready(&self) -> Result<(), String>;
 
-    /// What does not move although its sink works, for people, a line for each with what helps.
+    /// Returns one line for each stall, with its fix. It includes the stalls of sinks that work as a whole.
     fn standing(&self) -> Vec<String> {
         Vec::new()
     }
 
-    /// The sinks as a whole.
+    /// Returns the series that describe each sink as a whole.
     fn sink_series(&self) -> Vec<SinkSeries> {
         Vec::new()
     }
@@ -67,7 +74,8 @@ pub trait Live: Send + Sync + 'static {
 
 type Value = fn(&PartitionSeries) -> Option<f64>;
 
-/// Name, help and value of the series per partition, all gauges with labels group, topic, partition.
+/// The name, help text and value of each per-partition gauge. They all have the labels group, topic and
+/// partition.
 const GAUGES: [(&str, &str, Value); 8] = [
     ("oncesink_lag_records", "High watermark minus stored offset.", |p| p.lag_records.map(not_negative)),
     ("oncesink_lag_readable_records", "Last stable offset minus stored offset.", |p| {
@@ -101,7 +109,7 @@ const STATE: (&str, &str) = (
      stopped, paused (by an operator), refused or elsewhere (assigned to another consumer).",
 );
 
-/// Names of all series per partition.
+/// The names of all per-partition metrics.
 pub const PARTITION_METRICS: [&str; 9] = [
     GAUGES[0].0,
     GAUGES[1].0,
@@ -119,7 +127,7 @@ pub(super) fn listed() -> Vec<Metric> {
     gauges.into_iter().chain([gauge(STATE, &["group", "topic", "partition", "state"])]).collect()
 }
 
-/// The series as Prometheus text, to follow an exporter's own.
+/// Formats the partition series as Prometheus text, to be appended to an exporter's output.
 pub fn render(series: &[PartitionSeries]) -> String {
     let mut sorted: Vec<&PartitionSeries> = series.iter().collect();
     sorted.sort_by(|a, b| (&a.group, &a.topic, a.partition).cmp(&(&b.group, &b.topic, b.partition)));
@@ -158,12 +166,12 @@ fn labels(partition: &PartitionSeries) -> String {
     )
 }
 
-/// Backslash, quote and line feed: what the text format escapes in a label.
+/// Escapes backslashes, quotes and line feeds in a label value, as the text format requires.
 pub(super) fn escaped(text: &str) -> String {
     text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
 }
 
-/// Offsets fit a double exactly up to 2^53, which is what Prometheus keeps.
+/// Converts an offset to a double, which is what Prometheus stores. It is exact up to 2^53.
 fn float(offset: i64) -> f64 {
     offset as f64
 }

@@ -1,4 +1,4 @@
-//! What a relay measures beside the sink of its ledger.
+//! The metrics that a relay has in addition to those of its ledger's sink.
 
 use std::sync::Arc;
 

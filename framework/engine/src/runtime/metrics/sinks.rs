@@ -1,23 +1,25 @@
-//! Series of each sink as a whole: whether it works, and how many things of it do not move, by cause. Written as Prometheus text when somebody asks.
+//! The metric series of each sink as a whole: whether it works, and its number of stalls by cause. They are
+//! formatted as Prometheus text for each scrape.
 //!
-//! Invariant: every cause has its series from the start, at 0 where all is well, so that an alert finds what it names.
+//! Invariant: every cause has a series from the start, with the value 0 if there is no stall, so that alert
+//! rules always find it.
 
 use std::fmt::Write;
 
 use super::list::{Metric, gauge};
 use super::partitions::{escaped, family};
 
-/// A sink that has not ended as it was told to.
+/// A snapshot of the metric values of one sink. A sink that has stopped on request has none.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct SinkSeries {
-    /// Its name.
+    /// The topic's name.
     pub sink: String,
-    /// Kafka group.
+    /// The Kafka consumer group.
     pub group: String,
-    /// Whether it works as a whole, as `/readyz` says.
+    /// Whether the sink works as a whole, as `/readyz` reports.
     pub up: bool,
-    /// For each cause how many partitions or topics do not move for it, or 1 for the sink as a whole.
+    /// For each cause, the number of stalled partitions and topics. A stall of the whole sink counts as 1.
     pub standstills: Vec<(&'static str, usize)>,
 }
 
@@ -34,14 +36,14 @@ const STANDSTILLS: (&str, &str) = (
      details and the fix.",
 );
 
-/// Names of all series per sink.
+/// The names of all per-sink metrics.
 pub const SINK_METRICS: [&str; 2] = [UP.0, STANDSTILLS.0];
 
 pub(super) fn listed() -> Vec<Metric> {
     vec![gauge(UP, &["group", "sink"]), gauge(STANDSTILLS, &["group", "sink", "cause"])]
 }
 
-/// The series as Prometheus text, to follow an exporter's own.
+/// Formats the sink series as Prometheus text, to be appended to an exporter's output.
 pub fn render_sinks(series: &[SinkSeries]) -> String {
     let (mut up, mut standstills) = (String::new(), String::new());
     for sink in series {

@@ -1,8 +1,12 @@
-//! Claims beside the polling: identity, first rows, the claim itself, and the check that its position can be.
+//! Claims partitions in the background, while the consumer keeps polling. It identifies the topic, creates
+//! missing offset rows, claims the rows, and checks that their positions are valid.
 //!
-//! Invariants: a claim is tried as long as the partition waits for exactly this claim, and dropped as soon as it does not; what is out of reach is waited
-//! for, what cannot be is reported and decided elsewhere; no call to the database is waited for without a limit; nothing here is in a hurry, since the group
-//! has its answer already.
+//! Invariants:
+//! - A claim is retried for as long as the partition waits for exactly this claim, and no longer.
+//! - An unreachable server is waited for. An invalid position is reported to the supervisor, which decides
+//!   what to do.
+//! - Every database call has a timeout.
+//! - A slow claim does not delay the consumer group, because the rebalance has already been answered.
 
 mod position;
 mod ranges;
@@ -34,19 +38,20 @@ use crate::runtime::supervisor::subscription::Subscription;
 use crate::util::back_off::back_off;
 use crate::util::partition_log::log_partition;
 
-/// A session of our own group that blocks a claim for this long is frozen.
+/// A session of our own consumer group that blocks a claim for this long is considered frozen.
 const FROZEN_AFTER: Duration = Duration::from_secs(5);
-/// Rows that are waited for at the same time: each takes a connection or two, and an owner that froze may hold hundreds.
+/// The maximum number of locked rows that are waited for at once. Each wait takes one or two connections, and
+/// a frozen owner may hold hundreds of rows.
 const WAITING_MAX: usize = 4;
-/// A claim, a look or a client that failed is tried again after this time at first.
+/// The initial delay before a failed claim, check or client is retried.
 pub(crate) const AGAIN_AFTER: Duration = Duration::from_millis(200);
 
-/// What a claim brought.
+/// The result of a claim, which the claimer sends to the supervisor.
 #[derive(Debug)]
 pub(crate) enum ClaimResult {
-    /// The row is mine and its position was checked.
+    /// The offset row is ours, and its position has been checked.
     Claimed { place: TopicPartition, topic_id: Arc<str>, claim: ClaimNumber, claimed: Claimed },
-    /// The partition cannot run; what its claim found in the row nevertheless.
+    /// The partition cannot run. `found` is what the claim learned about its row.
     Halted { place: TopicPartition, claim: ClaimNumber, halt: Halt, found: Found },
 }
 
@@ -55,14 +60,14 @@ impl ClaimResult {
         Self::Claimed { place: want.place, topic_id: want.topic.id, claim, claimed }
     }
 
-    /// Mine, but not to be read from.
+    /// Creates the result for a row that is ours but whose position cannot be read from.
     fn stopped(place: TopicPartition, claim: ClaimNumber, row: &Claimed, reason: impl Into<String>) -> Self {
         let found = Found::Mine { fence: row.fence, offset: row.offset };
         Self::Halted { place, claim, halt: Halt::stopped(reason), found }
     }
 }
 
-/// Which claim each partition waits for; written by the supervisor alone.
+/// The number of the claim that each partition currently waits for. Only the supervisor writes it.
 #[derive(Clone, Default)]
 pub(crate) struct Current(Arc<Mutex<HashMap<TopicPartition, ClaimNumber>>>);
 
@@ -80,12 +85,12 @@ impl Current {
     }
 }
 
-/// Topics that something was seen of in this process.
+/// A set of topic names that several tasks share.
 #[derive(Clone, Default)]
 pub(crate) struct TopicSet(Arc<Mutex<BTreeSet<Arc<str>>>>);
 
 impl TopicSet {
-    /// Gives whether it is new here.
+    /// Adds a topic, and returns whether it was new.
     pub(super) fn insert(&self, topic: &Arc<str>) -> bool {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(Arc::clone(topic))
     }
@@ -95,7 +100,7 @@ impl TopicSet {
     }
 }
 
-/// Permits to wait for a row on a connection of its own.
+/// A semaphore that limits how many claims wait for a locked row, each on its own connection.
 pub(crate) struct Waiting(Semaphore);
 
 impl Default for Waiting {
@@ -104,7 +109,7 @@ impl Default for Waiting {
     }
 }
 
-/// What every claim of a sink needs.
+/// Claims the partitions of one sink. It is shared by all claim tasks.
 pub(crate) struct Claimer<S> {
     pub(crate) store: Arc<S>,
     pub(crate) monitor: Monitor,
@@ -113,38 +118,39 @@ pub(crate) struct Claimer<S> {
     pub(crate) on_expired: OnExpired,
     pub(crate) topics: Topics,
     pub(crate) subscription: Subscription,
-    /// With `mirror_offsets`.
+    /// The sink's consumer group, if offsets are mirrored to it.
     pub(crate) mirror: Option<Arc<OwnGroup>>,
-    /// Topics that were claimed before. One that has no record any more was not forgotten by us: somebody emptied the tables.
+    /// The topics that have been claimed before. If the store has no record of such a topic, somebody has
+    /// emptied its tables.
     pub(crate) begun: TopicSet,
-    /// Topics of which it was said that they have no id.
+    /// The topics for which the warning about a missing topic id has been logged.
     pub(crate) unidentified: TopicSet,
     pub(crate) waiting: Waiting,
     /// Held during a query that follows a claim, so that a burst of claims does not open a connection each.
     pub(crate) reading: tokio::sync::Mutex<()>,
     pub(crate) ranges: Ranges,
     pub(crate) current: Current,
-    /// Told of what a claim waits for.
+    /// The sink's status, which shows what each claim is waiting for.
     pub(crate) live: Arc<LiveSink>,
     pub(crate) brought: UnboundedSender<ClaimResult>,
-    /// Our own timer for a call to the database, above the server's statement timeout.
+    /// The client-side timeout for a database call. It is longer than the server's statement timeout.
     pub(crate) call_max: Duration,
 }
 
 type Numbered = (TopicPartition, ClaimNumber);
 type Row = (Wanted, ClaimNumber, Claimed);
 
-/// What one try for all left over.
+/// The partitions that an attempt to claim several at once could not claim.
 struct Left {
-    /// Rows that other transactions hold.
+    /// The rows that other transactions have locked.
     busy: Vec<(Wanted, ClaimNumber)>,
-    /// Partitions of topics that could not be registered, or whose identity is not told now, and why.
+    /// The partitions whose topics could not be registered or currently have no id. `why` has the reason.
     waiting: Vec<Numbered>,
     why: Option<Failure>,
 }
 
 impl<S: Store> Claimer<S> {
-    /// Claims these partitions: all that are free in one transaction, then the others one by one.
+    /// Claims these partitions. All unlocked rows are claimed in one transaction, and the others one by one.
     pub(crate) async fn claim(self: Arc<Self>, mut wanted: Vec<Numbered>, attempts: u32) {
         let began = Instant::now();
         if attempts > 0 {
@@ -171,7 +177,7 @@ impl<S: Store> Claimer<S> {
             failures += 1;
             let kind = format!("{:?} {:?}", failure.class, failure.sql_state);
             let places = wanted.iter().map(|(place, _)| place);
-            // A topic that is in trouble is told of as such.
+            // A problem with the topic has already been logged as such.
             let is_told = wanted.iter().all(|(place, _)| {
                 self.live.standstills().holds(&Scope::Topic(Arc::clone(&place.topic)), Cause::Topic)
             });
@@ -182,7 +188,8 @@ impl<S: Store> Claimer<S> {
         }
     }
 
-    /// Notes what these claims wait for; answers whether it is news of any of them.
+    /// Records why these claims are stalled. Returns whether the reason is new for any of them, and so should
+    /// be logged.
     fn waits<'p>(&self, places: impl Iterator<Item = &'p TopicPartition>, kind: &str, why: &str) -> bool {
         let (mut standstills, now) = (self.live.standstills(), Instant::now());
         let mut news = false;
@@ -192,14 +199,15 @@ impl<S: Store> Claimer<S> {
         news
     }
 
-    /// The same claim once more, from the start: what was claimed is not what it was.
+    /// Restarts a claim from the beginning, because the row or its topic may have changed.
     fn again(self: &Arc<Self>, place: TopicPartition, claim: ClaimNumber) {
         let again: Pin<Box<dyn Future<Output = ()> + Send>> =
             Box::pin(Arc::clone(self).claim(vec![(place, claim)], 1));
         tokio::spawn(again);
     }
 
-    /// One try for all. A topic that is in trouble does not hold back the others.
+    /// Makes one attempt to claim all these partitions. A problem with one topic does not hold back the
+    /// others.
     async fn attempt(self: &Arc<Self>, wanted: &[Numbered]) -> Result<Left, Failure> {
         let (topics, mut why) = self.registered(wanted).await?;
         let mut known: Vec<(Wanted, ClaimNumber)> = Vec::new();
@@ -235,12 +243,13 @@ impl<S: Store> Claimer<S> {
         Ok(Left { busy, waiting, why })
     }
 
-    /// A row that another transaction holds: waited for in a transaction of its own. A session of our own group that still blocks it after five seconds is
-    /// frozen, and ended.
+    /// Claims a row that another transaction has locked, in a transaction of its own that waits for the lock.
+    /// A session of our own group that still blocks it after five seconds is terminated as frozen.
     async fn claim_alone(self: Arc<Self>, want: Wanted, claim: ClaimNumber, began: Instant) {
         let mut attempts = 0;
         loop {
-            // Never closed. Given back before the back-off, so that every row has its turn.
+            // The semaphore is never closed. The permit is released before the back-off, so that every row
+            // gets a turn.
             let permit = self.waiting.0.acquire().await;
             if !self.current.is(&want.place, claim) {
                 return;
@@ -278,7 +287,8 @@ impl<S: Store> Claimer<S> {
         }
     }
 
-    /// A connection that falls silent without a word is given up, as every call of a writer's is: nobody else would ever look at this claim again.
+    /// Runs a database call with a timeout, as the writers do. Otherwise a connection that goes silent would
+    /// leave the claim waiting forever.
     async fn answer<T>(
         &self,
         doing: &str,
@@ -306,7 +316,7 @@ impl<S: Store> Claimer<S> {
     fn halted(&self, place: &TopicPartition, claim: ClaimNumber, answer: Claim) {
         let (halt, found) = match answer {
             Claim::Refused(refusal) => {
-                // Cluster and topic were compared before the sink.
+                // The cluster and topic ids are compared before the sink's name, so they are known to match.
                 let renamed = refusal.what == Refusal::SINK;
                 (Halt { renamed, ..Halt::refused(refusal.to_string()) }, Found::Others(refusal.fence))
             }
@@ -330,11 +340,13 @@ impl<S: Store> Claimer<S> {
     }
 
     fn bring(&self, brought: ClaimResult) {
-        // The supervisor outlives its claims, or nobody is left to tell.
+        // Sending fails only if the supervisor has ended, and then nobody needs the result.
         let _ = self.brought.send(brought);
     }
 
-    /// Topic identities, with rows for all their partitions, none for a topic whose record is gone; and why topics are left out, if some are.
+    /// Registers the topics of these partitions, so that each partition has an offset row. Returns the
+    /// identity of each topic, or `None` if its record has been deleted from the store. Topics that cannot be
+    /// registered are left out, and the first failure is returned too.
     async fn registered(
         &self,
         wanted: &[Numbered],
@@ -361,19 +373,20 @@ impl<S: Store> Claimer<S> {
         Ok((topics, why))
     }
 
-    /// A topic that is named follows the policy. A match without a record came later than its pattern, whose matches of that time were all recorded before it:
-    /// nobody has asked for its end.
+    /// Returns the start policy for a topic without offsets. A named topic follows the configured policy. A
+    /// pattern's matches are all recorded at its first start, so an unrecorded match was created later and is
+    /// read from its beginning.
     fn policy(&self, topic: &str) -> StartPolicy {
         if self.topics.is_named(topic) { self.start } else { StartPolicy::Earliest }
     }
 
-    /// One topic's identity, with rows for all its partitions.
+    /// Creates the missing offset rows of one topic, and returns its identity.
     async fn register(&self, facts: &TopicFacts, recorded: Option<i32>) -> Result<TopicIdentity, Failure> {
         let name = &facts.name;
         let scope = || Scope::Topic(Arc::clone(name));
         let (id, partitions) = match &facts.state {
             TopicState::Exists { id, partitions } => (id, *partitions),
-            // No proof of deletion, so it is asked again.
+            // An unknown topic is no proof that it was deleted, so the claim is retried.
             TopicState::Unknown => {
                 self.live.misses(name);
                 let message = format!("the brokers do not currently know topic {name:?}");
@@ -403,7 +416,8 @@ impl<S: Store> Claimer<S> {
     }
 }
 
-/// A stored id that cannot be compared: out of reach, and waited for.
+/// Returns a transient failure for a stored id that cannot be compared, because the brokers currently report
+/// none.
 fn untold(place: &TopicPartition, refusal: &Refusal) -> Failure {
     Failure::new(Class::Transient, format!("{place}: {refusal}"))
 }

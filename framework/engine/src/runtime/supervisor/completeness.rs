@@ -1,7 +1,10 @@
-//! Until when a topic is complete: the clock is read, then the ends of its partitions, and once the stored offsets have reached these ends, that time is noted.
+//! Tracks the time until which each topic is completely written. It reads the clock and then the end offsets,
+//! and stores that time once the stored offsets have reached those ends.
 //!
-//! The times of records play no part: they are in no order, and a quiet partition has none to offer.
-//! Invariant: a time is read before the ends that go with it. Must not: hold up a record, or cost a transaction for each partition.
+//! Record timestamps are not used, because they are unordered and an idle partition has none.
+//!
+//! Invariant: a time is read before the end offsets that belong to it. This module must not delay records, or
+//! need a transaction for each partition.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -15,14 +18,14 @@ use crate::runtime::supervisor::starts::from_kafka;
 use crate::runtime::supervisor::watch::Looked;
 
 const EVERY: Duration = Duration::from_secs(3);
-/// A round that hangs is given up; the next one comes.
+/// The timeout of one round. A round that hangs is abandoned, and the next one tries again.
 const ROUND_MAX: Duration = Duration::from_secs(10);
-/// Rounds that fail for so long are told of.
+/// A warning is logged once the rounds have failed for this long.
 const TOLD_AFTER: Duration = Duration::from_secs(60);
-/// Marks of one topic that wait to be reached.
+/// The maximum number of unreached marks that are kept for one topic.
 const MARKS_MAX: usize = 64;
 
-/// The marks of a sink's topics that are not reached yet.
+/// Tracks the marks of a sink's topics that the stored offsets have not reached yet.
 pub(crate) struct Completeness {
     monitor: Monitor,
     cluster_id: Arc<str>,
@@ -34,14 +37,16 @@ impl Completeness {
         Self { monitor, cluster_id, waiting: Mutex::default() }
     }
 
-    /// Takes first marks. Before the ends of a run to the end are read, so that it reaches them however much is produced meanwhile.
+    /// Takes the first marks. Call it before the end offsets for `until_end` are read, so that the run
+    /// reaches these marks however much is produced in the meantime.
     pub(crate) async fn begin(&self, topics: &[Arc<str>]) -> Result<(), Failure> {
         let marks = self.with_ends(self.without_ends(topics).await?).await?;
         self.waiting().extend(marks.into_iter().map(|mark| (Arc::clone(&mark.topic), Marks(vec![mark]))));
         Ok(())
     }
 
-    /// Rounds until it is aborted. Of several processes the one that has the first partition of a topic speaks for all of it.
+    /// Runs rounds until the task is aborted. If there are several processes, the one that has partition 0 of
+    /// a topic reports for the whole topic.
     pub(crate) async fn watch<S: Store>(self: Arc<Self>, store: Arc<S>, looked: Looked) {
         let (mut last, mut told) = (Instant::now(), false);
         loop {
@@ -60,7 +65,8 @@ impl Completeness {
         }
     }
 
-    /// One round. `stored` are offsets that need not be asked for; the store looks at all of them again before it believes a mark.
+    /// Runs one round. `stored` has the offsets that are already known and need not be read. The store checks
+    /// all offsets again before it accepts a mark.
     pub(crate) async fn note<S: Store>(
         &self,
         store: &S,
@@ -88,7 +94,8 @@ impl Completeness {
             .unwrap_or_else(|_| Err(Failure::fatal("no answer in time")))
     }
 
-    /// The time, and then which partitions there are: one that comes later holds nothing from before.
+    /// Reads the time and then the partition counts, and returns marks whose ends are still unknown. A
+    /// partition that is added later holds no record from before that time.
     async fn without_ends(&self, topics: &[Arc<str>]) -> Result<Vec<Mark>, Failure> {
         let time = jiff::Timestamp::now().as_millisecond();
         let topics = self.monitor.poll_topics(topics).await.map_err(from_kafka)?;
@@ -100,7 +107,9 @@ impl Completeness {
         Ok(marks.collect())
     }
 
-    /// Those of which every partition tells its end. That is the high watermark: records behind an open transaction are in Kafka, though nobody can read them yet.
+    /// Fills in the end offsets, and drops the marks for which some partition reports none. The end is the
+    /// high watermark, because records after an open transaction are in Kafka although they cannot be read
+    /// yet.
     async fn with_ends(&self, marks: Vec<Mark>) -> Result<Vec<Mark>, Failure> {
         let places: Vec<TopicPartition> = marks.iter().flat_map(Mark::places).collect();
         let mut told = self.monitor.ends(&places).await.map_err(from_kafka)?.into_iter();
@@ -117,14 +126,15 @@ impl Completeness {
     }
 }
 
-/// The marks of one topic, the oldest first.
+/// The unreached marks of one topic, oldest first.
 #[derive(Default)]
 struct Marks(Vec<Mark>);
 
 impl Marks {
-    /// Takes a mark in, and gives the newest that is reached by these offsets, which were stored before its ends were read.
+    /// Adds a mark, and returns the newest mark that the `stored` offsets have reached. Those offsets must
+    /// have been read before the new mark's ends.
     fn reached(&mut self, mark: Mark, stored: &[Option<i64>]) -> Option<Mark> {
-        // A log that ends below a stored offset was cut: what it holds now was not read.
+        // A log that ends below a stored offset was truncated, so its current records have not been read.
         if mark.ends.iter().zip(stored).any(|(end, stored)| *stored > Some(*end)) {
             self.0.clear();
             return None;
@@ -139,7 +149,8 @@ impl Marks {
         self.0.drain(..=newest).next_back()
     }
 
-    /// Drops the mark that is missed least, so that the time of a sink that is hours behind still moves in even steps.
+    /// Drops the mark whose removal leaves the smallest gap, so that the time still advances evenly for a
+    /// sink that is hours behind.
     fn thin_out(&mut self) {
         let gaps = self.0.iter().zip(self.0.iter().skip(2)).map(|(before, behind)| behind.time - before.time);
         if let Some((_, between)) = gaps.zip(1..).min() {

@@ -1,7 +1,8 @@
-//! Old event ids are deleted, in pieces.
+//! Deletes the expired event ids of `dedupe`, in chunks.
 //!
-//! Invariant: their age is measured against the time until which the sink's topics are complete, not against the clock: after a week without a sink, the copies
-//! of its last records still wait in Kafka. Must not: take more than a tenth of the time.
+//! Invariant: an id's age is measured against the time until which the sink's topics are complete, not
+//! against the clock. After a week without a sink, duplicates of its last records may still be waiting in
+//! Kafka. Deleting must not take more than a tenth of the time.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -15,9 +16,9 @@ use crate::runtime::supervisor::preflight::Checked;
 use crate::runtime::supervisor::starts::from_kafka;
 use crate::runtime::supervisor::watch::Looked;
 
-/// Ids in one transaction.
+/// The number of ids that one transaction deletes.
 const PIECE: u64 = 10_000;
-/// A piece that hangs is given up; the next round comes.
+/// The timeout for deleting one chunk. After a timeout, the next round tries again.
 const PIECE_MAX: Duration = Duration::from_secs(60);
 
 pub(super) struct Expiry<S> {
@@ -31,7 +32,8 @@ impl<S: Store> Expiry<S> {
         Self { store: Arc::clone(store), checked: Arc::clone(checked), window: dedupe.window }
     }
 
-    /// Rounds until it is aborted. Of several processes the one that has the sink's first partition works.
+    /// Runs rounds until the task is aborted. If there are several processes, only the one that has the
+    /// sink's first partition deletes.
     pub(super) async fn watch(self, looked: Looked) {
         let every = (self.window / 10).clamp(Duration::from_secs(1), Duration::from_secs(30));
         let mut told = false;
@@ -45,7 +47,7 @@ impl<S: Store> Expiry<S> {
         }
     }
 
-    /// After a run to the end, which may be too short for any other round.
+    /// Runs one round after a run with `until_end`, which may have been too short for a regular round.
     pub(super) async fn finish(self) {
         if let Err(failure) = self.round(|_| true).await {
             self.tell(&failure);
@@ -73,7 +75,7 @@ impl<S: Store> Expiry<S> {
     async fn piece(&self, is_ours: impl Fn(&TopicPartition) -> bool) -> Result<u64, Failure> {
         let Checked { monitor, subscription, .. } = &*self.checked;
         let facts = monitor.poll_topics(&subscription.topics()).await.map_err(from_kafka)?;
-        // A topic that is not there holds no copies, and is never complete.
+        // A topic that does not exist holds no duplicates, and would never become complete.
         let there = facts.iter().filter(|topic| !matches!(topic.state, TopicState::Unknown));
         let topics: Vec<&str> = there.map(|topic| &*topic.name).collect();
         if !topics.iter().min().is_some_and(|first| is_ours(&TopicPartition::new(*first, 0))) {

@@ -1,8 +1,9 @@
-//! Another program reads before us or after us: `start = "group:NAME"` and `mirror_offsets`.
+//! Supports moving from another consumer with `start = "group:NAME"`, and back to one with `mirror_offsets`.
 //!
-//! Kafka's offsets are read for two ends only: to give a topic its first rows, and to refuse. Offsets that we have written bear a word in their metadata, so one
-//! without it shows that somebody else has read on, whose records we would write again.
-//! Must not: move a stored offset.
+//! The offsets in Kafka are read for only two purposes: to create a topic's first offset rows, and to refuse
+//! to run. The offsets that we commit have a marker in their metadata. An offset without it shows that
+//! another program has read further, and we would write its records again. This module must not move a stored
+//! offset.
 
 mod old_group;
 mod own_group;
@@ -27,12 +28,13 @@ use crate::runtime::supervisor::watch::Observation;
 
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 const LOOK_EVERY: Duration = Duration::from_secs(5);
-/// A look that hangs is given up; the next one comes.
+/// The timeout of one check. A check that hangs is abandoned, and the next one tries again.
 const LOOK_MAX: Duration = Duration::from_secs(20);
-/// Partitions that a message names.
+/// The maximum number of partitions that a message names.
 const NAMED_MAX: usize = 8;
 
-/// The groups in which another program may turn up.
+/// The consumer groups that are watched for another program: the one that the sink took over, and its own if
+/// offsets are mirrored.
 pub(crate) struct Handover {
     pub(super) old: Option<OldGroup>,
     pub(super) own: Option<Arc<OwnGroup>>,
@@ -59,7 +61,7 @@ impl Handover {
         })
     }
 
-    /// Before a start: what there is to take, and how the mirror stands. Changes nothing.
+    /// Returns the offsets to take over and the state of the mirror, before a start. It changes nothing.
     pub(super) async fn look<S: Store>(
         &self,
         settings: &SinkConfig,
@@ -75,7 +77,7 @@ impl Handover {
         Ok((heritage, mirror))
     }
 
-    /// `Fatal` where another program has come.
+    /// Returns `Fatal` if another program has appeared in one of the groups.
     async fn still_alone<S: Store>(&self, store: &S) -> Result<(), Failure> {
         // A check that gets no answer must not keep the other one from running.
         let mut results = Vec::new();
@@ -90,7 +92,7 @@ impl Handover {
     }
 }
 
-/// Looks until another program has come, or the supervisor has gone.
+/// Checks the groups periodically, until another program appears or the supervisor has ended.
 pub(super) async fn watch<S: Store>(
     checked: Arc<Checked>,
     store: Arc<S>,
@@ -107,7 +109,7 @@ pub(super) async fn watch<S: Store>(
     }
 }
 
-/// A group as a key of the file names it, seen from outside.
+/// A consumer group that an option names, with a client that inspects it without joining it.
 struct Group {
     name: Arc<str>,
     key: String,
@@ -143,9 +145,10 @@ impl Group {
         }
     }
 
-    /// What is stored, and what the group has. In this order: a stored offset moves only after the group's has got its word.
+    /// Reads the stored offsets and then the group's committed offsets. The order matters, because a stored
+    /// offset moves only after the group's offset has been given its marker.
     async fn offsets<S: Store>(&self, store: &S) -> Result<(Stored, Vec<GroupOffset>), Failure> {
-        // Whether a database's refusal ends the sink is decided where it is written to.
+        // The writers decide whether a database error ends the sink, so it is only transient here.
         let rows = store
             .rows(&self.places)
             .await
@@ -182,7 +185,7 @@ impl Group {
     }
 }
 
-/// The first of many; none of none.
+/// Joins the first few items and counts the rest. Returns `None` if there are no items.
 fn listed(all: impl Iterator<Item = String>) -> Option<String> {
     let all: Vec<String> = all.collect();
     let named = all.chunks(NAMED_MAX).next()?.join(", ");
@@ -192,7 +195,7 @@ fn listed(all: impl Iterator<Item = String>) -> Option<String> {
     })
 }
 
-/// The committed offsets that are at odds with the stored ones.
+/// Lists the committed offsets that conflict with the stored ones, according to `is_odd`.
 fn at_odds(
     stored: &Stored,
     committed: &[GroupOffset],

@@ -1,4 +1,4 @@
-//! What metrics and health checks see of a running sink: the partitions that are here now, and what does not move.
+//! The state of a running sink that metrics and health checks see: its current partitions and its stalls.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -15,40 +15,40 @@ use crate::runtime::supervisor::sinks::Ended;
 use crate::runtime::supervisor::standstill::{Cause, Scope, Standstills};
 use crate::runtime::writer::{Buffered, First};
 
-/// A loop that took no turn for this long hangs.
+/// A loop that has not iterated for this long is considered hung.
 const HANGS_AFTER: Duration = Duration::from_secs(30);
 
-/// The state of a partition that the group gave to a member that is no sink.
+/// The state of a partition that the group assigned to a member that is not a sink.
 pub(crate) const ESTRANGED: &str = "elsewhere";
 
-/// One partition as the supervisor last saw it.
+/// The state of one partition, as the supervisor last published it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Shown {
     pub(crate) state: &'static str,
     pub(crate) stored: Option<i64>,
-    /// The ends, and the offset that was stored before they were read, if one was known.
+    /// The log's ends, with the offset that was known to be stored before they were read.
     pub(crate) ends: Option<(Option<i64>, Ends)>,
 }
 
-/// A partition that runs here.
+/// The fence and stored offset of a partition that is running in this process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Held {
     pub(crate) fence: Fence,
     pub(crate) stored: i64,
 }
 
-/// Shared between a sink's supervisor and those who look at it.
+/// The live status of a running sink. The supervisor updates it, and metrics and health checks read it.
 pub struct LiveSink {
     name: Arc<str>,
     group: Arc<str>,
     partitions: Mutex<BTreeMap<TopicPartition, Shown>>,
     standstills: Mutex<Standstills>,
-    /// How many topics are read.
+    /// The number of topics that the sink reads.
     topics: AtomicUsize,
     buffered: Mutex<Vec<Buffered>>,
-    /// None while no loop runs: before the start, between two clients, after the end.
+    /// The supervisor's last heartbeat. It is `None` before the start, between two clients and after the end.
     pulse: Mutex<Option<Pulse>>,
-    /// When something was last stored, of whatever partition.
+    /// When an offset of any partition was last stored.
     stored: Mutex<Option<Instant>>,
     /// The records whose offsets this process has stored. A relay counts its events instead.
     processed: AtomicU64,
@@ -58,11 +58,12 @@ pub struct LiveSink {
     waiting_events: Mutex<Option<u64>>,
     joined: AtomicBool,
     ended: AtomicBool,
-    /// Its first partition, which is all of a ledger. Only a relay listens.
+    /// The sink's first partition, which is the only one of a relay's ledger. Only a relay subscribes to it.
     pub(crate) held: watch::Sender<Option<Held>>,
 }
 
-/// The supervisor's last turn, and the longest silence of the loops below it at that time.
+/// The time of the supervisor's last iteration, and the longest time for which the consumer or a writer had
+/// then been unresponsive.
 #[derive(Clone, Copy, Debug)]
 struct Pulse {
     at: Instant,
@@ -89,12 +90,13 @@ impl LiveSink {
         }
     }
 
-    /// A relay tells of its events; of the records of its ledger nobody needs to hear.
+    /// Returns whether this sink reads the ledger of a relay. A relay reports its events instead of the
+    /// ledger's records.
     pub(crate) fn is_of_relay(&self) -> bool {
         !self.held.is_closed()
     }
 
-    /// The brokers do not know a topic; told when that lasts.
+    /// Records that the brokers do not know a topic. It is logged only if it lasts.
     pub(crate) fn misses(&self, topic: &Arc<str>) {
         let why = match self.is_of_relay() {
             true => crate::model::outbox::no_ledger(&self.name, topic),
@@ -152,7 +154,7 @@ impl LiveSink {
         self.partitions().iter().filter_map(left).reduce(u64::saturating_add)
     }
 
-    /// The loops have ended: nothing is expected of them.
+    /// Clears the heartbeat after the loops have ended, so that they do not count as hung.
     pub(crate) fn rest(&self) {
         self.held.send_replace(None);
         *self.pulse.lock().unwrap_or_else(PoisonError::into_inner) = None;
@@ -170,7 +172,8 @@ impl LiveSink {
         self.standstills.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Something does not move: told once, and again when the cause changes. `outlook` is what people read of it in the log beside the reason.
+    /// Raises a stall. It is logged once, and again when its `kind` changes. `outlook` is appended to the
+    /// reason in the log only.
     pub(crate) fn stands(&self, scope: Scope, cause: Cause, kind: &str, reason: &str, outlook: &str) {
         if self.standstills().stands(scope.clone(), cause, kind, reason, Instant::now()) {
             let (topic, partition) = scope.log_fields();
@@ -178,7 +181,7 @@ impl LiveSink {
         }
     }
 
-    /// Tells of what often passes, and has not.
+    /// Logs a warning for each usually transient problem that has lasted three seconds.
     pub(crate) fn speak(&self) {
         let unsaid = self.standstills().unsaid(Instant::now());
         for (scope, reason) in unsaid {
@@ -187,7 +190,7 @@ impl LiveSink {
         }
     }
 
-    /// What held it up is gone; told when it was told of.
+    /// Clears a stall. Logs the recovery only if the stall was logged.
     pub(crate) fn moves(&self, scope: &Scope, cause: Cause) {
         let lasted = self.standstills().moves(scope, cause, Instant::now());
         if let Some(lasted) = lasted {
@@ -210,7 +213,8 @@ impl LiveSink {
         }
     }
 
-    /// A sink that ended as it was told to is neither unhealthy nor waited for. One that ended by itself does not work.
+    /// Records that the sink has ended. A sink that was asked to stop counts as healthy and ready. One that
+    /// ended by itself is reported as stalled.
     pub(crate) fn end(&self, ended: &Ended) {
         self.rest();
         self.partitions().clear();
@@ -229,12 +233,12 @@ impl LiveSink {
         standstills.stands(Scope::Sink, Cause::Ended, "", &why, Instant::now());
     }
 
-    /// Whether records of a partition are read and not yet committed.
+    /// Returns whether a partition has records that were read but are not committed yet.
     pub(crate) fn holds(&self, place: &TopicPartition) -> bool {
         self.held(place, None).0 > 0
     }
 
-    /// Records held of a partition, and its first record that is not stored.
+    /// Returns the number of a partition's buffered records, and its first record that is not stored yet.
     fn held(&self, place: &TopicPartition, stored: Option<i64>) -> (u64, Option<First>) {
         let lanes = self.buffered.lock().unwrap_or_else(PoisonError::into_inner);
         let mut held = (0, None);
@@ -284,7 +288,8 @@ impl LiveSink {
     }
 }
 
-/// From facts: the age of the first record that is not stored, nothing at the end of what can be read, else unknown. `now` in milliseconds.
+/// Returns the age of the first record that is not stored, or 0 if everything readable is stored. Otherwise
+/// the lag is unknown, and it is never estimated. `now` is in milliseconds since the Unix epoch.
 fn lag_seconds(shown: &Shown, first: Option<First>, now: i64) -> Option<f64> {
     match (first, shown.stored, shown.ends) {
         (Some(first), ..) => first.timestamp.map(|then| now.saturating_sub(then).max(0) as f64 / 1000.0),
@@ -336,7 +341,7 @@ impl LiveSink {
         stalls.collect()
     }
 
-    /// A line for each thing that does not move, the sink as a whole first.
+    /// Returns a line for each lasting stall, starting with those of the whole sink.
     fn standing_at(&self, now: Instant) -> Vec<String> {
         let standstills = self.standstills();
         standstills
@@ -345,7 +350,7 @@ impl LiveSink {
             .collect()
     }
 
-    /// Where some of its partitions move it works, whatever the others do.
+    /// Checks readiness. A sink is ready if some of its partitions make progress, even if others are stalled.
     fn ready_at(&self, now: Instant) -> Result<(), String> {
         if self.ended.load(Ordering::Relaxed) {
             return Ok(());
@@ -376,14 +381,15 @@ impl LiveSink {
             true => topics > 0 && topics >= self.topics.load(Ordering::Relaxed),
             false => stands.all(|(.., stands)| stands),
         };
-        // All partitions have one database: one without records says nothing in its favour, only a commit does.
+        // All partitions use the same database. An idle partition does not show that it works, only a commit
+        // does.
         let stored = *self.stored.lock().unwrap_or_else(PoisonError::into_inner);
         let is_out = standstills.since(Cause::Database, now).is_some_and(|since| stored < Some(since));
         if nothing_moves || is_out { Err(standing.join("\n")) } else { Ok(()) }
     }
 }
 
-/// Milliseconds since the epoch.
+/// Returns the current time in milliseconds since the Unix epoch.
 fn now() -> i64 {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
     i64::try_from(now).unwrap_or(i64::MAX)

@@ -1,4 +1,4 @@
-//! What people read of a running sink: one line for each change of state, none per record.
+//! Writes the log of a running sink: one line for each change of state, and none for each record.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,12 +17,12 @@ use crate::runtime::supervisor::watchers::open_transactions::OpenTransactions;
 use crate::util::command_hints;
 use crate::util::plural::counted;
 
-/// After this long without an assignment we say what is waited for.
+/// After this long without an assignment, the log says that the sink is waiting for its group.
 const GROUP_SLOW: Duration = Duration::from_secs(2);
 /// After this long, the default session timeout of a killed member does not explain the wait.
 const JOIN_OVERDUE: Duration = Duration::from_secs(12);
 
-/// The counts between two lines.
+/// Logs a sink's changes of state, and collects what the next line has to summarize.
 pub(crate) struct LogLines {
     name: Arc<str>,
     group: Arc<str>,
@@ -35,7 +35,7 @@ pub(crate) struct LogLines {
     live: Arc<LiveSink>,
     open_transactions: OpenTransactions,
     catch_up: CatchUp,
-    /// How the sink is to end when it has drained.
+    /// The result that the sink returns once it has drained.
     pub(crate) ending: Option<Ended>,
 }
 
@@ -93,13 +93,14 @@ impl LogLines {
 
     pub(crate) fn claimed(&mut self, place: &TopicPartition, offset: i64) {
         tracing::debug!("{place} claimed at offset {offset}");
-        // One that is tried again and again is told once.
+        // A partition that is retried repeatedly is logged only the first time.
         if !self.live.standstills().holds(&place.into(), Cause::Table) && !self.live.is_of_relay() {
             self.claimed.insert(place.clone(), offset);
         }
     }
 
-    /// A partition does not flow while others do: one line at the begin and when the server answers otherwise, none per attempt.
+    /// Raises a stall for a partition that fails while others continue. It is logged at the start and when
+    /// the error changes, but not for each attempt.
     pub(crate) fn sick(
         &self,
         place: &TopicPartition,
@@ -107,22 +108,23 @@ impl LogLines {
         sql_state: Option<String>,
         outlook: &str,
     ) {
-        // Without a SQLSTATE, the text identifies the problem. A changed number alone does not make a new one.
+        // Without a SQLSTATE, the text identifies the problem. A changed number alone does not make a new
+        // one.
         let kind = sql_state.unwrap_or_else(|| reason.chars().filter(|c| !c.is_ascii_digit()).collect());
         self.live.stands(place.into(), Cause::Table, &kind, reason, outlook);
     }
 
-    /// Something of it was stored, or nothing waits: whatever held it up is gone.
+    /// Clears a partition's stalls, because it has stored records or has caught up.
     pub(crate) fn moves(&self, place: &TopicPartition) {
         let scope = Scope::from(place);
         self.live.moves(&scope, Cause::Table);
         self.live.moves(&scope, Cause::Topic);
-        // The writer says so itself.
+        // The writer logs the recovery from these causes itself.
         self.live.standstills().moves(&scope, Cause::Database, Instant::now());
         self.live.standstills().moves(&scope, Cause::Registry, Instant::now());
     }
 
-    /// One line for a burst of claims, when all have ended.
+    /// Logs one line for a burst of claims, once all of them have finished.
     pub(crate) fn settled(&mut self, settled: bool, partitions: &Partitions) {
         if !settled || self.claimed.is_empty() {
             return;
@@ -152,7 +154,7 @@ impl LogLines {
         }
     }
 
-    /// Takes the ends into what metrics show, and says when everything here is caught up.
+    /// Publishes the end offsets to the metrics, and logs when all partitions of this process have caught up.
     pub(crate) fn ends(&mut self, ends: &[(TopicPartition, Option<i64>, Ends)]) {
         let live = Arc::clone(&self.live);
         let mut shown = live.partitions();
@@ -197,7 +199,8 @@ impl LogLines {
         }
     }
 
-    /// The line that decides whether people stay: what stopped, what flows on, and the command that helps.
+    /// Logs that a partition has halted: the reason, how many partitions continue, and the command that fixes
+    /// it.
     pub(crate) fn halted(
         &mut self,
         place: &TopicPartition,
@@ -289,7 +292,7 @@ impl LogLines {
         }
     }
 
-    /// The last line.
+    /// Logs the last line of a clean stop.
     pub(crate) fn ended(&self) {
         tracing::info!("{}: stopped; the offsets of all written records are stored", self.name);
     }
@@ -304,7 +307,7 @@ impl LogLines {
                     places.join(", ")
                 );
             }
-            // Told with the end.
+            // A fatal error is logged when the sink ends.
             Ended::Fatal(_) => {}
             _ => tracing::info!("{}: the end is reached", self.name),
         }

@@ -1,7 +1,8 @@
-//! A running sink: the group's assignment, the claims, and the writers.
+//! Supervises a running sink: the consumer group's assignment, the claims and the writers.
 //!
-//! [`state`] decides over partitions, [`run`] acts; [`claimer`], [`watch`], [`strangers`] and [`new_topics`] work beside it and decide nothing. Whatever does not move is in
-//! one table, [`standstill`], from which everybody who looks at a sink is told why.
+//! [`state`] makes all decisions about partitions, and [`run`] carries them out. [`claimer`], [`watch`],
+//! [`strangers`] and [`new_topics`] run in the background and decide nothing. All stalls are kept in one
+//! table in [`standstill`], from which logs, metrics and health checks get their reasons.
 
 mod catch_up;
 mod claimer;

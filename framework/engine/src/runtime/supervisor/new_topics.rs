@@ -1,7 +1,9 @@
-//! Topics that match a pattern and come while the sink runs: found in the metadata, looked at as the start looks at a topic, and only then read.
+//! Finds the topics that match a pattern and are created while the sink runs. Each is checked as at startup
+//! before it is read.
 //!
-//! Invariant: a topic is handed over only when its target is there and takes rows; until then it is not in the subscription, and the others flow on.
-//! Must not: write anything. Its rows are written by its first claim.
+//! Invariant: a topic is subscribed to only once its target exists and may be filled. The other topics
+//! continue in the meantime. This module must not write anything, because a topic's first claim creates its
+//! offset rows.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,14 +22,14 @@ use crate::runtime::supervisor::standstill::{Cause, Scope};
 use crate::runtime::supervisor::watch::Observation;
 use crate::runtime::writer::ConfigSource;
 
-/// A topic that is in trouble is looked at again this often at least.
+/// The maximum delay that a failed check adds before new topics are checked again.
 const AGAIN_AFTER: Duration = Duration::from_secs(10);
 
-/// A topic that may be read from now on.
+/// A new topic that has passed its checks and may be read.
 #[derive(Clone, Debug)]
 pub(crate) struct NewTopic {
     pub(crate) topic: Arc<str>,
-    /// As [`crate::store::TopicIdentity`] has it.
+    /// The sink's name and the topic's target, as in [`crate::store::TopicIdentity`].
     pub(crate) target: Arc<str>,
 }
 
@@ -36,7 +38,7 @@ pub(super) fn warn_not_read(sink: &str, topic: &str, reason: &str) {
     tracing::warn!("{sink}: topic {topic} matches but is not read yet: {reason}");
 }
 
-/// What the look works with.
+/// The background task that looks for new topics that match the sink's patterns.
 pub(crate) struct NewTopics<S: Store, K: Sink<S>> {
     pub(crate) settings: SinkConfig,
     pub(crate) topics: Topics,
@@ -48,10 +50,11 @@ pub(crate) struct NewTopics<S: Store, K: Sink<S>> {
 }
 
 impl<S: Store, K: Sink<S>> NewTopics<S, K> {
-    /// Looks until the supervisor has gone.
+    /// Checks for new topics periodically, until the supervisor has ended.
     pub(crate) async fn watch(self) {
         let every = self.settings.metadata_every();
-        // Topics whose target is in trouble, each said once.
+        // The last logged problem of each topic whose target cannot be written, so that it is logged only
+        // once.
         let mut said = self.checked.left_out.clone();
         let mut rest = every;
         while !self.seen.is_closed() {
@@ -105,7 +108,8 @@ impl<S: Store, K: Sink<S>> NewTopics<S, K> {
         }
     }
 
-    /// All at once, which is one opening of the sink; one by one when that fails, so that one does not hold back the others.
+    /// Checks all new topics at once, which opens the sink only once. If that fails, it checks them one by
+    /// one, so that one topic does not hold back the others.
     async fn admit(&self, new: &[(Arc<str>, i32)]) -> (Vec<NewTopic>, Vec<(Arc<str>, Failure)>) {
         let several = match self.look(new).await {
             Ok(arrived) => return (arrived, Vec::new()),

@@ -1,4 +1,5 @@
-//! How a start waits for Kafka or the database: with one line at the begin of the wait and one at its end, and only where waiting can mend something.
+//! Retries the startup checks while Kafka or the database is unavailable. It logs one line when the wait
+//! begins and one when it ends, and retries only errors that can go away.
 
 use std::time::{Duration, Instant};
 
@@ -8,10 +9,10 @@ use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::standstill::{Cause, Scope};
 use crate::util::back_off::back_off;
 
-/// How long one look may take; far above the limits that the server keeps.
+/// The timeout of one attempt. It is much longer than the server's own timeouts.
 const ATTEMPT_MAX: Duration = Duration::from_secs(60);
 
-/// Who is waited for.
+/// The system that a startup check waits for.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Peer {
     Kafka,
@@ -27,7 +28,7 @@ impl Peer {
     }
 }
 
-/// How long a start waits, and who is told.
+/// Retries a startup check, and reports the wait in the sink's status. Without a status, it does not retry.
 #[derive(Clone, Copy)]
 pub(crate) struct Patience<'l> {
     pub(crate) live: Option<&'l LiveSink>,
@@ -35,7 +36,8 @@ pub(crate) struct Patience<'l> {
 }
 
 impl Patience<'_> {
-    /// Tries until it answers and is as it must be; what another configuration alone can mend ends the wait at once.
+    /// Repeats a check until it succeeds. An error that only a change of the configuration can fix is
+    /// returned at once.
     pub(crate) async fn wait<T, F>(self, whom: Peer, mut attempt: impl FnMut() -> F) -> Result<T, Failure>
     where
         F: Future<Output = Result<T, Failure>>,
@@ -43,7 +45,8 @@ impl Patience<'_> {
         let began = Instant::now();
         let mut attempts = 0;
         loop {
-            // A peer that takes the question and falls silent would be waited for without a word.
+            // Without a timeout, a server that accepts a request and never answers would block the start with
+            // no log line.
             let answer = tokio::time::timeout(ATTEMPT_MAX, attempt()).await.unwrap_or_else(|_| {
                 Err(Failure::new(Class::Timeout, format!("no answer within {} s", ATTEMPT_MAX.as_secs())))
             });
@@ -75,7 +78,7 @@ impl Patience<'_> {
         }
     }
 
-    /// Why it is waited for; none where waiting would mend nothing.
+    /// Returns the stall cause to report while a failure is retried, or `None` if retrying cannot help.
     fn cause(self, whom: Peer, class: Class) -> Option<Cause> {
         match (class, whom) {
             (Class::Transient | Class::Timeout | Class::WrongServer, Peer::Kafka) => Some(Cause::Kafka),

@@ -1,7 +1,9 @@
-//! What must hold before anything is consumed: brokers and database answer, topics exist, the sink opens.
+//! The checks before a sink consumes anything: the brokers and the database answer, the topics exist, and the
+//! sink opens.
 //!
-//! What only another configuration can mend stops the start. What does not answer, and what is not yet as it must be in the database, is waited for, with one line at the
-//! begin of the wait and one at its end; a run until the end does not wait for somebody to mend a table.
+//! A problem that only a change of the configuration can fix stops the start. An unreachable server or a
+//! problem in the database is waited for, with one log line when the wait begins and one when it ends. A run
+//! with `until_end` does not wait for a table to be fixed.
 
 mod brokers;
 mod filled_targets;
@@ -37,23 +39,23 @@ use crate::runtime::supervisor::table_owners::refuse_conflicts;
 use crate::runtime::supervisor::{samples, starts};
 use crate::runtime::writer::{ConfigSource, open_on};
 
-/// What the checks found out.
+/// The results of a sink's startup checks.
 pub struct Checked {
-    /// The group-less client.
+    /// The Kafka client for metadata requests, which does not join the consumer group.
     #[doc(hidden)]
     pub monitor: Monitor,
-    /// Whose rows these will be.
+    /// The identity that the sink's offset rows will have.
     pub identity: Identity,
-    /// Target of each topic, those that match a pattern now among them.
+    /// The target of each topic, including the topics that currently match a pattern.
     pub targets: BTreeMap<Arc<str>, Arc<str>>,
-    /// Partition count of each topic that exists.
+    /// The partition count of each topic that exists.
     pub partitions: BTreeMap<Arc<str>, i32>,
-    /// With `until_end`: the last stable offsets at the start.
+    /// The last stable offsets at the start. They are read only with `until_end`.
     pub ends: BTreeMap<TopicPartition, i64>,
-    /// For people: what is taken from the group that `start` names.
+    /// A message about the offsets that are taken over from the group in `start`.
     #[doc(hidden)]
     pub start: Option<String>,
-    /// For people: whether the mirrored offsets are the stored ones.
+    /// A message that says whether the mirrored offsets match the stored ones.
     #[doc(hidden)]
     pub mirror: Option<Result<String, String>>,
     /// The topics that only a pattern matches and that cannot be written now, each with the reason. They are
@@ -67,10 +69,12 @@ pub struct Checked {
     pub(crate) completeness: Arc<Completeness>,
 }
 
-/// Checks a sink's surroundings, in the order in which people can mend them. With `wait`, what does not answer is waited for.
+/// Runs a sink's startup checks, in the order in which an operator can fix the problems. If `wait` is set,
+/// unreachable servers are waited for.
 ///
 /// # Errors
-/// The first thing that a person must mend; without `wait` also what does not answer.
+/// Returns the first problem that an operator must fix. Without `wait`, an unreachable server is an error
+/// too.
 pub async fn check<S: Store, K: Sink<S>>(
     settings: &SinkSettings,
     store: &Arc<S>,
@@ -81,10 +85,11 @@ pub async fn check<S: Store, K: Sink<S>>(
     check_for::<S, K>(&SinkConfig::from(settings.clone()), store, config, live.as_ref()).await
 }
 
-/// The same without waiting, for a sink of the file with its `start` and `mirror_offsets`.
+/// Runs the startup checks for a sink of a configuration file, including those for `start` and
+/// `mirror_offsets`. It does not wait.
 ///
 /// # Errors
-/// As [`check`].
+/// Fails like [`check`].
 pub async fn rehearse<S: Store, K: Sink<S>>(
     kafka: &KafkaSection,
     sink: &SinkSection,
@@ -94,7 +99,8 @@ pub async fn rehearse<S: Store, K: Sink<S>>(
     check_for::<S, K>(&SinkConfig::from_section(kafka, sink), store, config, None).await
 }
 
-/// The same; what is waited for is told there, and without it nothing is.
+/// Runs the startup checks. If `live` is given, temporary problems are waited for and reported there.
+/// Otherwise they are errors.
 pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     settings: &SinkConfig,
     store: &Arc<S>,
@@ -216,7 +222,8 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     }
     let begun = TopicSet::default();
     if let Some(old) = handover.old.as_ref().filter(|_| wait) {
-        // Should their rows be lost before a claim, that must not begin them at their beginning.
+        // Remember these topics, so that they do not restart from the beginning if their rows are lost before
+        // the first claim.
         for topic in patience.wait(Peer::Kafka, || old.take(settings, &**store, &identity, &targets)).await? {
             begun.insert(&topic);
         }
@@ -253,8 +260,8 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     })
 }
 
-/// Opens the sink for topics that have come, which begin at their beginning whatever the policy says, and looks whether their targets may be filled; gives the target
-/// of each.
+/// Opens the sink for new topics and checks that their targets may be filled. Returns the target of each. New
+/// topics are read from their beginning, whatever the start policy is.
 pub(crate) async fn look_at_targets<S: Store, K: Sink<S>>(
     settings: &SinkConfig,
     store: &Arc<S>,
@@ -264,7 +271,7 @@ pub(crate) async fn look_at_targets<S: Store, K: Sink<S>>(
 ) -> Result<Vec<(Arc<str>, String)>, Failure> {
     let names: BTreeSet<String> = partitions.keys().map(|name| name.to_string()).collect();
     let opened = opened::<S, K>(settings, store, config, &names).await?;
-    // A table that a topic of this sink fills already may have rows.
+    // A table that another topic of this sink already fills is allowed to have rows.
     let known = subscription.topics().into_iter().filter_map(|topic| {
         let target = subscription.target(&topic)?;
         Some((topic, settings.without_name(&target).to_owned()))
@@ -285,7 +292,7 @@ fn note_origins<'t, S: Store, K: Sink<S>>(
     topics.for_each(|topic| subscription.note_origin(topic, sink.origin(topic)));
 }
 
-/// The sink, none when there is no topic yet, and the target of each topic.
+/// An opened sink and the target of each topic. The sink is `None` if there is no topic yet.
 struct Opened<K> {
     sink: Option<K>,
     tables: Vec<(Arc<str>, String)>,
@@ -318,7 +325,7 @@ fn retry_unless_config_error(failure: Failure) -> Failure {
     }
 }
 
-/// What is wrong with our tables is fixed in the database.
+/// Makes a fatal problem with oncesink's own tables retryable, because it is fixed in the database.
 pub(crate) fn of_our_tables(failure: Failure) -> Failure {
     match failure.class {
         Class::Fatal => Failure { class: Class::SickObject, ..failure },

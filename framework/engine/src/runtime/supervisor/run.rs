@@ -1,6 +1,7 @@
-//! A sink's loop: it waits for one thing that happened, lets the state machine decide, and carries out the effects.
+//! The supervisor's event loop. It waits for an event, lets the state machine decide, and carries out the
+//! effects.
 //!
-//! Must not: decide over a partition itself, or wait for a broker or a database.
+//! The loop must not make decisions about partitions itself, or wait for a broker or a database.
 
 mod beginning;
 mod ending;
@@ -54,13 +55,13 @@ use crate::util::plural::counted;
 const REVOKE_MAX: Duration = Duration::from_secs(1);
 /// How long closing the client may take.
 const CLOSE_MAX: Duration = Duration::from_secs(6);
-/// After the drain deadline: time for writers to withdraw what can be withdrawn.
+/// The time that writers get after the drain deadline to cancel the transactions that can still be cancelled.
 const WITHDRAW_MAX: Duration = Duration::from_secs(1);
-/// How long noting a state or an event, or a look at the stored offsets, may take.
+/// The timeout for storing a state or an event, and for reading the stored offsets.
 const NOTE_MAX: Duration = Duration::from_secs(10);
 const TICK: Duration = Duration::from_millis(250);
 
-/// Runs a sink to its end: a client that dies is replaced, with back-off.
+/// Runs a sink until it ends. A Kafka client that dies is replaced after a back-off.
 pub(crate) async fn supervise<S: Store, K: Sink<S>>(
     settings: SinkConfig,
     store: Arc<S>,
@@ -84,7 +85,8 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
             Supervisor::<S>::start::<K>(&settings, &store, &config, &live, &checked, shutdown.clone());
         let over = match session {
             Ok(session) => session.run().await,
-            // What made a client once will make another: a secret that cannot be read now, for one.
+            // These settings have created a client before, so the failure is temporary, such as a secret that
+            // cannot be read right now.
             Err(failure) if attempts > 0 => {
                 live.stands(Scope::Sink, Cause::Login, "client", &failure.to_string(), "; trying again");
                 Over::ClientLost
@@ -116,13 +118,14 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
 }
 
 pub(crate) async fn told(shutdown: &mut Receiver<bool>) {
-    // A sender that is gone tells nothing: the sink runs until it ends by itself.
+    // A dropped sender is not a request to stop, so the sink runs until it ends by itself.
     if shutdown.wait_for(|stop| *stop).await.is_err() {
         std::future::pending::<()>().await;
     }
 }
 
-/// Told to stop while it waited. What did not answer is nobody's fault here; what was told and is not mended is.
+/// Returns the result of a sink that is stopped while its startup checks are waiting. An unreachable server
+/// makes a clean stop. An unresolved table or topic problem makes an error.
 pub(crate) fn before_it_began(live: &LiveSink) -> Ended {
     let standstills = live.standstills();
     let refused = [Cause::Table, Cause::Topic].iter().any(|cause| standstills.holds(&Scope::Sink, *cause));
@@ -134,17 +137,17 @@ pub(crate) fn before_it_began(live: &LiveSink) -> Ended {
     Ended::Stopped
 }
 
-/// How the life of one client ended.
+/// How the supervisor's session with one Kafka client ended.
 enum Over {
     Ended(Ended),
     ClientLost,
 }
 
-/// A stop that is under way.
+/// The phase of a stop that is in progress.
 enum Stopping {
-    /// Transactions are finished until the deadline.
+    /// The transactions in progress may finish until the deadline.
     Draining { until: Instant },
-    /// What can be withdrawn is withdrawn.
+    /// The transactions that have not sent COMMIT are being cancelled.
     Withdrawing { until: Instant },
 }
 
@@ -155,7 +158,7 @@ struct Inboxes {
     observations: UnboundedReceiver<Observation>,
 }
 
-/// Everything about one client's life.
+/// Supervises a sink for the lifetime of one Kafka client.
 struct Supervisor<S: Store> {
     settings: SinkConfig,
     store: Arc<S>,
@@ -169,53 +172,55 @@ struct Supervisor<S: Store> {
     claimer: Arc<Claimer<S>>,
     looked: Looked,
     watchers: Vec<tokio::task::AbortHandle>,
-    /// Asks for leader epochs that are missing; see [`epochs`].
+    /// The task that fills in missing leader epochs. See [`epochs`].
     completing: Option<tokio::task::AbortHandle>,
-    /// What the group is asked for; grows when a topic comes that matches a pattern.
+    /// The subscribed topics. The list grows when a new topic matches a pattern.
     subscription: Subscription,
-    /// Nothing matches yet, and nothing is named: there is no group to join.
+    /// Whether the sink has no topic yet, and so has no reason to join the group.
     no_topic_yet: bool,
     partitions: Partitions,
-    /// Partitions with a transaction since the last look.
+    /// The partitions that have committed a transaction since the last tick.
     active: HashSet<TopicPartition>,
-    /// Ids of the topics that were claimed; none where the brokers told none.
+    /// The ids of the claimed topics, or `None` if the brokers reported none.
     topic_ids: HashMap<Arc<str>, Option<String>>,
-    /// Records that wait for the rows that they refer to.
+    /// The records that are waiting for the rows that their foreign keys refer to.
     foreign_key_waits: ForeignKeyWaits,
     outside_changes: OutsideChanges,
     /// The schemas that stopped partitions wait for.
     awaited: HashMap<TopicPartition, crate::clients::schemas::AwaitedSchemas>,
-    /// When a revoke that waits is answered at the latest.
+    /// The deadline for answering the pending revoke.
     revoke: Option<Instant>,
-    /// A batch that is larger than the client takes.
+    /// The search for a record batch that exceeds the client's size limit.
     search: Option<oversized::Search>,
     rebalance_stalls: RebalanceStalls,
     fetch_stalls: FetchStalls,
     joined: bool,
-    /// The group has given up on us, and has not taken us back yet.
+    /// Whether the group has evicted this member and it has not rejoined yet.
     given_up: bool,
     stopping: Option<Stopping>,
     over: Option<Over>,
-    /// The rows that were ours when the end began; empty before.
+    /// The fences of the rows that were ours when the sink began to end. The map is empty before that.
     held: HashMap<TopicPartition, Fence>,
     log_lines: LogLines,
     began: Instant,
-    /// Ends still to be reached, with `until_end`.
+    /// The end offsets that a run with `until_end` has to reach.
     ends: BTreeMap<TopicPartition, i64>,
     /// The matched topics that could not be written at the start. Their ends are not in `ends`.
     left_out: Vec<Arc<str>>,
-    /// With `until_end`: the claims under which something was stored, or the end of the log was seen. Until then a log could be another than the one that was read.
+    /// With `until_end`, the claim under which each partition has stored records or seen the end of its log.
+    /// Until then, the log may differ from the one that its stored offset belongs to.
     confirmed: HashMap<TopicPartition, ClaimNumber>,
     reading_ends: bool,
-    /// Notes that are on their way to the database.
+    /// The task that is writing stall reasons to the database.
     noting: Option<tokio::task::AbortHandle>,
     dirty: bool,
     credentials: Credentials,
-    /// Claims by their number of attempts. Those of one burst of events share a transaction.
+    /// The claims to start, by their number of attempts. The claims from one burst of events share a
+    /// transaction.
     claims: BTreeMap<u32, Vec<(TopicPartition, ClaimNumber)>>,
-    /// For the consumer, until the event at hand, or a burst of them, is dealt with.
+    /// The assignments to send to the consumer once the current burst of events has been handled.
     starts: Vec<kafka::Start>,
-    /// Words for the rows of halted partitions, on their way.
+    /// The tasks that are storing the state of halted partitions.
     halts: tokio::task::JoinSet<()>,
     unassigns: Vec<TopicPartition>,
 }
@@ -233,14 +238,14 @@ impl<S: Store> Supervisor<S> {
                 Some(event) = inboxes.kafka.recv() => self.kafka(event),
                 Some((writer, said)) = inboxes.writers.recv() => {
                     self.writer_says(writer, said);
-                    // A burst is taken whole, so that what follows from it is told once.
+                    // Handle the whole burst, so that its consequences are sent and published only once.
                     while let Ok((writer, said)) = inboxes.writers.try_recv() {
                         self.writer_says(writer, said);
                     }
                 }
                 Some(brought) = inboxes.claims.recv() => self.claim_ended(brought),
                 Some(seen) = inboxes.observations.recv() => {
-                    // What the writers said before it was seen explains it.
+                    // Handle the writers' earlier messages first, because they may explain the observation.
                     while let Ok((writer, said)) = inboxes.writers.try_recv() {
                         self.writer_says(writer, said);
                     }
@@ -255,7 +260,7 @@ impl<S: Store> Supervisor<S> {
             }
             self.begin_claims();
             self.tell_consumer();
-            // Claims and starts come partition by partition, and showing goes through all of them.
+            // Publishing visits every partition, so it waits until a burst of claims and assignments is over.
             if self.over.is_some() || (inboxes.claims.is_empty() && inboxes.kafka.is_empty()) {
                 self.show();
             }
@@ -265,7 +270,8 @@ impl<S: Store> Supervisor<S> {
 
     fn step(&mut self, event: Event) {
         let stored = matches!(event, Event::Stored { .. });
-        // These end no claim that is under way, and come for each of thousands of partitions.
+        // These events end no claim in progress and occur for each of thousands of partitions, so they skip
+        // the cleanup below.
         let goes_on =
             matches!(event, Event::Claimed { .. } | Event::HandedOver { .. } | Event::Positioned { .. });
         if !stored {
@@ -274,7 +280,7 @@ impl<S: Store> Supervisor<S> {
         let effects = self.partitions.step(event);
         self.dirty = true;
         if stored {
-            // By far the most frequent event, and it has no effects.
+            // This is by far the most frequent event, and it has no effects.
             return;
         }
         for effect in effects {
@@ -316,7 +322,8 @@ impl<S: Store> Supervisor<S> {
                 self.starts.push(kafka::Start { place, tenure, claim, offset, leader_epoch, writer });
             }
             Effect::Unassign { place } => {
-                // Assigned and taken out within one burst: in this order, or it would stay assigned with nobody knowing.
+                // If a partition is assigned and unassigned within one burst, the assignment must be sent
+                // first. Otherwise the partition would stay assigned without the supervisor knowing.
                 if self.starts.iter().any(|start| start.place == place) {
                     self.tell_consumer();
                 }
@@ -337,8 +344,9 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    /// One command for a burst. A partition is never in both lists: between its unassign and its assign lies a claim, and one that was just assigned is told
-    /// before it is unassigned.
+    /// Sends the pending unassignments and assignments to the consumer, as one command each. A partition is
+    /// never in both lists, because a claim lies between its unassignment and its next assignment, and a
+    /// pending assignment is sent before it is unassigned.
     fn tell_consumer(&mut self) {
         if !self.unassigns.is_empty() {
             let places = std::mem::take(&mut self.unassigns);
@@ -351,7 +359,7 @@ impl<S: Store> Supervisor<S> {
 
     fn instruct(&self, writer: usize, instruction: Instruction) {
         if let Some(writer) = self.writers.get(writer) {
-            // A writer that has ended said why.
+            // Sending fails only if the writer has ended, and it has then reported why.
             let _ = writer.instructions.send(instruction);
         }
     }
@@ -405,7 +413,7 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    /// Makes a new client, and everything anew that goes with one.
+    /// Ends this session, so that a new Kafka client and new writers are created.
     fn replace_client(&mut self, cause: &'static str) {
         emit::client_replaced(&self.settings.group, cause);
         self.step(Event::ClientLost);
@@ -460,7 +468,7 @@ impl<S: Store> Supervisor<S> {
                 self.gone(&place, &why);
                 self.step(Event::Gone { place, claim, why });
             }
-            // The failure itself came as a word of its own.
+            // The error was already sent as `WriterMessage::Fatal`.
             Report::Fatal => {}
         }
     }
@@ -483,7 +491,8 @@ impl<S: Store> Supervisor<S> {
                 let start = Start { offset: claimed.offset, leader_epoch: claimed.leader_epoch };
                 let is_sick = self.live.standstills().holds(&(&place).into(), Cause::Table);
                 self.step(Event::Claimed { place, claim, fence: claimed.fence, start });
-                // It may have left its writer again before the next tick.
+                // Store the stall reason now, because the partition may leave its writer again before the
+                // next tick.
                 if is_sick {
                     self.note();
                 }
@@ -529,7 +538,7 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    /// Brings what metrics see up to date.
+    /// Publishes the current partition states to the metrics and health checks.
     fn show(&mut self) {
         if !std::mem::take(&mut self.dirty) {
             return;

@@ -1,6 +1,7 @@
-//! The records that a sink will read first, before it does: what the file names is looked for in them, and where all of them are bad, they would all be set aside.
+//! Checks the first records that a sink will read, before it starts. It looks for the configured field paths
+//! in them, and refuses a start that would reject every record.
 //!
-//! Must not: hold up a start for what cannot be read, or let a value reach the log.
+//! This check must not block a start because records cannot be read, or write a value to the log.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,16 +19,19 @@ use crate::model::store::Store;
 use crate::runtime::supervisor::starts;
 use crate::util::command_hints;
 
-/// Records of each partition that are looked at, and how many have to be bad, all of them, to speak for those behind them.
+/// The number of records that are sampled from each partition. At least this many must be bad, with no good
+/// one, before a start is refused.
 const SAMPLED: usize = 20;
 const READ_MAX: Duration = Duration::from_secs(5);
-/// For the schemas of all topics together: enough to learn that a registry is not the producers'.
+/// The total time for fetching the schemas of all topics. It is enough to find out that the producers use
+/// another registry.
 const SCHEMAS_MAX: Duration = Duration::from_secs(8);
 
-/// Looks at the first records of each topic, and at its last ones before it speaks for all of them.
+/// Checks the first records of each topic. Before it refuses a start, it checks the last records too.
 ///
 /// # Errors
-/// Where nothing of a topic was read before, and all that was looked at would be set aside, or lacks the schema that the file counts on.
+/// Fails if a topic has never been read, and its sampled records would all be rejected or all lack the schema
+/// that the configuration needs.
 pub(crate) async fn look<S: Store, K: Sink<S>>(
     settings: &SinkConfig,
     store: &Arc<S>,
@@ -100,15 +104,15 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
     Ok(())
 }
 
-/// What is still to be read of a topic.
+/// The unread part of each partition of a topic.
 struct Next {
     logs: Vec<(TopicPartition, Ends)>,
-    /// Nothing of it was read before in this group.
+    /// Whether this consumer group has never read the topic.
     is_new: bool,
 }
 
 impl Next {
-    /// The same without what stands before the last records.
+    /// Returns the ranges of only the last few records of each partition.
     fn tails(&self) -> Vec<(TopicPartition, Ends)> {
         let tail = |(place, ends): &(TopicPartition, Ends)| {
             let log_start = ends.log_start.max(ends.last_stable - SAMPLED as i64);
@@ -134,7 +138,7 @@ async fn next<S: Store>(
         let ends = ends.ok()?;
         let begin = match stored.get(&place) {
             Some(offset) => (*offset).max(ends.log_start),
-            // Where else it begins is found out when it is claimed.
+            // With any other policy, the start offset is only determined by the claim.
             None if settings.start == StartPolicy::Earliest => ends.log_start,
             None => return None,
         };
@@ -151,7 +155,7 @@ async fn records(
     monitor.first_records(&settings.group, logs, SAMPLED).await.map_err(starts::from_kafka)
 }
 
-/// Fetches the schemas that the sink looks up for these records, and takes the time from `patience`.
+/// Fetches the schemas that the sink looks up for these records, and deducts the time taken from `patience`.
 async fn fetch<S: Store, K: Sink<S>>(
     sink: &K,
     settings: &SinkConfig,
@@ -171,7 +175,7 @@ async fn fetch<S: Store, K: Sink<S>>(
     fetched.unwrap_or_else(|_| Err(Failure::new(Class::Timeout, "fetching their schemas timed out")))
 }
 
-/// Tells what was seen; where all are bad, how many they are and the first of them.
+/// Logs warnings about the sampled records. If all of them are bad, returns their number and the first error.
 fn judge<S: Store, K: Sink<S>>(
     sink: &K,
     settings: &SinkConfig,
@@ -198,7 +202,7 @@ fn without_schema<S: Store, K: Sink<S>>(sink: &K, topic: &str, parts: &[Part]) -
     sink.account(topic, &Vec::from_iter(parts.iter().flat_map(Part::records)))?.without_schema
 }
 
-/// Where bad records are set aside, all of the topic would be.
+/// Refuses a start with a policy that passes over bad records, because it would pass over the whole topic.
 fn refuse(settings: &SinkConfig, topic: &str, count: usize, bad: &BadRecord) -> Result<(), Failure> {
     if settings.on_bad_record == OnBadRecord::Stop || count < SAMPLED {
         return Ok(());
@@ -213,7 +217,7 @@ fn refuse(settings: &SinkConfig, topic: &str, count: usize, bad: &BadRecord) -> 
     )))
 }
 
-/// The first bad record, where there is no other kind.
+/// Returns the first error if all records are bad.
 fn all_bad<S: Store, K: Sink<S>>(sink: &K, settings: &SinkConfig, parts: &[Part]) -> Option<BadRecord> {
     let mut first = None;
     for record in parts.iter().flat_map(Part::records) {
@@ -222,7 +226,7 @@ fn all_bad<S: Store, K: Sink<S>>(sink: &K, settings: &SinkConfig, parts: &[Part]
             Err(SinkError::Bad(bad)) => {
                 first = first.or(bad.into_iter().next());
             }
-            // A sink that cannot say, or a record that is none.
+            // The record is not bad, or the sink does not support previews.
             _ => return None,
         }
     }

@@ -1,4 +1,4 @@
-//! Running several sinks side by side: one that ends does not end the others.
+//! Runs several sinks concurrently. A sink that ends does not end the others.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -23,17 +23,17 @@ type Running = Pin<Box<dyn Future<Output = Ended> + Send>>;
 /// How a sink ended.
 #[derive(Debug)]
 pub enum Ended {
-    /// It was told to stop, and nothing is open.
+    /// The sink was asked to stop, and no transaction is left open.
     Stopped,
-    /// With `until_end`: every stored offset has reached its end.
+    /// With `until_end`, every stored offset has reached its end.
     Reached,
-    /// With `until_end`: all that is left belongs to stopped partitions.
+    /// With `until_end`, these partitions stopped before their end, and all others have reached theirs.
     Short(Vec<TopicPartition>),
-    /// The drain deadline passed with a COMMIT unanswered; the next claim settles it.
+    /// The drain deadline passed while a COMMIT was unanswered. The next claim determines its outcome.
     DrainPassed,
-    /// Refused before anything was consumed.
+    /// The sink refused to start, and consumed nothing.
     Refused(Failure),
-    /// Something that waiting would not mend.
+    /// The sink ended with an error that retrying cannot fix.
     Fatal(Failure),
 }
 
@@ -46,7 +46,8 @@ pub struct SinkTask {
 }
 
 impl SinkTask {
-    /// A sink over a store. `config` is called for every new connection, so that secrets are read again.
+    /// Creates the task for a sink that writes through `store`. `config` is called for every new connection,
+    /// so that secrets are read again.
     pub fn new<S: Store, K: Sink<S>>(
         settings: SinkSettings,
         store: Arc<S>,
@@ -90,37 +91,41 @@ impl SinkTask {
         self
     }
 
-    /// From when on bad records are an outage and no data; none: never. Without this, the default of the file holds.
+    /// Sets the limit at which a run of bad records is treated as an outage and pauses the partition. `None`
+    /// means no limit. The default is the same as in the configuration file.
     #[must_use]
     pub fn bad_records_max(mut self, bad_records_max: Option<BadRecordsMax>) -> Self {
         self.settings.bad_records_max = bad_records_max;
         self
     }
 
-    /// Of all records with one event id, one is given to the sink to write. The store must [keep ids](Store::seen_ids), in a table that
-    /// [`SeenIds::migrate`](crate::inbox::SeenIds::migrate) or the command's `migrate` has made.
+    /// Passes only one of the records with the same event id to the sink. The store must [keep
+    /// ids](Store::seen_ids), in a table that [`SeenIds::migrate`](crate::inbox::SeenIds::migrate) or the
+    /// `migrate` command has created.
     #[must_use]
     pub fn dedupe(mut self, dedupe: impl Into<Option<Dedupe>>) -> Self {
         self.settings.dedupe = dedupe.into();
         self
     }
 
-    /// Topics without stored offsets begin at the committed offsets of this group, in place of [`SinkSettings::start`]. The sink is refused, or ends, when
-    /// somebody reads in that group.
+    /// Starts topics without stored offsets at the committed offsets of this consumer group, instead of at
+    /// [`SinkSettings::start`]. The sink refuses to start, or ends, if another consumer is reading in that
+    /// group.
     #[must_use]
     pub fn start_group(mut self, group: impl Into<Option<String>>) -> Self {
         self.settings.start_group = group.into();
         self
     }
 
-    /// Stored offsets are also committed to the sink's Kafka group, about once a second and at the end. No position is taken from there.
+    /// Also commits the stored offsets to the sink's Kafka consumer group, about once a second and at the
+    /// end. The sink never takes its position from there.
     #[must_use]
     pub fn mirror_offsets(mut self, mirror_offsets: bool) -> Self {
         self.settings.mirror_offsets = mirror_offsets;
         self
     }
 
-    /// Where records get the schemas that they name; without this they have none.
+    /// Sets the source of the schemas that records refer to by id. Without it, such schemas are unavailable.
     #[must_use]
     pub fn schemas(mut self, schemas: Schemas) -> Self {
         self.settings.schemas = schemas;
@@ -138,7 +143,8 @@ impl SinkTask {
         self
     }
 
-    /// The same within another task, which is given the sink, the switch that stops it, and the signal to stop.
+    /// Wraps the sink in another task. `outer` receives the sink's future, a sender that stops the sink, and
+    /// the shutdown signal.
     pub(crate) fn within<F: Future<Output = Ended> + Send + 'static>(
         self,
         outer: impl FnOnce(Running, watch::Sender<bool>, watch::Receiver<bool>) -> F + Send + 'static,
@@ -156,13 +162,13 @@ impl SinkTask {
         &self.name
     }
 
-    /// What metrics and health checks see of it.
+    /// Returns the sink's live status, for metrics and health checks.
     pub fn live(&self) -> Arc<LiveSink> {
         Arc::clone(&self.live)
     }
 }
 
-/// Says at once why a sink ended that was not told to, since the others may go on for weeks.
+/// Logs at once why a sink ended without being asked to, because the other sinks may keep running for weeks.
 fn tell(name: &str, ended: &Ended, others: usize) {
     let flow = match others {
         0 => "",
@@ -180,8 +186,8 @@ fn tell(name: &str, ended: &Ended, others: usize) {
     }
 }
 
-/// Runs sinks until `shutdown` is ready, or until each has ended by itself. Needs a multi-threaded tokio runtime: a sink's writers have threads of their own,
-/// and their transactions run here.
+/// Runs sinks until `shutdown` completes, or until each has ended by itself. It needs a multi-threaded tokio
+/// runtime, because the transactions run on it. Each writer also has a thread of its own.
 pub async fn run(sinks: Vec<SinkTask>, shutdown: impl Future<Output = ()>) -> Vec<(Arc<str>, Ended)> {
     let (stop, stopped) = watch::channel(false);
     let mut running = tokio::task::JoinSet::new();

@@ -1,7 +1,10 @@
-//! Whatever of a sink does not move, and why: the one table that the log, `/readyz`, the metrics and the rows in the database are told from.
+//! The table of a sink's stalls and their reasons. The log, `/readyz`, the metrics and the offset rows all
+//! report from this one table.
 //!
-//! Pure. Invariants: a cause is news once, however often it is tried, and again only when it changes; who has put a cause in takes it out again; what has not
-//! lasted is told by the log alone.
+//! This module does no I/O. Invariants:
+//! - A stall is logged once however often it is retried, and again only when its kind changes.
+//! - The code that raises a stall also clears it.
+//! - A stall that has not lasted three seconds appears only in the log.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -10,17 +13,17 @@ use std::time::{Duration, Instant};
 
 use crate::model::record::TopicPartition;
 
-/// What passes sooner is no standstill.
+/// A problem counts as a lasting stall after this long.
 const LASTING: Duration = Duration::from_secs(3);
-/// A cause that changes more often than this says nothing new any more.
+/// The maximum number of different kinds that are logged for one stall.
 const NEWS_MAX: usize = 8;
 
-/// The kind of [`Cause::Topic`] for one that is not there.
+/// The kind of a [`Cause::Topic`] stall for a topic that does not exist.
 pub(crate) const ABSENT: &str = "absent";
-/// The same for one that we may not read.
+/// The kind of a [`Cause::Topic`] stall for a topic that we may not read.
 pub(crate) const REFUSED: &str = "refused";
 
-/// What does not move.
+/// What a stall affects: the whole sink, a topic or a partition.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Scope {
     /// The sink as a whole.
@@ -56,30 +59,31 @@ impl From<&TopicPartition> for Scope {
     }
 }
 
-/// Who or what holds it up. Each is put in and taken out by one part of the supervisor.
+/// The cause of a stall. Each cause is raised and cleared by one part of the supervisor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Cause {
-    /// A relay does not publish. First, so that a row tells the cause behind it where there is one.
+    /// A relay is not publishing. This variant sorts first, so that an offset row shows the underlying cause
+    /// instead if there is one.
     Outbox,
     /// The brokers do not answer.
     Kafka,
-    /// The brokers do not believe who we are.
+    /// The brokers reject our login.
     Login,
-    /// The group does not take us.
+    /// The sink cannot join its consumer group.
     Group,
-    /// The topic is not there, or not ours to read, or brings something else than records.
+    /// The topic does not exist, may not be read, or delivers errors instead of records.
     Topic,
-    /// The database does not answer, or refuses us, or has no room.
+    /// The database is unreachable, denies access, or is out of space.
     Database,
-    /// The schema registry does not give a schema that records name.
+    /// The schema registry does not return a schema that records refer to.
     Registry,
-    /// The target, or a table of ours, is not as it must be.
+    /// There is a problem with the target table or with one of oncesink's own tables.
     Table,
-    /// The partition's row cannot be claimed, or its place in the log not be checked.
+    /// The partition's offset row cannot be claimed, or its position in the log cannot be checked.
     Claim,
-    /// It waits for a person's word.
+    /// The partition has stopped and is waiting for an operator.
     Stopped,
-    /// A member of the group has it that is none of ours.
+    /// The partition is assigned to a group member that is not one of this sink's processes.
     Stranger,
     /// The sink has ended by itself.
     Ended,
@@ -101,7 +105,7 @@ impl Cause {
         Self::Registry,
     ];
 
-    /// Label value of `oncesink_standstills`.
+    /// Returns the label value for the metric `oncesink_standstills`.
     pub(crate) const fn label(self) -> &'static str {
         match self {
             Self::Outbox => "outbox",
@@ -120,17 +124,17 @@ impl Cause {
     }
 }
 
-/// One cause of one standstill.
+/// One ongoing stall.
 #[derive(Clone, Debug)]
 struct Standing {
-    /// With what mends it, for people.
+    /// The reason and the fix, for operators.
     reason: String,
     since: Instant,
-    /// The kinds that were news.
+    /// The kinds of this stall that have been logged.
     told: Vec<String>,
-    /// It may pass, and is told when it has lasted.
+    /// Whether the stall is usually transient and has not been logged yet. It is logged once it has lasted.
     unsaid: bool,
-    /// Where nobody hears of its end: it is over when it was not put in again by then.
+    /// When the stall expires unless it is raised again. This is for causes whose end is not reported.
     until: Option<Instant>,
 }
 
@@ -144,26 +148,28 @@ impl Standing {
     }
 }
 
-/// What the rows in the database are to say.
+/// A change to the stall reason that the database shows for a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Note {
     pub(crate) place: TopicPartition,
-    /// None when it moves again.
+    /// The reason, or `None` if the partition is making progress again.
     pub(crate) reason: Option<String>,
-    /// Its row cannot be claimed, and so not be written to.
+    /// Whether the partition's offset row cannot be claimed, and so cannot be written.
     pub(crate) unclaimed: bool,
 }
 
-/// Everything that stands still now.
+/// All current stalls of a sink.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Standstills {
     standing: BTreeMap<(Scope, Cause), Standing>,
-    /// What the rows say; kept for partitions that went elsewhere, since they may come back.
+    /// The reasons that are stored in the database. They are kept for partitions that were revoked, because
+    /// those may come back.
     noted: BTreeMap<TopicPartition, String>,
 }
 
 impl Standstills {
-    /// Puts a cause in; answers whether people should hear of it. `kind` is what tells one cause from the next: the reason may count or measure something.
+    /// Raises a stall, and returns whether it should be logged. `kind` decides whether the stall has changed,
+    /// because `reason` may contain numbers that change all the time.
     pub(crate) fn stands(
         &mut self,
         scope: Scope,
@@ -182,7 +188,7 @@ impl Standstills {
         news
     }
 
-    /// The same for a cause that often passes: people hear of it by [`unsaid`](Self::unsaid).
+    /// Raises a stall that is usually transient. It is not logged until [`unsaid`](Self::unsaid) returns it.
     pub(crate) fn hints(&mut self, scope: Scope, cause: Cause, reason: &str, now: Instant) {
         let fresh = || Standing { unsaid: true, ..Standing::new(now) };
         let standing = self.standing.entry((scope, cause)).or_insert_with(fresh);
@@ -191,7 +197,7 @@ impl Standstills {
         }
     }
 
-    /// What has lasted by now and was never told, each once.
+    /// Returns the delayed stalls that have now lasted long enough to be logged. Each is returned only once.
     pub(crate) fn unsaid(&mut self, now: Instant) -> Vec<(Scope, String)> {
         let due = self.standing.iter_mut().filter(|(_, standing)| standing.unsaid && standing.lasts(now));
         due.map(|((scope, _), standing)| {
@@ -201,7 +207,7 @@ impl Standstills {
         .collect()
     }
 
-    /// The same for a cause whose end nobody hears of: it is over when it was not put in again within this time.
+    /// Raises a stall whose end is not reported. It expires unless it is raised again within `lasts`.
     pub(crate) fn stands_for(
         &mut self,
         lasts: Duration,
@@ -218,9 +224,9 @@ impl Standstills {
         news
     }
 
-    /// Takes a cause out; answers how long it lasted, if it was there and people heard of it.
+    /// Clears a stall. Returns how long it lasted, if it existed and was logged.
     pub(crate) fn moves(&mut self, scope: &Scope, cause: Cause, now: Instant) -> Option<Duration> {
-        // By far the most frequent case.
+        // Fast path: there are usually no stalls.
         if self.standing.is_empty() {
             return None;
         }
@@ -228,7 +234,7 @@ impl Standstills {
         Some(now.saturating_duration_since(standing.since))
     }
 
-    /// Takes out what is over without a word, and partitions that are not here any more.
+    /// Removes the stalls that have expired, and those of partitions that are no longer assigned here.
     pub(crate) fn tidy(
         &mut self,
         now: Instant,
@@ -237,7 +243,8 @@ impl Standstills {
     ) {
         self.standing.retain(|(scope, cause), standing| {
             let gone = match (scope, cause) {
-                // Others have it: that is what is told of it.
+                // This stall is about a partition that another member has, so it ends when the partition is
+                // assigned here.
                 (Scope::Partition(place), Cause::Stranger) => is_here(place),
                 (Scope::Partition(place), Cause::Stopped) => !is_halted(place),
                 (Scope::Partition(place), _) => !is_here(place),
@@ -247,17 +254,18 @@ impl Standstills {
         });
     }
 
-    /// Whether this stands, however short a time.
+    /// Returns whether this stall is raised, however briefly.
     pub(crate) fn holds(&self, scope: &Scope, cause: Cause) -> bool {
         self.standing.contains_key(&(scope.clone(), cause))
     }
 
-    /// Whether this stands for a cause that is known, and not by a [hint](Self::hints) alone.
+    /// Returns whether this stall was raised with a known reason, and not only as a [delayed
+    /// one](Self::hints).
     pub(crate) fn is_told(&self, scope: &Scope, cause: Cause) -> bool {
         self.standing.get(&(scope.clone(), cause)).is_some_and(|standing| !standing.told.is_empty())
     }
 
-    /// Whether it has stood for some time, by itself or with its topic.
+    /// Returns whether a partition has a lasting stall, either its own or that of its topic or sink.
     pub(crate) fn lasts(&self, place: &TopicPartition, now: Instant) -> bool {
         self.lasting(now).any(|(scope, ..)| match scope {
             Scope::Partition(standing) => standing == place,
@@ -266,20 +274,21 @@ impl Standstills {
         })
     }
 
-    /// When the latest standstill of this cause began, of those that have lasted.
+    /// Returns when the most recent lasting stall with this cause began.
     pub(crate) fn since(&self, cause: Cause, now: Instant) -> Option<Instant> {
         let of_it =
             self.standing.iter().filter(|((_, found), standing)| *found == cause && standing.lasts(now));
         of_it.map(|(_, standing)| standing.since).max()
     }
 
-    /// What has lasted, the sink as a whole first.
+    /// Returns the lasting stalls, starting with those of the whole sink.
     pub(crate) fn lasting(&self, now: Instant) -> impl Iterator<Item = (&Scope, Cause, &str)> {
         let lasting = self.standing.iter().filter(move |(_, standing)| standing.lasts(now));
         lasting.map(|((scope, cause), standing)| (scope, *cause, standing.reason.as_str()))
     }
 
-    /// What the rows do not say yet, or say no longer with right. What stopped has a state of its own there.
+    /// Returns the changes that bring the stall reasons in the database up to date. Stopped partitions are
+    /// left out, because they have their own state there.
     pub(crate) fn notes(&self, now: Instant) -> Vec<Note> {
         let mut notes: BTreeMap<&TopicPartition, Option<(&str, bool)>> =
             self.noted.keys().map(|place| (place, None)).collect();
@@ -291,7 +300,7 @@ impl Standstills {
             }
         }
         let due = notes.into_iter().filter(|(place, say)| match (self.noted.get(*place), say) {
-            // An event, of which there is one for each standstill.
+            // The reason of an unclaimed row is stored as an event, and only once per stall.
             (Some(_), Some((_, true))) => false,
             (noted, say) => noted.map(String::as_str) != say.map(|(reason, _)| reason),
         });
@@ -303,7 +312,7 @@ impl Standstills {
         .collect()
     }
 
-    /// The row says so now.
+    /// Records the reason that the database now has for a partition.
     pub(crate) fn noted(&mut self, place: &TopicPartition, reason: Option<String>) {
         match reason {
             Some(reason) => self.noted.insert(place.clone(), reason),

@@ -1,4 +1,4 @@
-//! Resolving start policies into offsets.
+//! Resolves start policies to offsets.
 
 use std::sync::Arc;
 
@@ -8,7 +8,8 @@ use crate::model::position::StartPolicy;
 use crate::model::record::TopicPartition;
 use crate::model::store::{Starts, TopicIdentity};
 
-/// The ends of all these partitions, or none: one that cannot be read is a failure of the whole, to be tried again.
+/// Reads the start and end offsets of all these partitions. If any cannot be read, the whole call fails and
+/// should be retried.
 pub(crate) async fn all_ends(monitor: &Monitor, places: &[TopicPartition]) -> Result<Vec<Ends>, Failure> {
     let answers = monitor.ends(places).await.map_err(from_kafka)?;
     let mut ends = Vec::with_capacity(answers.len());
@@ -20,8 +21,12 @@ pub(crate) async fn all_ends(monitor: &Monitor, places: &[TopicPartition]) -> Re
     Ok(ends)
 }
 
-/// Offsets by policy. The latest is the last stable one, as for any consumer that reads committed records: what is committed later comes later. For a time the end
-/// is read first, both read uncommitted: a record that comes between is then found by its time, and "none" means that end.
+/// Resolves a start policy to an offset for each partition.
+///
+/// `latest` is the last stable offset, as for any `read_committed` consumer, so records that commit later are
+/// still read. For a timestamp, the high watermark is read first, and both requests use `read_uncommitted`. A
+/// record that arrives between them is then found by its time, and a partition without a match starts at that
+/// watermark.
 pub(crate) async fn resolve(
     monitor: &Monitor,
     places: &[TopicPartition],
@@ -42,7 +47,8 @@ pub(crate) async fn resolve(
     }
 }
 
-/// Where the partitions of a topic begin that have no row: by the policy at the topic's first claim, at their beginning when they came later.
+/// Returns the start offsets for the partitions of a topic that have no offset row. They follow the policy at
+/// the topic's first claim. Partitions that are added later start at their beginning.
 pub(crate) async fn of_topic(
     monitor: &Monitor,
     topic: &TopicIdentity,
@@ -61,7 +67,7 @@ pub(crate) async fn of_topic(
     Ok(Starts { topic: topic.clone(), policy, first, beginning })
 }
 
-/// A question to the brokers that failed.
+/// Classifies the error of a metadata request.
 pub(crate) fn from_kafka(error: MonitorError) -> Failure {
     let class = match error {
         MonitorError::Transient(_) => Class::Transient,

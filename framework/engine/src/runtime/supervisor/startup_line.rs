@@ -6,13 +6,14 @@ use crate::model::settings::OnBadRecord;
 
 const RECREATED: &str = "a topic that is deleted and created again, since these brokers send no topic ids";
 
-/// Whether the brokers tell the ids of topics.
+/// Whether the brokers report topic ids.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TopicIds {
-    /// Of all that exist.
+    /// The brokers report the id of every existing topic.
     Told,
-    /// Not of each: they are older than Kafka 2.8, or still speak as such. A topic that is created again cannot be told from the one before.
+    /// Some topic has no id, because the brokers or their protocol version are older than Kafka 2.8. The sink
+    /// cannot detect that such a topic was deleted and created again.
     Untold,
 }
 
@@ -22,15 +23,15 @@ pub enum TopicIds {
 pub struct Promise<'p> {
     /// The sink's name.
     pub sink: &'p str,
-    /// Its group.
+    /// The sink's consumer group.
     pub group: &'p str,
-    /// The table of the stored offsets.
+    /// The name of the offsets table.
     pub offsets: &'p str,
-    /// Where the topics' rows go.
+    /// The targets that the topics are written to.
     pub targets: &'p [&'p str],
-    /// What becomes of a bad record.
+    /// What happens to a bad record.
     pub policy: OnBadRecord,
-    /// Whether a topic that is created again is noticed.
+    /// Whether the sink can detect that a topic was deleted and created again.
     pub ids: TopicIds,
 }
 

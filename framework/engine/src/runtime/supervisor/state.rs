@@ -1,9 +1,11 @@
-//! The life of every partition that the group assigns here, as a pure function.
+//! The state machine of the partitions that the consumer group assigns to this process.
 //!
-//! Free of clocks, I/O and randomness. Invariants:
-//! - a partition is assigned only at the offset that its own, latest claim returned, and only after its writer acknowledged the hand-over;
-//! - whatever an older claim still brings is dropped;
-//! - a revoke is answered when all its writers have let go, or when the loop says that it waited long enough.
+//! It uses no clock, I/O or randomness. Invariants:
+//! - A partition is assigned only at the offset that its latest claim returned, and only after its writer has
+//!   acknowledged the hand-over.
+//! - The results of older claims are dropped.
+//! - A revoke is answered when all its writers have released their partitions, or when the event loop reports
+//!   that it is overdue.
 
 mod words;
 pub(crate) use words::{Effect, Event, Halt, HaltState, Life, Start, Then};
@@ -17,56 +19,60 @@ use crate::model::record::TopicPartition;
 use crate::model::store::Fence;
 use crate::runtime::writer::{Break, Gone};
 
-/// A partition whose queue delivers anything but records is read again for this long without progress before it stops.
+/// A partition whose queue delivers errors instead of records is retried for this long without progress
+/// before it stops.
 const NO_PROGRESS_MAX: Duration = Duration::from_secs(600);
 /// A partition that is fenced more often than this within a minute has two owners, and stops.
 const FENCED_MAX: usize = 10;
 const FENCED_WITHIN: Duration = Duration::from_secs(60);
 
-/// One partition.
+/// Returns the state of one partition.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Partition {
     pub(crate) life: Life,
     pub(crate) claim: ClaimNumber,
-    /// The group's assignment under which it is here: a start of an earlier one is refused by the consumer.
+    /// The group assignment under which the partition is here. The consumer refuses to start it under an
+    /// earlier one.
     tenure: Tenure,
-    /// Troubles since a transaction was last stored: the back-off's exponent.
+    /// The number of failures since the last committed transaction, which determines the back-off.
     attempts: u32,
-    /// Was sick: runs in transactions of its own until one is stored.
+    /// Whether the partition has failed, and so gets transactions of its own until one commits.
     alone: bool,
-    /// The fence that was last known to be mine.
+    /// The last fence that was known to be ours.
     pub(crate) fence: Option<Fence>,
-    /// The fence that the row was last known to bear, mine or not; none when there is no row, or when it was never read. Another one is a word from outside.
+    /// The last fence that the row was known to have, whether ours or not. It is `None` if there is no row or
+    /// it was never read. Any other fence shows that somebody else changed the row.
     pub(crate) seen: Option<Fence>,
-    /// The stored offset as last known.
+    /// The last known stored offset.
     pub(crate) stored: Option<i64>,
-    /// Where its latest claim began.
+    /// The offset at which the latest claim started.
     started: Option<i64>,
-    /// A record that was delivered past its writer: the next claim must find the row at or below it.
+    /// The offset of a record that bypassed its writer. The next claim must find the stored offset at or
+    /// below it.
     stray: Option<i64>,
-    /// The log was cut: up to here it is the one that was read. The next claim must find the row at or below it.
+    /// The offset at which the log was truncated. The next claim must find the stored offset at or below it.
     intact: Option<i64>,
-    /// Since when its queue delivers something else than records, without progress.
+    /// Since when the partition's queue has delivered errors instead of records, without progress.
     broken_since: Option<Duration>,
-    /// When transactions were refused because the row was not mine.
+    /// The recent times at which a transaction failed because the row was not ours.
     fenced: Vec<Duration>,
-    /// Who else had the row last, for people.
+    /// The last other process that owned the row, for use in messages.
     other: Option<String>,
 }
 
-/// What a claim found out about a row.
+/// What a claim found out about an offset row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Found {
-    /// There is none.
+    /// The row does not exist.
     NoRow,
-    /// It belongs to others and was not touched.
+    /// The row has another identity, and was not changed.
     Others(Option<Fence>),
-    /// It is mine, at this offset.
+    /// The row is ours, and has this offset.
     Mine { fence: Fence, offset: i64 },
 }
 
 impl Partition {
-    /// Label value of `oncesink_partition_state`.
+    /// Returns the label value for the metric `oncesink_partition_state`.
     pub(crate) fn state(&self) -> &'static str {
         match &self.life {
             Life::Running { .. } => "running",
@@ -78,22 +84,22 @@ impl Partition {
         }
     }
 
-    /// Whether it neither waits for a claim nor is on its way somewhere.
+    /// Returns whether the partition is running or halted, rather than between two states.
     pub(crate) fn is_settled(&self) -> bool {
         matches!(self.life, Life::Running { .. } | Life::Halted(_))
     }
 
-    /// Whether it waits for a word from outside.
+    /// Returns whether the partition is halted, and waits for an operator.
     pub(crate) fn is_halted(&self) -> bool {
         matches!(self.life, Life::Halted(_))
     }
 
-    /// Whether it is on its way out: the group wants it back, or the sink ends.
+    /// Returns whether the partition is being released, because it was revoked or the sink is ending.
     pub(crate) fn is_leaving(&self) -> bool {
         matches!(self.life, Life::Leaving { .. })
     }
 
-    /// The writer that has it, or has been told to let go of it.
+    /// Returns the writer that has the partition, including one that has been asked to release it.
     fn held_by(&self) -> Option<usize> {
         match self.life {
             Life::Releasing { writer, .. } | Life::Leaving { writer } => Some(writer),
@@ -101,7 +107,8 @@ impl Partition {
         }
     }
 
-    /// Why it must not go on at the offset that its claim found, after what happened before.
+    /// Returns a halt if an earlier truncation or bypassed record means that the partition must not continue
+    /// at the `stored` offset.
     fn impossible(&mut self, stored: i64) -> Option<Halt> {
         let intact = self.intact.take().filter(|intact| *intact < stored);
         let stray = self.stray.take().filter(|offset| *offset < stored);
@@ -116,7 +123,7 @@ impl Partition {
         })
     }
 
-    /// The writer that has it.
+    /// Returns the writer that has the partition and has not been asked to release it.
     pub(crate) fn writer(&self) -> Option<usize> {
         match self.life {
             Life::HandingOver { writer, .. } | Life::Positioning { writer } | Life::Running { writer } => {
@@ -127,7 +134,7 @@ impl Partition {
     }
 }
 
-/// All partitions of a sink.
+/// The state machine of all partitions that are assigned to a sink in this process.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Partitions {
     map: BTreeMap<TopicPartition, Partition>,
@@ -145,12 +152,12 @@ struct Revoke {
 }
 
 impl Partitions {
-    /// No partition yet, `writers` to spread them over.
+    /// Creates a state machine without partitions, for this number of writers.
     pub(crate) fn new(writers: usize) -> Self {
         Self { writers, ..Self::default() }
     }
 
-    /// Every partition that the group assigns here.
+    /// Iterates over the partitions that the group has assigned to this process.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&TopicPartition, &Partition)> {
         self.map.iter()
     }
@@ -160,7 +167,8 @@ impl Partitions {
         self.map.get(place)
     }
 
-    /// Remembers what a claim found, whatever follows from it: later looks are compared with it, and only what is mine may be written to.
+    /// Records what a claim found, whether or not the partition can run. Later reads of the row are compared
+    /// with it, and only a row that is ours may be written.
     pub(crate) fn learn(&mut self, place: &TopicPartition, claim: ClaimNumber, found: Found) {
         let Some(partition) = self.current(place, claim) else { return };
         match found {
@@ -176,19 +184,19 @@ impl Partitions {
         }
     }
 
-    /// Remembers who had the row before this claim, when that was somebody else.
+    /// Records the other process that owned the row before this claim.
     pub(crate) fn name_other(&mut self, place: &TopicPartition, other: Option<&str>) {
         if let (Some(partition), Some(other)) = (self.map.get_mut(place), other) {
             partition.other = Some(other.to_owned());
         }
     }
 
-    /// Whether a claim is still the partition's latest.
+    /// Returns whether a claim is still the partition's latest.
     pub(crate) fn is_current(&self, place: &TopicPartition, claim: ClaimNumber) -> bool {
         self.map.get(place).is_some_and(|partition| partition.claim == claim)
     }
 
-    /// The whole state-by-event table.
+    /// Applies an event, and returns the effects that the event loop must carry out.
     pub(crate) fn step(&mut self, event: Event) -> Vec<Effect> {
         let mut effects = Vec::new();
         match event {
@@ -315,7 +323,8 @@ impl Partitions {
         let mut waiting = BTreeSet::new();
         for place in &places {
             let Some(partition) = self.map.get_mut(place) else { continue };
-            // Also when the sink ends: its transaction is not waited for any more.
+            // The release is also sent during a shutdown, so that the writer stops waiting for its
+            // transaction to finish.
             let told = matches!(partition.life, Life::Releasing { .. });
             if let Some(writer) = partition.held_by().filter(|_| !told) {
                 let claim = partition.claim;
@@ -387,7 +396,8 @@ impl Partitions {
         effects.push(Effect::HandOver { writer, place, claim, fence, start, alone });
     }
 
-    /// What was delivered past the writer is read again. Below the claim's start it is a leftover of an earlier one.
+    /// Claims a partition again after a record bypassed its writer, so that the record is read again. A
+    /// record below the claim's start is left over from an earlier claim, and is ignored.
     fn stray(&mut self, place: &TopicPartition, offset: i64, effects: &mut Vec<Effect>) {
         let Some(partition) = self.map.get_mut(place) else { return };
         if partition.started.is_none_or(|started| offset < started) {
@@ -470,7 +480,7 @@ impl Partitions {
             }
             Gone::Contended => Then::Claim,
             Gone::Rewound { .. } | Gone::Odd { .. } => {
-                // Reported with what was found: the claim that follows must not take it for news.
+                // The change has already been reported, so the next claim must not report it again.
                 partition.stored = None;
                 Then::Claim
             }
@@ -479,7 +489,8 @@ impl Partitions {
                 Then::Claim
             }
             Gone::Broken(Break::OutOfRange | Break::Error) => Then::Claim,
-            // What of the lost tail is stored, the claim finds out: nothing, if it was only read.
+            // The next claim finds out whether any truncated records were stored. If they were only read, the
+            // partition continues.
             Gone::Broken(Break::Truncated { intact: Some(intact) }) => {
                 partition.intact = Some(intact);
                 Then::Claim
@@ -496,7 +507,7 @@ impl Partitions {
         self.take_out(place, then, effects);
     }
 
-    /// Time alone stops only what was read again and again without progress.
+    /// Advances the time, and stops the partitions that have been retried for too long without progress.
     fn tick(&mut self, now: Duration, effects: &mut Vec<Effect>) {
         self.now = now;
         let overdue = |since: Duration| now.saturating_sub(since) >= NO_PROGRESS_MAX;
@@ -521,7 +532,7 @@ impl Partitions {
         }
     }
 
-    /// Out of the writer, out of the assignment, then what follows.
+    /// Releases a partition from its writer, unassigns it, and then claims or halts it as `then` says.
     fn take_out(&mut self, place: &TopicPartition, then: Then, effects: &mut Vec<Effect>) {
         let claim = ClaimNumber(self.last_claim + 1);
         let Some(partition) = self.map.get_mut(place) else { return };
@@ -533,7 +544,7 @@ impl Partitions {
                 effects.push(Effect::Release { writer, place: place.clone(), claim, finish: false });
             }
             Life::Releasing { then: after, .. } | Life::Unassigning { then: after } => {
-                // A halt is not forgotten for a claim that was decided before it.
+                // A halt overrides an earlier decision to claim again, but not the other way round.
                 if matches!(then, Then::Halt(_)) {
                     *after = then;
                 }
@@ -548,7 +559,8 @@ impl Partitions {
                 Then::Halt(halt) => {
                     let known = matches!(&partition.life, Life::Halted(already) if *already == halt);
                     if partition.life == Life::Claiming {
-                        // What its claim still brings is of the time before: taken for news it would hide a later word from outside, and nothing would end the halt.
+                        // Invalidate the running claim. Its result could hide a later change by an operator,
+                        // and then nothing would end the halt.
                         partition.claim = claim;
                         self.last_claim += 1;
                     }

@@ -1,6 +1,8 @@
-//! Partitions that the group gave to a member that is no sink: nobody claims their rows, nobody reads for the table, and no process of ours has them.
+//! Detects partitions that the consumer group has assigned to a member that is not a sink. No process of ours
+//! has such a partition, so nobody writes its records to the target.
 //!
-//! Must not: decide anything, or take another process of the same sink for a stranger: that one claims within seconds, and its row then moves.
+//! This module must not decide anything. It must not mistake another process of the same sink for a foreign
+//! member. Such a process claims its row within seconds, which changes the row.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -15,39 +17,39 @@ use crate::runtime::supervisor::subscription::Subscription;
 use crate::runtime::supervisor::watch::{Looked, Observation};
 
 const EVERY: Duration = Duration::from_secs(5);
-/// A look that hangs is given up; the next one comes.
+/// The timeout of one check. A check that hangs is abandoned, and the next one tries again.
 const LOOK_MAX: Duration = Duration::from_secs(10);
-/// A process of ours has claimed by then.
+/// The time within which one of our processes claims a partition that it was assigned.
 const UNCLAIMED_AFTER: Duration = Duration::from_secs(10);
 
-/// A partition in a stranger's hands that has records waiting.
+/// A partition that is assigned to a foreign group member and has unread records.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Estranged {
     pub(crate) place: TopicPartition,
-    /// Who has it, for people.
+    /// The client id and host of the member, for use in messages.
     pub(crate) holder: Arc<str>,
     pub(crate) stored: i64,
     pub(crate) ends: Ends,
 }
 
-/// What the look works with.
+/// The background task that looks for partitions held by foreign group members.
 pub(crate) struct Strangers<S> {
     pub(crate) store: Arc<S>,
     pub(crate) monitor: Monitor,
     pub(crate) group: Arc<str>,
-    /// Our own `client.id`, which every process of this configuration bears.
+    /// Our own `client.id`, which every process with this configuration uses.
     pub(crate) client: String,
     pub(crate) subscription: Subscription,
     pub(crate) looked: Looked,
     pub(crate) seen: UnboundedSender<Observation>,
 }
 
-/// Rows that did not move, and since when.
+/// The last seen fence and offset of each offset row, and since when they have been unchanged.
 #[derive(Debug, Default)]
 struct Still(HashMap<TopicPartition, (Fence, i64, Instant)>);
 
 impl Still {
-    /// Takes a row in; answers whether nobody has claimed or moved it for long enough.
+    /// Records a row, and returns whether it has been neither claimed nor advanced for long enough.
     fn lasts(&mut self, place: &TopicPartition, fence: Fence, offset: i64, now: Instant) -> bool {
         let known = self.0.entry(place.clone()).or_insert((fence, offset, now));
         if (known.0, known.1) != (fence, offset) {
@@ -58,7 +60,7 @@ impl Still {
 }
 
 impl<S: Store> Strangers<S> {
-    /// Looks until the supervisor has gone.
+    /// Checks periodically, until the supervisor has ended.
     pub(crate) async fn watch(self) {
         let mut still = Still::default();
         while !self.seen.is_closed() {
@@ -69,7 +71,7 @@ impl<S: Store> Strangers<S> {
         }
     }
 
-    /// None when somebody did not answer.
+    /// Returns the partitions that foreign members hold, or `None` if Kafka or the database did not answer.
     async fn look(&self, still: &mut Still) -> Option<Vec<Estranged>> {
         let mut holders: HashMap<TopicPartition, Arc<str>> = HashMap::new();
         let mut first_of_sinks = None;
@@ -82,7 +84,7 @@ impl<S: Store> Strangers<S> {
                 first_of_sinks = first_of_sinks.into_iter().chain(places).min();
             }
         }
-        // One of several processes tells of them, so that sums over them are right.
+        // Only one of several processes reports these partitions, so that sums over the metrics are right.
         if first_of_sinks.is_some_and(|first| !self.looked.get().places.contains_key(&first)) {
             holders.clear();
         }

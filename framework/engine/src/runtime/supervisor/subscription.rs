@@ -1,18 +1,20 @@
-//! The topics that a sink reads now, each with its target.
+//! The topics that a sink currently reads, each with its target.
 //!
-//! Invariant: what the group is subscribed to, what is looked at every second and what claims name as a target is this one list. It only grows: a topic that
-//! was deleted stays, so that one that is created again is recognised by its id.
+//! Invariant: this one list determines the group subscription, the topics that are checked every second, and
+//! the targets that claims store. It only grows. A deleted topic stays in it, so that a recreated one is
+//! recognized by its new id.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crate::model::answers::Origin;
 
-/// Shared by the supervisor, its claims and the look for topics that come later; outlives a client.
+/// The subscribed topics and their targets. The supervisor, the claimer and the search for new topics share
+/// it, and it outlives a Kafka client.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Subscription {
     targets: Arc<Mutex<BTreeMap<Arc<str>, Arc<str>>>>,
-    /// Of the topics whose rows tell their records.
+    /// The origin columns of the topics whose rows identify their source records.
     origins: Arc<Mutex<BTreeMap<Arc<str>, Origin>>>,
 }
 
@@ -25,12 +27,12 @@ impl Subscription {
         self.targets.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// All topics, sorted.
+    /// Returns all topics, sorted by name.
     pub(crate) fn topics(&self) -> Vec<Arc<str>> {
         self.lock().keys().cloned().collect()
     }
 
-    /// The sink and the resolved target of a topic, as its rows bear it.
+    /// Returns the sink's name and the resolved target of a topic, in the form that its offset rows store.
     pub(crate) fn target(&self, topic: &str) -> Option<Arc<str>> {
         self.lock().get(topic).cloned()
     }
@@ -43,14 +45,14 @@ impl Subscription {
         self.lock().insert(topic, target);
     }
 
-    /// Remembers how the rows of a topic are listed.
+    /// Records the columns that identify the source records of a topic's rows.
     pub(crate) fn note_origin(&self, topic: &Arc<str>, origin: Option<Origin>) {
         if let Some(origin) = origin {
             self.origins.lock().unwrap_or_else(PoisonError::into_inner).insert(Arc::clone(topic), origin);
         }
     }
 
-    /// How the rows of a topic are listed, if they tell.
+    /// Returns the columns that identify the source records of a topic's rows, if it has any.
     pub(crate) fn origin(&self, topic: &str) -> Option<Origin> {
         self.origins.lock().unwrap_or_else(PoisonError::into_inner).get(topic).cloned()
     }

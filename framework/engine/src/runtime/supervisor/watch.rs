@@ -1,6 +1,6 @@
-//! The look around, once a second: topic identities, the ends of the partitions, and words from outside.
+//! Polls the topic ids, the end offsets and the offset rows once a second.
 //!
-//! Must not: decide anything. What was seen goes to the supervisor.
+//! This module must not decide anything. It sends its observations to the supervisor.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -17,54 +17,55 @@ use crate::runtime::supervisor::standstill::{Cause, Scope};
 use crate::runtime::supervisor::strangers::Estranged;
 
 const EVERY: Duration = Duration::from_secs(1);
-/// So long without topic identities is said.
+/// A warning is logged after this long without topic metadata or topic ids.
 const BLIND_AFTER: Duration = Duration::from_secs(15);
-/// A look that hangs is given up; the next one comes.
+/// The timeout of one request. A request that hangs is abandoned, and the next one tries again.
 const LOOK_MAX: Duration = Duration::from_secs(10);
 const WAITING: &str = "; trying again";
 
-/// What was seen.
+/// A result that a background task sends to the supervisor.
 #[derive(Debug)]
 pub(crate) enum Observation {
-    /// Topics as the brokers know them.
+    /// The current metadata of the subscribed topics.
     Topics(Vec<TopicFacts>),
-    /// Ends of partitions, with the stored offset that was known before they were read: a lag of the two is never negative.
+    /// The ends of partitions, each with the stored offset that was known before they were read. The lag
+    /// between the two is therefore never negative.
     Ends(Vec<(TopicPartition, Option<i64>, Ends)>),
-    /// Rows of the partitions that had no transaction since the look before, each with what was known before it was read.
+    /// The offset rows of idle partitions, each with what the supervisor knew about it before it was read.
     Rows(Vec<(Row, Known)>),
-    /// Those of them that have no row, with what was known before.
+    /// The idle partitions that have no offset row, each with what the supervisor knew about it before.
     Absent(Vec<(TopicPartition, Known)>),
-    /// Topics that match a pattern, have come since the start, and may be read.
+    /// New topics that match a pattern and may be read.
     Arrived(Vec<NewTopic>),
-    /// Positions at which a batch stands that is larger than the client takes.
+    /// The positions of record batches that exceed the client's size limit.
     Oversized(Vec<(TopicPartition, i64, Oversized)>),
-    /// Rows read to see whether the ends are reached; none when they could not be read.
+    /// The offset rows that show whether `until_end` is reached, or `None` if they could not be read.
     Reached(Option<Vec<Row>>),
-    /// All partitions that have records waiting in a stranger's hands.
+    /// All partitions that foreign group members hold and that have unread records.
     Estranged(Vec<Estranged>),
-    /// Another program reads the same records for the same tables.
+    /// Another program is writing the same records to the same tables.
     Rival(crate::Failure),
-    /// What a note in a partition's row said, and under which claim it was written.
+    /// A stall reason has been stored for a partition, under this claim.
     Noted(TopicPartition, Option<ClaimNumber>, Option<String>),
 }
 
-/// What to look at; written by the supervisor.
+/// A shared handle through which the supervisor tells the background tasks what to poll.
 #[derive(Clone, Default)]
 pub(crate) struct Looked(Arc<Mutex<Look>>);
 
 #[derive(Clone, Default)]
 pub(crate) struct Look {
     pub(crate) topics: Vec<Arc<str>>,
-    /// Every partition here with its stored offset.
+    /// Every assigned partition, with its stored offset.
     pub(crate) places: HashMap<TopicPartition, Option<i64>>,
-    /// Partitions that had no transaction since the look before.
+    /// The partitions that have committed no transaction since the previous tick.
     pub(crate) quiet: HashMap<TopicPartition, Known>,
 }
 
-/// What the supervisor knew of a row.
+/// What the supervisor last knew about an offset row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Known {
-    /// The fence that it bore; none when there was no row.
+    /// The row's fence, or `None` if there was no row.
     pub(crate) fence: Option<Fence>,
     pub(crate) stored: Option<i64>,
 }
@@ -79,8 +80,9 @@ impl Looked {
     }
 }
 
-/// Looks until the supervisor has gone. Everything is asked side by side, so that one that hangs does not blind the others: ends wait for partitions without
-/// a leader, and topic identities must not wait with them.
+/// Polls until the supervisor has ended. The three polls run concurrently, so that one that hangs does not
+/// block the others. In particular, end offsets wait for partitions without a leader, and topic ids must not
+/// wait with them.
 pub(crate) async fn watch<S: Store>(
     store: Arc<S>,
     monitor: Monitor,
@@ -136,7 +138,8 @@ async fn look_at_topics(
     }
 }
 
-/// Whether no topic that once had an id is without one now. Brokers that never told any leave nothing to wait for; that was said when the topic was claimed.
+/// Returns whether every topic that once had an id still has one. Topics that never had an id are ignored,
+/// because that was logged when they were claimed.
 fn all_told(topics: &[TopicFacts], identified: &mut HashSet<Arc<str>>) -> bool {
     topics.iter().fold(true, |all, topic| match &topic.state {
         TopicState::Exists { id: Some(_), .. } => {

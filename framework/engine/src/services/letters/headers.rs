@@ -1,8 +1,9 @@
-//! Reads what [`crate::Headers::to_wire`] wrote. Must not: trust a length, since anybody may have written into the table.
+//! Parses the output of [`crate::Headers::to_wire`]. No length is trusted, because anybody may have written
+//! to the dead-letter table.
 
 type Header<'w> = (&'w [u8], Option<&'w [u8]>);
 
-/// Names and values; none where these are no headers.
+/// Returns the names and values of the headers, or `None` if the bytes are malformed.
 pub(super) fn read(mut wire: &[u8]) -> Option<Vec<Header<'_>>> {
     let mut headers = Vec::new();
     for _ in 0..usize::try_from(varint(&mut wire)?).ok()? {

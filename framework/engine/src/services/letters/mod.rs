@@ -1,6 +1,7 @@
-//! Dead letters that are kept: what a store tells of them, and their way into the target.
+//! Stored dead letters: how to query them, and how to replay them into the target.
 //!
-//! Invariant: a letter becomes `replayed` only from `new`, in the transaction that writes its rows, while that holds the row of its partition's offset.
+//! Invariant: a dead letter changes to `replayed` only from `new`. That happens in the transaction that
+//! writes its rows, while it holds the lock on the partition's offset row.
 
 mod headers;
 mod order;
@@ -20,84 +21,86 @@ use crate::model::error::Failure;
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 
-/// The status of a letter that nobody has dealt with.
+/// The status of a dead letter that has been neither replayed nor discarded.
 pub const NEW: &str = "new";
-/// Of one whose rows were written.
+/// The status of a dead letter whose rows have been written.
 pub const REPLAYED: &str = "replayed";
-/// Of one that a person gave up.
+/// The status of a dead letter that an operator has discarded.
 pub const DISCARDED: &str = "discarded";
 
 /// Every offset of a partition.
 pub const EVERY_OFFSET: Interval = Interval { from: 0, to: i64::MAX };
 
-/// Which letters of a group are meant: those of which all of this holds.
+/// A filter for the dead letters of a consumer group. A dead letter must match all fields that are set.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Selection {
-    /// Any of these: a topic, perhaps a partition of it, perhaps an offset in that. Empty for everywhere.
+    /// The positions to match, each a topic with an optional partition and an optional offset. An empty list
+    /// matches all positions.
     pub places: Vec<(String, Option<i32>, Option<i64>)>,
-    /// The code of what is wrong.
+    /// The reason code to match.
     pub reason: Option<String>,
-    /// The column concerned.
+    /// The affected column to match.
     pub column: Option<String>,
-    /// The status.
+    /// The status to match.
     pub status: Option<String>,
 }
 
-/// How many letters of a partition have the same wrong with them.
+/// The number of a partition's dead letters that have the same reason and column.
 #[derive(Clone, Debug)]
 pub struct Count {
     /// The partition.
     pub place: TopicPartition,
-    /// The code.
+    /// The reason code.
     pub reason: String,
-    /// The column concerned.
+    /// The affected column, if known.
     pub column: Option<String>,
-    /// How many.
+    /// The number of dead letters.
     pub letters: i64,
 }
 
-/// A letter without its content. Times are milliseconds since the epoch by the database's clock.
+/// A stored dead letter without its record's content. Times are in milliseconds since the Unix epoch, by the
+/// database's clock.
 #[derive(Clone, Debug)]
 pub struct Letter {
-    /// Its offset.
+    /// The record's offset.
     pub offset: i64,
-    /// [`NEW`], [`REPLAYED`] or [`DISCARDED`].
+    /// The status, which is [`NEW`], [`REPLAYED`] or [`DISCARDED`].
     pub status: String,
-    /// The code of what was wrong.
+    /// The reason code.
     pub reason: String,
-    /// SQLSTATE when the server refused it.
+    /// The SQLSTATE, if the server rejected the record.
     pub sql_state: Option<String>,
-    /// Table concerned.
+    /// The affected table, if known.
     pub table: Option<String>,
-    /// Column concerned.
+    /// The affected column, if known.
     pub column: Option<String>,
-    /// How often a sink has passed over it.
+    /// How many times a sink has saved this record as a dead letter.
     pub attempts: i64,
-    /// When that was last.
+    /// When a sink last saved this record as a dead letter.
     pub last_seen: i64,
-    /// Of its key, value and headers.
+    /// The total size of the record's key, value and headers.
     pub bytes: i64,
 }
 
-/// The record of a letter. Without `Debug`: it must not reach a log.
+/// The record of a stored dead letter. It does not implement `Debug`, because it must never be logged.
 pub struct Content {
-    /// Its offset.
+    /// The record's offset.
     pub offset: i64,
-    /// Its timestamp.
+    /// The record's timestamp.
     pub timestamp: Option<i64>,
-    /// Its key.
+    /// The record's key.
     pub key: Option<Vec<u8>>,
-    /// Its value.
+    /// The record's value.
     pub value: Option<Vec<u8>>,
-    /// See [`crate::DeadLetter::headers`].
+    /// The record's headers, in the format of [`crate::DeadLetter::headers`].
     pub headers: Option<Vec<u8>>,
 }
 
-/// Contents in the order of their offsets as the records that they were.
+/// Rebuilds the records of dead letters. `contents` must be sorted by offset.
 ///
 /// # Errors
-/// `Fatal` for headers that cannot be read.
+/// Returns `Fatal` if stored headers cannot be parsed.
 pub fn records(place: &TopicPartition, contents: &[Content]) -> Result<Part, Failure> {
     let mut slice = SliceBuilder::new(place.clone(), contents.first().map_or(0, |first| first.offset));
     for Content { offset, timestamp, key, value, headers } in contents {
@@ -112,38 +115,39 @@ pub fn records(place: &TopicPartition, contents: &[Content]) -> Result<Part, Fai
     Ok(Part::whole(Arc::new(slice.build())))
 }
 
-/// A partition's stored offset, and what people did to the partition.
+/// A partition's stored offset, with its resets and replays.
 #[derive(Clone, Debug)]
 pub struct History {
-    /// Next offset to read.
+    /// The next offset to read.
     pub offset: i64,
-    /// The id of the topic that it belongs to.
+    /// The id of the topic that the offset belongs to.
     pub topic_id: Option<String>,
     /// The sink's name and its target.
     pub sink: Option<String>,
-    /// When the offset was reset, and where to.
+    /// The time and the new offset of each reset.
     pub resets: Vec<(i64, i64)>,
-    /// How many transactions have replayed letters of it.
+    /// The number of transactions that have replayed dead letters of the partition.
     pub replays: usize,
 }
 
 impl History {
-    /// Whether the partition was put back before a letter since that was kept. Had its record been bad again, it would have been kept again.
+    /// Returns whether the partition was reset to or before a dead letter after that was last saved. If its
+    /// record had been bad again, it would have been saved again.
     fn went_back_before(&self, letter: &Letter) -> bool {
         self.resets.iter().any(|(at, to)| *at >= letter.last_seen && *to <= letter.offset)
     }
 }
 
-/// The dead letters of a store's group.
+/// Access to the dead letters of a store's consumer group.
 ///
 /// # Errors
-/// The database's, by class.
+/// Every method returns the classified database error.
 #[async_trait]
 pub trait Letters: Send + Sync {
-    /// How many there are, in the order of partitions.
+    /// Counts the selected dead letters. The result is sorted by partition.
     async fn count(&self, selection: &Selection) -> Result<Vec<Count>, Failure>;
 
-    /// The first `limit` of a partition within these offsets, in order.
+    /// Returns the first `limit` selected dead letters of a partition within these offsets, in offset order.
     async fn list(
         &self,
         selection: &Selection,
@@ -152,13 +156,14 @@ pub trait Letters: Send + Sync {
         limit: usize,
     ) -> Result<Vec<Letter>, Failure>;
 
-    /// The records at these offsets, in order; never asked for none.
+    /// Returns the records of the dead letters at these offsets, in offset order. `offsets` is never empty.
     async fn contents(&self, place: &TopicPartition, offsets: &[i64]) -> Result<Vec<Content>, Failure>;
 
-    /// Gives up those that are new, all or none, with an event for each partition. Answers how many.
+    /// Atomically discards the selected dead letters that are new, and records an event for each partition.
+    /// Returns how many were discarded.
     async fn discard(&self, selection: &Selection, why: &str) -> Result<u64, Failure>;
 
-    /// Without a lock; none for a partition without a stored offset.
+    /// Reads a partition's history without a lock. Returns `None` if the partition has no stored offset.
     async fn history(&self, place: &TopicPartition) -> Result<Option<History>, Failure>;
 
     /// Returns whether an operator has paused the partition. It takes no lock, so [`Replayable::mark`] must
@@ -169,16 +174,18 @@ pub trait Letters: Send + Sync {
     }
 }
 
-/// What a replay does to them in the transaction of its rows.
+/// The operations on dead letters that a replay runs in the transaction of their rows.
 ///
 /// # Errors
-/// The database's, by class.
+/// Every method returns the classified database error.
 #[async_trait]
 pub trait Replayable<Tx>: Letters {
-    /// Locks the row of the partition's offset, which shuts out sinks, resets and other replays, and then reads.
+    /// Locks the partition's offset row and then reads its history. The lock excludes sinks, resets and other
+    /// replays.
     async fn lock(&self, tx: &mut Tx, place: &TopicPartition) -> Result<Option<History>, Failure>;
 
-    /// Makes those of them replayed that are new, and counts one of [`History::replays`]. Answers how many they were.
+    /// Marks the dead letters at these offsets as replayed if they are new, and increments
+    /// [`History::replays`]. Returns how many were marked.
     async fn mark(
         &self,
         tx: &mut Tx,

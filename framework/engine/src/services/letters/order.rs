@@ -1,7 +1,9 @@
-//! Which letters would undo a newer record: decided while the records of the log go by. Pure.
+//! Determines which dead letters would undo a newer record if they were replayed, by scanning the records of
+//! the log. This module does no I/O.
 //!
-//! Invariant: a letter whose order matters is free only when its own record was met in the log. Retention, compaction and a topic that was created again all take
-//! that away, and with it the knowledge of what came behind. Must not: keep anything for records that are no letters.
+//! Invariant: a dead letter whose order matters is safe to replay only if its own record was found in the
+//! log. Retention, compaction or a recreated topic may have removed it, and then the later records are
+//! unknown too. Memory use must not grow with the records that are not dead letters.
 
 use std::collections::{BTreeMap, HashMap};
 use std::hash::{BuildHasher, RandomState};
@@ -10,32 +12,32 @@ use super::Obstacle;
 use crate::model::answers::Touches;
 use crate::model::record::Record;
 
-/// The letters of a partition whose order matters.
+/// Tracks whether later records supersede the order-dependent dead letters of a partition.
 #[derive(Default)]
 pub(super) struct Order {
     letters: BTreeMap<i64, State>,
-    /// Those that were met, by what would supersede them.
+    /// The dead letters whose records were found, indexed by the effects that would supersede them.
     watched: HashMap<Deed, Vec<i64>>,
     hasher: RandomState,
 }
 
 enum State {
-    /// Not met yet; the hash of its key and value.
+    /// The dead letter's record has not been found yet. The value is the hash of its key and value.
     Expected(u64),
     Free,
     Superseded(i64),
 }
 
-/// What a record does.
+/// An effect that a record has on the target, as far as it matters for the order of a replay.
 #[derive(PartialEq, Eq, Hash)]
 enum Deed {
     Anything,
     Everything,
     Overwrites(Vec<u8>),
     Adds(Vec<u8>),
-    /// Something to rows that are known, with this key in Kafka.
+    /// A change to known rows by a record with this Kafka key.
     Known(Vec<u8>),
-    /// Nobody knows what, with this key in Kafka.
+    /// A change to unknown rows by a record with this Kafka key.
     Unknown(Vec<u8>),
 }
 
@@ -54,11 +56,11 @@ fn deeds(touches: &Touches, key: Option<&[u8]>) -> Vec<Deed> {
     deeds
 }
 
-/// The deeds behind which a record must not be written.
+/// Returns the effects after which this record must not be written.
 fn conflicts(touches: &Touches, key: Option<&[u8]>) -> Vec<Deed> {
     let of = |deed| match deed {
         Deed::Anything => Vec::new(),
-        // Also a record that only made a new row would be undone.
+        // A truncate would undo even a record that only inserted a row.
         Deed::Everything => vec![Deed::Anything],
         Deed::Overwrites(row) => vec![Deed::Overwrites(row.clone()), Deed::Adds(row)],
         Deed::Adds(row) => vec![Deed::Overwrites(row)],
@@ -73,19 +75,19 @@ fn conflicts(touches: &Touches, key: Option<&[u8]>) -> Vec<Deed> {
 }
 
 impl Order {
-    /// Takes a letter in, if its order matters.
+    /// Starts to track a dead letter, if its order matters.
     pub(super) fn expect(&mut self, letter: &Record<'_>, touches: &Touches) {
         if !conflicts(touches, letter.key()).is_empty() {
             self.letters.insert(letter.offset(), State::Expected(self.hash(letter)));
         }
     }
 
-    /// The first such letter at this offset or behind it.
+    /// Returns the offset of the first tracked dead letter at or after this offset.
     pub(super) fn first_from(&self, offset: i64) -> Option<i64> {
         self.letters.range(offset..).next().map(|(offset, _)| *offset)
     }
 
-    /// Takes the next record of the log.
+    /// Processes the next record of the log.
     pub(super) fn meet(&mut self, record: &Record<'_>, touches: &Touches, was_applied: bool) {
         let offset = record.offset();
         if was_applied {
@@ -102,7 +104,7 @@ impl Order {
         }
     }
 
-    /// What stands against a letter, by the records met so far.
+    /// Returns what prevents the replay of a dead letter, according to the records processed so far.
     pub(super) fn obstacle(&self, offset: i64) -> Option<Obstacle> {
         match self.letters.get(&offset)? {
             State::Free => None,

@@ -1,7 +1,9 @@
-//! A replay, partition by partition: which letters may be written, and in which transactions.
+//! Replays dead letters partition by partition. It decides which ones may be written, and groups them into
+//! transactions.
 //!
-//! Invariant: whatever fails, a partition begins anew from what the database says; nothing that was decided before is used again. Must not: claim a partition,
-//! move an offset or join the group, so that a sink can run beside it.
+//! Invariant: after any failure, a partition starts again from the state in the database, and no earlier
+//! decision is reused. A replay must not claim a partition, move an offset or join the consumer group, so
+//! that the sink can keep running.
 
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
@@ -26,38 +28,41 @@ use crate::runtime::writer::{ConfigSource, open_on};
 use crate::util::back_off::back_off;
 use crate::util::partition_log::log_partition;
 
-/// Letters of one transaction, at most: a sink waits for the partition's row meanwhile.
+/// The maximum number of dead letters in one transaction. A running sink waits for the partition's offset row
+/// in the meantime.
 const BATCH_MAX: usize = 1000;
-/// Letters that are listed at once.
+/// The number of dead letters that one query lists.
 const PAGE: usize = 10_000;
-/// Failures in a row after which a person is told.
+/// The number of consecutive failures after which the replay gives up.
 const TRIES: u32 = 6;
 const AGAIN_AFTER: Duration = Duration::from_millis(100);
 
-/// What a person accepts.
+/// The risks that the operator has accepted for a replay.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
 pub struct Permissions {
-    /// Letters are written over newer records; the log is not read.
+    /// Write dead letters even over newer records. The log is then not read.
     pub force: bool,
-    /// Letters are written that the sink may write, or may have written, after a reset.
+    /// Write dead letters even if a reset means that the sink will write their records, or may have written
+    /// them.
     pub write_again: bool,
 }
 
-/// How the sink reads its records: what is set on its [`SinkTask`](crate::SinkTask).
+/// The settings with which the sink reads its records, as they are set on its [`SinkTask`](crate::SinkTask).
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Reading {
-    /// Where records have their event ids.
+    /// Where the records have their event ids.
     pub dedupe: Option<Dedupe>,
-    /// Where they get their schemas.
+    /// The source of the records' schemas.
     pub schemas: Schemas,
     /// Receives the number of dead letters that have been written or left so far.
     #[doc(hidden)]
     pub handled: Arc<AtomicU64>,
 }
 
-/// Writes the new letters of a selection through the sink as it is configured now. Safe to end at any moment, and to run again.
+/// Writes the selected new dead letters through the sink, with its current configuration. It is safe to
+/// interrupt this at any time and to run it again.
 pub async fn replay<S: Store, K: Sink<S>>(
     settings: &SinkSettings,
     reading: &Reading,
@@ -97,19 +102,19 @@ pub(super) struct Replay<'r, S: Store, K: Sink<S>> {
     selection: Selection,
     pub(super) permissions: Permissions,
     pub(super) session: Option<S::Session>,
-    /// The letters of a COMMIT without an answer.
+    /// The offsets of the dead letters whose COMMIT got no answer.
     pub(super) in_doubt: Vec<i64>,
     pub(super) report: Report,
 }
 
-/// One pass over the letters of a partition.
+/// The state of one attempt to replay the dead letters of a partition.
 pub(super) struct Pass<K> {
     pub(super) place: TopicPartition,
     pub(super) sink: K,
-    /// What the decisions rest on.
+    /// The partition's history, on which the decisions of this attempt are based.
     pub(super) history: History,
     pub(super) order: Order,
-    /// The log and how far it was read; none where it has nothing to tell.
+    /// The log reader and the offset that it has reached, or `None` if the log is not needed or not usable.
     log: Option<(LogReader, i64)>,
 }
 
@@ -144,7 +149,8 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
     async fn pass(&mut self, place: &TopicPartition) -> Result<(), Failure> {
         self.settle(place).await?;
         self.report.left.retain(|(of, _), _| of != place);
-        // Before the stored offset is read, or a letter that is kept in between would seem to be ahead of it.
+        // List the dead letters before reading the stored offset. Otherwise one that is saved in between
+        // would seem to be ahead of that offset.
         let mut letters = self.list(&self.selection, place, EVERY_OFFSET).await?;
         if self.timed(self.letters.is_paused(place)).await? {
             letters.iter().for_each(|letter| self.leave(place, letter.offset, Obstacle::Paused));
@@ -176,7 +182,8 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
             self.read_log(&mut pass, stored).await?;
         }
         for offsets in &batches {
-            // What a sink wrote meanwhile is read before the lock is taken, so that little is left to read under it.
+            // Read what the sink has written in the meantime before taking the lock, so that little is left
+            // to read under it.
             if pass.log.is_some()
                 && let Some(now) = self.timed(self.letters.history(place)).await?
             {
@@ -193,7 +200,7 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         self.handled.store(self.report.replayed as u64 + self.report.left.len() as u64, Ordering::Relaxed);
     }
 
-    /// Opens the sink, if the partition is its own.
+    /// Opens the sink for a partition. Returns `None` if the partition does not belong to this sink.
     async fn open(&mut self, place: &TopicPartition) -> Result<Option<Pass<K>>, Failure> {
         let is_read = self.settings.selection()?.select(&place.topic);
         let history = self.timed(self.letters.history(place)).await?;
@@ -212,7 +219,8 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         Ok(sink)
     }
 
-    /// Makes and extends tables for these letters, where the sink does so. Before their order is judged, which goes by the table's key.
+    /// Creates tables and adds columns for these dead letters, if the sink manages its tables. This must
+    /// happen before their order is checked, because that depends on the table's key.
     async fn make_tables(&mut self, pass: &mut Pass<K>, offsets: &[i64]) -> Result<(), Failure> {
         if pass.sink.managed(&pass.place.topic).is_empty() {
             return Ok(());
@@ -229,7 +237,8 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         }
     }
 
-    /// The log from the first letter on that needs it, if it is still the one that was read.
+    /// Opens the log at the first dead letter whose order matters. Returns `None` if the topic was recreated
+    /// or truncated.
     async fn log(&self, pass: &Pass<K>) -> Result<Option<(LogReader, i64)>, Failure> {
         if pass.order.first_from(0).is_none() {
             return Ok(None);
@@ -252,7 +261,7 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         Ok(Some((monitor.log_reader(&self.settings.group, &pass.place).map_err(unread)?, first)))
     }
 
-    /// Reads on, up to an offset that is stored.
+    /// Reads the log up to the stored offset `to`, and records which dead letters are superseded.
     pub(super) async fn read_log(&self, pass: &mut Pass<K>, to: i64) -> Result<(), Failure> {
         let Some((log, from)) = pass.log.as_mut().filter(|(_, from)| *from < to) else { return Ok(()) };
         let mut within = Interval { from: *from, to };
@@ -275,7 +284,7 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         self.schemas.answer(&records, ask).await
     }
 
-    /// The offsets of each transaction.
+    /// Splits the dead letters into transactions, and returns the offsets of each.
     fn batches(&self, letters: &[Letter]) -> Vec<Vec<i64>> {
         let limits = self.settings.batch;
         let (mut batches, mut bytes) = (Vec::<Vec<i64>>::new(), 0);
@@ -318,7 +327,7 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         self.report.left.insert((place.clone(), offset), obstacle);
     }
 
-    /// The session at hand, unless the server closed it while the log was read.
+    /// Returns the current session, or a new one if the server closed it while the log was being read.
     pub(super) async fn connect(&mut self) -> Result<S::Session, Failure> {
         let (session, store) = (self.session.take(), self.store);
         self.timed(async {
@@ -332,7 +341,7 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         .await
     }
 
-    /// Races a call against our timer, which drops it and with it its session.
+    /// Runs a call with a timeout. A timeout drops the call, and its session with it.
     pub(super) async fn timed<T, E: From<Failure>>(
         &self,
         call: impl Future<Output = Result<T, E>>,
@@ -343,7 +352,7 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
     }
 }
 
-/// Why the sink itself may write the record of a letter, or may have.
+/// Returns an obstacle if the sink itself will write a dead letter's record, or may have written it.
 fn doubled(letter: &Letter, history: &History) -> Option<Obstacle> {
     if letter.offset >= history.offset {
         return Some(Obstacle::Ahead(history.offset));

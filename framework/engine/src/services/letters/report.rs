@@ -1,4 +1,4 @@
-//! What became of the letters of a replay. Must not: bear the content of a record.
+//! The result of a replay of dead letters. It must not contain the content of any record.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -7,42 +7,42 @@ use crate::model::error::{BadRecord, Failure};
 use crate::model::record::TopicPartition;
 use crate::util::command_hints::command;
 
-/// What a replay did.
+/// The result of a replay of dead letters.
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct Report {
-    /// Letters whose rows were written.
+    /// The number of dead letters whose rows were written.
     pub replayed: usize,
-    /// Letters that stay new, by partition and offset.
+    /// The dead letters that were not replayed and stay new, by partition and offset.
     pub left: BTreeMap<(TopicPartition, i64), Obstacle>,
-    /// Why it ended before it had tried all of them.
+    /// The failure that ended the replay before it had tried all dead letters.
     pub failure: Option<Failure>,
 }
 
-/// Why a letter stays new.
+/// Why a dead letter was not replayed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Obstacle {
-    /// It cannot become a row today either.
+    /// The record is still bad.
     StillBad(Box<BadRecord>),
-    /// The record at this offset was applied behind it, to the same row.
+    /// The later record at this offset has been applied to the same row.
     Superseded(i64),
-    /// The log does not have it any more, so that what came behind it is not known.
+    /// The record is no longer in the log, so the records after it are unknown.
     LogGone,
-    /// The stored offset is this one, and has not passed it.
+    /// The partition is at this stored offset, which has not passed the record.
     Ahead(i64),
-    /// Its offset was read again after a reset.
+    /// The record was read again after a reset.
     ReadAgain,
-    /// The sink of the file has no stored offset of its partition.
+    /// The configured sink has no stored offset for the record's partition.
     OtherSink,
-    /// Another record with its event id was written.
+    /// Another record with the same event id has been written.
     Duplicate,
-    /// An operator has paused its partition.
+    /// An operator has paused the record's partition.
     Paused,
 }
 
 impl Obstacle {
-    /// A stable code.
+    /// Returns a stable code for this obstacle.
     pub fn code(&self) -> &'static str {
         match self {
             Self::StillBad(_) => "still_bad",

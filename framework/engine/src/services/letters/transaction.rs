@@ -1,7 +1,8 @@
-//! The transactions of a replay: lock the offset's row, look at what was applied up to it, mark the letters, store their event ids, write the rows, guard, commit.
+//! The transactions of a replay. Each locks the offset row, checks the records that were applied up to it,
+//! marks the dead letters, stores their event ids, writes the rows, runs the guard and commits.
 //!
-//! Invariants: rows are written only when every one of their letters went from new to replayed in the same transaction; COMMIT is sent once, and where it has no
-//! answer the letters tell what became of it.
+//! Invariants: rows are written only if all their dead letters change from new to replayed in the same
+//! transaction. COMMIT is sent once. If it gets no answer, the status of the dead letters shows its outcome.
 
 use std::collections::HashMap;
 
@@ -18,7 +19,8 @@ use crate::model::sink::{Sink, Statements};
 use crate::model::store::Store;
 
 impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
-    /// Writes letters in their order. Those that the server refuses without naming them are found by halves.
+    /// Writes dead letters in order. If the server rejects one without identifying it, it is found by
+    /// bisection.
     pub(super) async fn write(&mut self, pass: &mut Pass<K>, letters: Vec<Content>) -> Result<(), Failure> {
         let (mut waiting, mut suspected) = (vec![letters], false);
         while let Some(mut letters) = waiting.pop() {
@@ -66,7 +68,8 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         });
     }
 
-    /// Whether they were committed; if not, one of them was superseded at the last moment.
+    /// Runs one transaction. Returns false if it did not commit because a dead letter has just been
+    /// superseded.
     async fn transaction(
         &mut self,
         pass: &mut Pass<K>,
@@ -80,7 +83,8 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         let sifted = self.sift(&batch).await?;
         batch.leave_out(&sifted.duplicates);
         let committed = batch.is_empty() || self.apply(pass, batch, &sifted).await?;
-        // Until then the first of their id may have turned out bad.
+        // Duplicates are reported only after the commit, because the first record with their id may still
+        // turn out to be bad.
         if committed {
             for offset in sifted.duplicates.values().flatten() {
                 self.leave(&pass.place, *offset, Obstacle::Duplicate);
@@ -105,7 +109,7 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         mut batch: Batch,
         sifted: &DedupePlan,
     ) -> Result<bool, SinkError> {
-        // A sink may look up its schemas only while it writes.
+        // The loop is needed because a sink may look up its schemas only while it writes.
         loop {
             let records = Vec::from_iter(batch.records());
             let encoded = self.schemas.answer(&records, || pass.sink.encode(&batch)).await??;
@@ -136,14 +140,15 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
                 self.commit(tx, offsets).await?;
                 pass.history.replays += 1;
             }
-            // Half an answer may be left on the connection: it is closed, which rolls back.
+            // Part of a reply may be left on the connection, so it is closed, which rolls back.
             Err(SinkError::Failed(failure)) if !failure.session_alive => drop(tx),
             _ => self.roll_back(tx).await?,
         }
         written
     }
 
-    /// Makes the letters this transaction's own, unless one is superseded by now.
+    /// Locks the partition and marks the dead letters as replayed. Returns false if one of them has been
+    /// superseded in the meantime.
     async fn take(&self, pass: &mut Pass<K>, tx: &mut S::Tx, offsets: &[i64]) -> Result<bool, Failure> {
         let changed =
             || Failure::new(Class::Transient, "a reset, a discard or another replay ran at the same time");
@@ -163,7 +168,7 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         Ok(true)
     }
 
-    /// For those who read the events later.
+    /// Returns the text of the event that records this replay.
     fn note(&self, offsets: &[i64]) -> String {
         let force = if self.permissions.force { ", --force" } else { "" };
         let again = if self.permissions.write_again { ", --write-again" } else { "" };
@@ -212,7 +217,8 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         }
     }
 
-    /// Counts the letters of a COMMIT without an answer. Its transaction has ended when the lock is to be had.
+    /// Counts the dead letters that were replayed by a COMMIT that got no answer. That transaction has ended
+    /// once the lock can be taken.
     pub(super) async fn settle(&mut self, place: &TopicPartition) -> Result<(), Failure> {
         if self.in_doubt.is_empty() {
             return Ok(());
@@ -238,7 +244,7 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
     }
 }
 
-/// From the first to the last of offsets in order.
+/// Returns the interval from the first to the last of some sorted offsets.
 fn span(offsets: &[i64]) -> Interval {
     Interval { from: offsets.first().copied().unwrap_or(0), to: offsets.last().copied().map_or(0, after) }
 }
@@ -250,7 +256,7 @@ fn of_the_letters(failure: Failure) -> Failure {
     if failure.suspicion().is_some() { Failure { class: Class::BadRecord, ..failure } } else { failure }
 }
 
-/// No record is at fault when a table of ours refuses.
+/// Makes a data error in one of oncesink's own tables fatal, because no record can be at fault.
 fn of_our_tables(failure: Failure) -> Failure {
     match failure.class {
         Class::BadRecord => Failure { class: Class::Fatal, ..failure.context("marking the dead letters") },
@@ -258,7 +264,7 @@ fn of_our_tables(failure: Failure) -> Failure {
     }
 }
 
-/// A letter that the server refused alone.
+/// Converts the server's rejection of a single dead letter to a bad record.
 fn refused(place: &TopicPartition, offset: i64, failure: Failure) -> BadRecord {
     let Failure { message, sql_state, data, .. } = failure;
     let unknown = DataError { reason: Reason::ServerData, table: None, column: None };

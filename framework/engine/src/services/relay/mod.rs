@@ -247,8 +247,8 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         Ok((self.store.begin(session, K::STATEMENTS).await?, outbox))
     }
 
-    /// Commits, and keeps the session in `connection`. These transactions are idempotent, so a commit in doubt can
-    /// be retried.
+    /// Commits, and keeps the session in `connection`. These transactions are idempotent, so a commit in
+    /// doubt can be retried.
     async fn end(
         &self,
         connection: &mut OutboxConnection<S, K>,

@@ -25,7 +25,7 @@ pub enum Item<'q> {
     End {
         /// Topic name.
         topic: String,
-        /// Partition number.
+        /// The partition number.
         partition: i32,
         /// The next offset to read.
         offset: i64,

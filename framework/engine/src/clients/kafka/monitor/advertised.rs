@@ -1,11 +1,14 @@
-//! A broker that answers and sends its clients to an address at which nobody can be reached: its own setting is wrong then, not ours.
+//! Detects a broker that answers but advertises an address that cannot be reached. The broker's configuration
+//! is then wrong, not ours.
 
 use crate::clients::diagnose::brokers;
 
-/// What is the matter, by librdkafka's last words about a connection and the addresses that were configured; none where none of those has answered.
+/// Returns an explanation if librdkafka's last connection error is about an advertised address that is not
+/// among the configured `brokers`.
 pub(super) fn misled(words: &str, brokers: &str) -> Option<String> {
     let (name, what) = brokers::plain(words).split_once(": ")?;
-    // A broker bears its number once another one, or itself, has told the clients of it; before that it is called "bootstrap".
+    // A connection has a broker id once the cluster's metadata has named that broker. Before that it is
+    // called "bootstrap".
     let (address, number) = name.split_once("://").map_or(name, |(_, rest)| rest).rsplit_once('/')?;
     number.parse::<i32>().ok()?;
     let with_port = |broker: &str| {

@@ -62,7 +62,7 @@ impl Monitor {
     /// Returns why the brokers cannot run these transactions, or `None` if they can.
     ///
     /// # Errors
-    /// As [`MonitorError`] says.
+    /// These methods fail if the brokers do not answer or deny access.
     #[doc(hidden)]
     pub async fn unsupported_transactions(&self, kind: Transactions) -> Result<Option<String>, MonitorError> {
         let apis = self.api_versions().await?;

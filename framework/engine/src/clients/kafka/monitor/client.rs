@@ -20,20 +20,20 @@ use crate::clients::kafka::last_timeout::LastTimeout;
 use crate::clients::kafka::login::{self, AuthenticatedClient};
 use crate::clients::kafka::{ErrorCode, SecretsFingerprint, context, settings};
 
-/// When a connection that does not answer is given up: soon after the question that it got. Each broker in
-/// turn may be one that only we still believe in, and claims wait for the one that answers.
+/// The socket timeout, after which an unresponsive connection is closed. It is short because any broker may
+/// be gone without our knowing, and claims have to wait for one that answers.
 const SILENT_MS: &str = "10000";
-/// Topics are asked about at the broker that the metadata call the controller. When that one dies, a client
-/// that reads no topic learns of another only by the periodic refresh, which by default comes after five
-/// minutes; until then no topic could be claimed and no re-creation be noticed.
+/// The metadata refresh interval. Topic requests go to the broker that the metadata names as the controller.
+/// If that one dies, a client that reads no topic learns of the next only from this refresh. With the default
+/// of five minutes, no topic could be claimed and no recreation detected for that long.
 const METADATA_EVERY_MS: &str = "2000";
 
-/// Keeps what librdkafka says about connections, for the error of the question that then fails; not a line of
-/// it is logged before that.
+/// The monitor client's librdkafka context. It keeps the last connection error to explain a failed request,
+/// instead of logging it.
 #[derive(Debug, Default)]
 pub(super) struct Listener {
     pub(super) words: LastWords,
-    /// Whether a question was ever answered: from then on every question is worth waiting for.
+    /// Whether any request has been answered. After that, requests always wait for their full timeout.
     answered: AtomicBool,
 }
 
@@ -65,7 +65,7 @@ impl ResponseWatch for Listener {
 pub(super) type Client = AuthenticatedClient<BaseConsumer<Listener>>;
 
 pub(super) struct Inner {
-    /// Read again when a question fails.
+    /// The source from which the properties are read again after a request has failed.
     pub(super) source: Option<PropertySource>,
     pub(super) properties: Mutex<BTreeMap<String, String>>,
     pub(super) secrets: Mutex<SecretsFingerprint>,
@@ -73,7 +73,7 @@ pub(super) struct Inner {
     pub(super) unknown: Mutex<Unknown>,
     /// The topics that we were not allowed to read when their permissions were last checked.
     pub(super) forbidden: Mutex<HashSet<String>>,
-    /// That of a store, and when it was last looked at.
+    /// The last timeout among the clients of a Kafka store, and when this monitor last checked it.
     pub(super) last_timeout: Option<(LastTimeout, Mutex<Instant>)>,
 }
 
@@ -82,7 +82,7 @@ pub(super) fn create(properties: &BTreeMap<String, String>) -> Result<Client, Cl
 }
 
 pub(super) fn client_of(config: &ClientConfig) -> Result<Client, ClientError> {
-    // Before librdkafka looks, which names neither file nor cause.
+    // Check the files first, because librdkafka's error names neither the file nor the cause.
     if let Some(flaw) = brokers::flaw_of_files(config) {
         return Err(ClientError(flaw));
     }
@@ -92,8 +92,8 @@ pub(super) fn client_of(config: &ClientConfig) -> Result<Client, ClientError> {
 pub(super) fn config(properties: &BTreeMap<String, String>) -> ClientConfig {
     let mut config = ClientConfig::new();
     config.set("client.id", settings::CLIENT_ID).set("socket.timeout.ms", SILENT_MS);
-    // As the consumer has it: librdkafka's own default is more than a lowered receive.message.max.bytes may
-    // be.
+    // Use the consumer's value, because librdkafka's default is too large for a lowered
+    // receive.message.max.bytes.
     config.set("fetch.max.bytes", settings::FETCH_MAX.to_string());
     for (key, value) in properties {
         config.set(key, value);
@@ -103,7 +103,7 @@ pub(super) fn config(properties: &BTreeMap<String, String>) -> ClientConfig {
     }
     config.set("allow.auto.create.topics", "false");
     config.set("topic.metadata.refresh.interval.ms", METADATA_EVERY_MS);
-    // Some of what a broker's closing of a connection may mean is said at this level only.
+    // Some reasons why a broker closes a connection are logged only at this level.
     config.set_log_level(RDKafkaLogLevel::Info);
     config
 }
@@ -147,18 +147,18 @@ impl Inner {
 
     fn heed_silence(&self) {
         let Some((last_timeout, looked)) = &self.last_timeout else { return };
-        // Held until the new client is there, or another question would get the old one.
+        // The lock is held until the new client exists, so that no other request uses the old one.
         let mut looked = locked(looked);
         if last_timeout.came_after(std::mem::replace(&mut *looked, Instant::now())) {
             self.replace_client("a request to Kafka got no response; reconnecting");
         }
     }
 
-    /// A question without an answer, by what was said about the connections meanwhile.
+    /// Explains an unanswered request with the last connection error.
     fn explained(&self, error: MonitorError, listener: &Listener) -> MonitorError {
         let MonitorError::Transient(said) = &error else { return error };
         let words = listener.words.get();
-        // While a sink runs, brokers are waited for whatever they say, and asked every second.
+        // Once the brokers have answered, every error is transient, because a running sink keeps retrying.
         let refusal = if listener.answered.load(Ordering::Relaxed) {
             None
         } else {
@@ -170,7 +170,7 @@ impl Inner {
         }
     }
 
-    /// Where the secrets have changed, the next question is asked with those of now.
+    /// Replaces the client if the secrets have changed, so that the next request uses the current ones.
     fn renew(&self) {
         let Some(Ok(now)) = self.source.as_ref().map(|source| source()) else { return };
         let mut secrets = locked(&self.secrets);
@@ -192,7 +192,7 @@ impl Inner {
         let properties = locked(&self.properties).clone();
         match create(&properties) {
             Ok(fresh) => {
-                // Or a refusal would be taken for one at the start, which ends a sink.
+                // Otherwise a later refusal would count as one at startup, which ends the sink.
                 let answered = locked(&self.client).context().answered.load(Ordering::Relaxed);
                 fresh.context().answered.store(answered, Ordering::Relaxed);
                 let old = std::mem::replace(&mut *locked(&self.client), Arc::new(fresh));

@@ -1,4 +1,4 @@
-//! What is known of a group without joining it: whether it would take us, and who else is in it.
+//! Inspects a consumer group without joining it: whether it would accept us, and who its members are.
 
 use std::sync::Arc;
 
@@ -12,26 +12,27 @@ use crate::clients::kafka::{ErrorCode, GroupProtocol, refusal};
 use crate::model::record::TopicPartition;
 use crate::util::spelling::nearest;
 
-/// How we share out partitions under the classic protocol.
+/// The partition assignor that we use under the classic protocol.
 const ASSIGNOR: &str = "cooperative-sticky";
 
-/// A member of a group that has partitions.
+/// A member of a consumer group, with its assigned partitions.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Holder {
-    /// Its `client.id`.
+    /// The member's `client.id`.
     pub client: String,
-    /// Where it came from.
+    /// The host that the member connected from.
     pub host: String,
-    /// What the group gave it.
+    /// The partitions that are assigned to the member.
     pub places: Vec<TopicPartition>,
 }
 
 impl Monitor {
-    /// Why this group would refuse a member with these properties, as far as can be seen from outside, with what mends it; none when nothing speaks against it.
+    /// Returns the reason and the fix if this group would reject a member with our properties, as far as that
+    /// can be seen without joining.
     ///
     /// # Errors
-    /// As [`MonitorError`] says, when there is no answer at all.
+    /// Fails if the brokers do not answer.
     pub async fn refusal(
         &self,
         group: &str,
@@ -68,7 +69,8 @@ impl Monitor {
         }
     }
 
-    /// How many members a group has, under either protocol. Not for a sink that runs: see [`holders`](Self::holders).
+    /// Returns the number of a group's members, under either protocol. A running sink must use
+    /// [`holders`](Self::holders) instead.
     pub(crate) async fn members(&self, group: &str) -> Result<usize, MonitorError> {
         let asked = group.to_owned();
         let found = self.ask(move |client| ffi::describe_group(client, &asked, TIMEOUT)).await?;
@@ -95,10 +97,10 @@ impl Monitor {
         Ok(limit(0).is_none_or(|least| session >= least) && limit(1).is_none_or(|most| session <= most))
     }
 
-    /// The topic that was meant by a name that no topic has, if one is near it.
+    /// Returns the existing topic whose name is most similar to this one, if any is close.
     ///
     /// # Errors
-    /// As [`MonitorError`] says.
+    /// Fails if the brokers do not answer or deny access.
     pub async fn meant(&self, name: &str) -> Result<Option<String>, MonitorError> {
         let all = self.ask(all_topics).await?;
         let others = all.iter().map(|(topic, _)| topic.as_str()).filter(|topic| !topic.starts_with("__"));
@@ -112,7 +114,7 @@ impl Monitor {
     /// is not safe to repeat during an outage.
     ///
     /// # Errors
-    /// As [`MonitorError`] says.
+    /// Fails if the brokers do not answer or deny access.
     pub async fn holders(&self, group: &str) -> Result<Vec<Holder>, MonitorError> {
         let asked = group.to_owned();
         self.ask(move |client| {
@@ -146,7 +148,8 @@ fn listed_holders(client: &Client, group: &str) -> Result<Option<Vec<Holder>>, A
     Ok((!found.is_empty()).then(|| holders.filter(|holder| !holder.places.is_empty()).collect()))
 }
 
-/// The partitions of an assignment as consumers of the classic protocol write it: a version, then topics with their partitions. None for other bytes.
+/// Parses an assignment of the classic consumer protocol, which has a version and then the topics with their
+/// partitions. Returns `None` if the bytes are malformed.
 fn assigned(bytes: &[u8]) -> Option<Vec<TopicPartition>> {
     let mut rest = bytes.get(2..)?;
     let mut places = Vec::new();
@@ -168,7 +171,7 @@ fn number(rest: &mut &[u8]) -> Option<i32> {
     Some(i32::from_be_bytes(*bytes))
 }
 
-/// Whether members are there that agreed on another assignor than ours.
+/// Returns whether the group has members that use another assignor than ours.
 fn is_foreign(found: &GroupDescription) -> bool {
     found.is_classic && !found.members.is_empty() && !matches!(&*found.assignor, "" | ASSIGNOR)
 }

@@ -1,7 +1,7 @@
 //! Reads and writes the offsets of a group without joining it.
 //!
-//! Must not: ask by `ListConsumerGroupOffsets`. It finds the coordinator by the same code as `DescribeConsumerGroups`, in which librdkafka 2.12.1 ends the
-//! process when an answer is overdue.
+//! This module must not use `ListConsumerGroupOffsets`. That finds the coordinator with the same code as
+//! `DescribeConsumerGroups`, in which librdkafka 2.12.1 ends the process if a response is overdue.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -16,20 +16,22 @@ use crate::clients::kafka::producer::{GroupOffset, Trouble};
 use crate::clients::kafka::{ErrorCode, SecretsFingerprint};
 use crate::model::record::TopicPartition;
 
-/// More than a client has to say between two questions.
+/// The maximum number of events that are polled after a request. A client produces fewer between two
+/// requests.
 const EVENTS_MAX: usize = 32;
 
-/// A client, what it was made of, and when.
+/// A client, with the secrets that it was created with and its creation time.
 type Made = (Arc<Client>, SecretsFingerprint, Instant);
 
 pub(crate) struct GroupClient {
     source: PropertySource,
     group: Arc<str>,
-    /// Under `read_committed` an offset that a transaction holds is waited for.
+    /// The isolation level. Under `read_committed`, a request waits for offsets that are pending in a
+    /// transaction.
     isolation: &'static str,
     made: Mutex<Option<Made>>,
     last_timeout: LastTimeout,
-    /// The group was refused us, and nothing was answered since.
+    /// Whether access to the group was denied, and no request has succeeded since.
     is_refused: AtomicBool,
 }
 
@@ -53,7 +55,7 @@ impl super::Monitor {
 }
 
 impl GroupClient {
-    /// One that belongs to no store.
+    /// Creates a client that does not belong to a Kafka store.
     pub(crate) fn alone(source: &PropertySource, group: &Arc<str>) -> Arc<Self> {
         Self::new(source, group, "read_committed", &LastTimeout::default())
     }
@@ -133,7 +135,8 @@ impl GroupClient {
         asked.await.unwrap_or_else(|_| Err(ErrorCode::Fail.into()))
     }
 
-    /// That the group is refused, the client says once and aside; the questions only run out of time.
+    /// Replaces a timeout with an authorization error if access to the group was denied. The client reports
+    /// that only once, as an event, and the requests just time out.
     fn explained<T>(&self, client: &Client, answer: Result<T, Trouble>) -> Result<T, Trouble> {
         let refusal = ErrorCode::GroupAuthorizationFailed;
         let mut said =
@@ -143,7 +146,8 @@ impl GroupClient {
         answer.map_err(|trouble| if was_refused { refusal.into() } else { trouble })
     }
 
-    /// A new client needs up to a second to find the group. What is wrong, the first question tells.
+    /// Creates the client ahead of time, because it needs up to a second to find the coordinator. The first
+    /// request reports any error.
     pub(crate) fn prepare(&self) {
         let _ = self.client();
     }
@@ -163,7 +167,7 @@ impl GroupClient {
             .set("group.id", &*self.group)
             .set("isolation.level", self.isolation)
             .set("enable.auto.commit", "false");
-        // A commit lets go of its offsets within milliseconds.
+        // Retry quickly, because a committing transaction releases its offsets within milliseconds.
         config
             .set("retry.backoff.ms", "1")
             .set("retry.backoff.max.ms", "100")
@@ -180,7 +184,7 @@ impl Drop for GroupClient {
     }
 }
 
-/// Closing a client blocks.
+/// Closes a client on another thread, because that blocks.
 fn close(made: Option<Made>) {
     if let Some(made) = made {
         std::thread::spawn(move || drop(made));

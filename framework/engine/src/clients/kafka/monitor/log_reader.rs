@@ -1,6 +1,7 @@
-//! Every committed record of an interval of one partition, without a group.
+//! Reads every committed record in a range of one partition, without joining a consumer group.
 //!
-//! Invariant: all of the interval is given, or an error; records that did not come are never taken for records that are not there.
+//! Invariant: the reader returns either the whole range or an error. Records that did not arrive are never
+//! assumed not to exist.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -17,20 +18,21 @@ use crate::model::batch::{Part, SliceBuilder};
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 
-/// How long the next record may take to come.
+/// The maximum time to wait for the next record.
 const SILENCE_MAX: Duration = Duration::from_secs(30);
-/// What is held at once, about at most.
+/// The approximate maximum size of one part that the reader returns.
 const PIECE_BYTES: usize = 1 << 20;
 const PIECE_RECORDS: usize = 10_000;
 
-/// A client of its own for one partition.
+/// Reads one partition with a client of its own.
 pub(crate) struct LogReader {
     client: Arc<Client>,
     place: TopicPartition,
 }
 
 impl Monitor {
-    /// The group's name is shown to brokers that check it; the group is not joined.
+    /// Returns a reader of committed records. The consumer group is named for brokers that check it, and is
+    /// not joined.
     pub(crate) fn log_reader(&self, group: &str, place: &TopicPartition) -> Result<LogReader, ClientError> {
         self.log_reader_with(group, place, &[])
     }
@@ -41,7 +43,8 @@ impl Monitor {
         group: &str,
         place: &TopicPartition,
     ) -> Result<LogReader, ClientError> {
-        // The next partition is fetched only after the broker has answered the empty fetch at the end of this one.
+        // The next partition is fetched only after the broker has answered the empty fetch at the end of this
+        // one.
         self.log_reader_with(
             group,
             place,
@@ -65,7 +68,7 @@ impl Monitor {
         overrides: &[(&str, &str)],
     ) -> Result<LogReader, ClientError> {
         let mut config = config(&locked(&self.0.properties));
-        // By default a queue that was full is left alone for a second.
+        // By default, librdkafka waits for a second before it fetches again after its queue was full.
         config.set("group.id", group).set("fetch.queue.backoff.ms", "5");
         for (key, value) in READING.iter().chain(overrides) {
             config.set(*key, *value);
@@ -80,7 +83,8 @@ impl LogReader {
         self.place = place.clone();
     }
 
-    /// The partition is assigned anew each time, so that an end of it is not one from before.
+    /// Starts to read at `from`. The partition is assigned again each time, so that no end-of-partition event
+    /// from an earlier read is delivered.
     pub(crate) fn begin(&mut self, from: i64) -> Result<(), String> {
         let mut list = TopicPartitionList::new();
         list.add_partition_offset(&self.place.topic, self.place.partition, Offset::Offset(from))
@@ -88,7 +92,7 @@ impl LogReader {
             .map_err(|error| error.to_string())
     }
 
-    /// Takes some records from the front of what is `left`.
+    /// Reads the next records of the range `left`, and advances its start past them.
     pub(crate) async fn next(&mut self, left: &mut Interval) -> Result<Option<Part>, String> {
         if left.is_empty() {
             return self.client.unassign().map(|()| None).map_err(|error| error.to_string());
@@ -122,7 +126,7 @@ fn piece(client: &Client, place: TopicPartition, within: Interval) -> Result<Par
                 heard = Instant::now();
             }
             Some(Err(KafkaError::PartitionEOF(_))) => slice.pass_to(within.to),
-            // Behind any other error, as of a damaged batch, the client may go on without some records.
+            // After any other error, such as a damaged batch, the client may continue without some records.
             Some(Err(error)) if !is_of_a_connection(&error) => return Err(error.to_string()),
             _ if heard.elapsed() > SILENCE_MAX => {
                 return Err(format!("no record arrived within {} s", SILENCE_MAX.as_secs()));

@@ -8,31 +8,32 @@ use crate::clients::kafka::ErrorCode;
 use crate::clients::kafka::ffi::{self, AdminError, ListedOffset, OffsetQuery};
 use crate::model::record::TopicPartition;
 
-/// How long a client may not know a partition before it is replaced.
+/// A client that has not known a partition for this long is replaced.
 const UNKNOWN_LASTS: Duration = Duration::from_secs(10);
 
-/// The ends of a partition's log.
+/// The start and end offsets of a partition.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ends {
-    /// The first offset that is still there.
+    /// The first offset that the broker still has.
     pub log_start: i64,
-    /// The offset that the next record gets, records of open transactions counted.
+    /// The offset that the next record will get. It counts the records of open transactions.
     pub high_watermark: i64,
-    /// Where the first open transaction begins, or the high watermark: a consumer gets no further.
+    /// The start of the first open transaction, or else the high watermark. A `read_committed` consumer reads
+    /// no further.
     pub last_stable: i64,
-    /// Leader epoch of the high watermark.
+    /// The leader epoch of the high watermark.
     pub leader_epoch: Option<i32>,
 }
 
 type Found = HashMap<TopicPartition, Result<(i64, Option<i32>), AdminError>>;
 
-/// Partitions that the client did not know, and since when; whatever it says of others.
+/// The partitions that the client reports as unknown, each with the time since when it has done so.
 #[derive(Default)]
 pub(super) struct Unknown(HashMap<TopicPartition, Instant>);
 
 impl Unknown {
-    /// Takes answers in; gives whether one of these partitions has been unknown for too long.
+    /// Records the answers, and returns whether one of their partitions has been unknown for too long.
     fn lasts(&mut self, answers: &[ListedOffset], now: Instant) -> bool {
         let mut lasts = false;
         for answer in answers {
@@ -48,21 +49,22 @@ impl Unknown {
 }
 
 impl Monitor {
-    /// The ends of these partitions, in their order.
+    /// Returns the start and end offsets of these partitions, in the same order.
     ///
     /// # Errors
-    /// As [`MonitorError`] says, when there is no answer at all; for a single partition, the reason.
+    /// Fails if the brokers do not answer at all. A failure for a single partition is returned as its
+    /// element.
     pub async fn ends(&self, places: &[TopicPartition]) -> Result<Vec<Result<Ends, String>>, MonitorError> {
         let queries = [OffsetQuery::LogStart, OffsetQuery::HighWatermark, OffsetQuery::LastStable];
         let answers = self.offsets(places, queries.to_vec()).await?;
         Ok(places.iter().map(|place| ends_of(place, &answers)).collect())
     }
 
-    /// The offset of the first record at or after this time (milliseconds since the epoch), records of open
-    /// transactions counted; none when there is no record that late. In the order of the partitions.
+    /// Returns for each partition the offset of the first record at or after a time, or `None` if there is no
+    /// such record. The time is in milliseconds since the Unix epoch. Records of open transactions count.
     ///
     /// # Errors
-    /// As [`MonitorError`] says, also when it fails for a single partition: a start must not be guessed.
+    /// Fails if any partition cannot be read, because a start offset must not be guessed.
     pub async fn at_time(
         &self,
         places: &[TopicPartition],
@@ -93,7 +95,7 @@ impl Monitor {
         }
         let asked = places.to_vec();
         let answers = self.ask(move |client| ffi::list_offsets(client, &asked, &queries, TIMEOUT)).await?;
-        // All queries of one question are answered from the same knowledge.
+        // All queries of one request use the same metadata, so checking the first is enough.
         if let Some(answers) = answers.first() {
             let mut unknown = locked(&self.0.unknown);
             if unknown.lasts(answers, Instant::now()) {

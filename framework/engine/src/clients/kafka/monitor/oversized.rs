@@ -1,7 +1,8 @@
-//! Which partitions stand before a batch that is too large for the client.
+//! Finds the partitions whose next record batch is too large for the client.
 //!
-//! librdkafka refuses a response by its size alone, closes the connection and asks again, for ever. A response carries the partitions of a whole broker, and
-//! whose batch it was is not said. So each partition that it may be is asked for by itself, with the same limit: nothing larger is received here either.
+//! librdkafka rejects an oversized response, closes the connection and retries forever. A response covers all
+//! partitions of a broker, and the error does not say which one was too large. Each candidate is therefore
+//! fetched alone, with the same size limit.
 
 use std::time::{Duration, Instant};
 
@@ -12,21 +13,22 @@ use super::sample::READING;
 use super::{Monitor, client_of, config, locked};
 use crate::model::record::TopicPartition;
 
-/// How long one partition may take to show what stands there.
+/// The time limit for probing one partition.
 const LOOK_MAX: Duration = Duration::from_secs(5);
 
-/// A response that was refused, in bytes.
+/// The size of a fetch response that the client rejected, and the limit that it exceeded.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Oversized {
-    /// What the broker had to send.
+    /// The size of the response in bytes.
     pub size: u64,
-    /// `receive.message.max.bytes` of the client.
+    /// The client's `receive.message.max.bytes`.
     pub limit: u64,
 }
 
 impl Oversized {
-    /// Reads `Invalid response size 24000150 (0..20000000): increase receive.message.max.bytes`.
+    /// Parses an error such as `Invalid response size 24000150 (0..20000000): increase
+    /// receive.message.max.bytes`.
     pub(in crate::clients::kafka) fn in_words(words: &str) -> Option<Self> {
         let (_, rest) = words.split_once("Invalid response size ")?;
         let (size, rest) = rest.split_once(" (0..")?;
@@ -36,7 +38,8 @@ impl Oversized {
 }
 
 impl Monitor {
-    /// Those of these positions at which a batch stands that is larger than the limit. One that does not show itself in time is left out.
+    /// Returns those of the positions at which a record batch exceeds `limit`. A position that cannot be
+    /// probed in time is left out.
     pub async fn oversized(
         &self,
         group: &str,
@@ -56,12 +59,13 @@ impl Monitor {
             });
             found.collect()
         };
-        // Without an answer nothing is found this time.
+        // If the task fails, this search finds nothing.
         tokio::task::spawn_blocking(look).await.unwrap_or_default()
     }
 }
 
-/// A client of its own for each look: one whose connection was closed waits before it connects again.
+/// Probes one position. It uses a new client, because a client whose connection was closed waits before it
+/// reconnects.
 fn refused(config: &ClientConfig, place: &TopicPartition, offset: i64) -> Option<Oversized> {
     let client = client_of(config).ok()?;
     let mut list = TopicPartitionList::new();
@@ -70,7 +74,7 @@ fn refused(config: &ClientConfig, place: &TopicPartition, offset: i64) -> Option
     let deadline = Instant::now() + LOOK_MAX;
     while Instant::now() < deadline {
         match client.poll(Duration::from_millis(100)) {
-            // A record, or the end: what stands there can be read.
+            // A record or the end of the partition shows that the position can be read.
             Some(Ok(_)) | Some(Err(rdkafka::error::KafkaError::PartitionEOF(_))) => return None,
             _ => {
                 let words = client.context().words.get();

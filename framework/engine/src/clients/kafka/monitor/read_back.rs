@@ -1,8 +1,8 @@
 //! Reads the last records of a transaction back, to learn which marker each partition received.
 //!
 //! Invariant: a record counts as aborted only if it is below the last stable offset, a `read_uncommitted`
-//! consumer receives it, and a `read_committed` consumer misses it both before and after that. Compaction or a
-//! change of leader between two reads therefore cannot make a committed record look aborted.
+//! consumer receives it, and a `read_committed` consumer misses it both before and after that. Compaction or
+//! a change of leader between two reads therefore cannot make a committed record look aborted.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -66,7 +66,7 @@ impl Monitor {
     /// Returns whether the brokers allow us to read this topic, which exists.
     ///
     /// # Errors
-    /// The brokers do not answer.
+    /// Fails if the brokers do not answer.
     #[doc(hidden)]
     pub async fn may_read(&self, group: &str, topic: &str) -> Result<bool, MonitorError> {
         let place = TopicPartition::new(topic, 0);
@@ -146,7 +146,8 @@ fn fetch(config: &ClientConfig, isolation: &str, wanted: &Receipt) -> Result<Rec
     Ok(found)
 }
 
-/// Does the same for the partitions of one topic. Returns `None` if we are not allowed to read it.
+/// Returns the partitions of one topic whose last record the client receives, or `None` if we may not read
+/// the topic.
 fn fetch_topic(client: &Client, wanted: &Receipt) -> Result<Option<Receipt>, MonitorError> {
     let mut list = TopicPartitionList::new();
     for (place, end) in wanted {

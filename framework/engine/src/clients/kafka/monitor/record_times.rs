@@ -57,7 +57,7 @@ impl Monitor {
     /// Creates the consumer. The consumer group is named for brokers that check it, and is not joined.
     ///
     /// # Errors
-    /// librdkafka refuses the properties.
+    /// Fails if librdkafka rejects the properties.
     #[doc(hidden)]
     pub fn record_times(&self, group: &str) -> Result<RecordTimes, ClientError> {
         let mut config = config(&locked(&self.0.properties));

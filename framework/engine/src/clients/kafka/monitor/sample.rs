@@ -1,7 +1,7 @@
-//! The first records of a topic, for people who look before they run.
+//! Reads a sample of the first records of a topic, for checks and previews.
 //!
-//! Invariants: partitions are assigned, never subscribed to, so no group is joined and nobody's rebalance is caused; nothing is committed. Must not: be used
-//! for anything that is written.
+//! Invariants: partitions are assigned and never subscribed to, so no group is joined or rebalanced. Nothing
+//! is committed. A sample must not be used for writing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,9 +18,10 @@ use crate::model::batch::{Part, SliceBuilder};
 use crate::model::position::after;
 use crate::model::record::TopicPartition;
 
-/// How long records may take to come.
+/// The maximum time to wait for the records of one topic.
 const READ_MAX: Duration = Duration::from_secs(10);
-/// What a consumer of a few records needs; `group.id` is for librdkafka alone, which assigns nothing without one.
+/// The properties of a consumer that reads outside a group. It still needs a `group.id`, because librdkafka
+/// assigns nothing without one.
 pub(super) const READING: [(&str, &str); 8] = [
     ("enable.auto.commit", "false"),
     ("enable.auto.offset.store", "false"),
@@ -33,11 +34,11 @@ pub(super) const READING: [(&str, &str); 8] = [
 ];
 
 impl Monitor {
-    /// The first records that each of these partitions still has, at most `each` of one, partition by partition. A partition that gives none in time is left
-    /// out. The group's name is shown to brokers that check it; the group is not joined.
+    /// Returns up to `each` records from the start of each partition. A partition that delivers none in time
+    /// is left out. The consumer group is named for brokers that check it, and is not joined.
     ///
     /// # Errors
-    /// As [`MonitorError`] says, when no partition gives anything although there is something.
+    /// Fails if a topic has records but none of its partitions delivers any.
     pub async fn first_records(
         &self,
         group: &str,
@@ -71,7 +72,7 @@ fn read(
     for partition in wanted {
         topics.entry(&partition.0.topic).or_default().push(partition);
     }
-    // One topic after the other: an end of partition bears only its number.
+    // Topics are read one at a time, because an end-of-partition event does not name its topic.
     for partitions in topics.values() {
         let mut list = TopicPartitionList::new();
         for (place, ends) in partitions {
@@ -128,7 +129,8 @@ fn records(
         .filter(|(slice, _)| !slice.is_empty())
         .map(|(slice, _)| Part::whole(Arc::new(slice.build())))
         .collect();
-    // Where all that is left are records of transactions that were given up, there is nothing to read, and the ends say so.
+    // It is not an error if every partition reached its end, because all remaining records may belong to
+    // aborted transactions.
     if read.is_empty() && !open.is_empty() {
         let seconds = READ_MAX.as_secs();
         return Err(MonitorError::Transient(

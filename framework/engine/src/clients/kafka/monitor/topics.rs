@@ -10,32 +10,32 @@ use crate::clients::kafka::ffi::{self, AdminError, Permissions};
 use crate::clients::kafka::{ErrorCode, refusal};
 use crate::model::topics::Topics;
 
-/// What a topic is.
+/// A topic's name and its metadata.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopicFacts {
-    /// Its name.
+    /// The sink's name.
     pub name: Arc<str>,
-    /// Whether it is there.
+    /// Whether the topic exists, with its id and partition count.
     pub state: TopicState,
 }
 
-/// Whether a topic is there.
+/// Whether a topic exists, according to the brokers.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TopicState {
-    /// It is.
+    /// The topic exists.
     Exists {
-        /// Its id in base64. Never used again once the topic is deleted. None when the brokers tell none, as
-        /// before Kafka 2.8; that they do not answer is never told in this way.
+        /// The topic's id in base64, which is never reused. It is `None` if the brokers report no ids, as
+        /// before Kafka 2.8, but never because a request failed.
         id: Option<String>,
-        /// How many partitions it has.
+        /// The number of partitions.
         partitions: i32,
     },
-    /// The broker does not know it. So it says for some tens of milliseconds after a topic was made, too: no
-    /// proof of deletion.
+    /// The broker does not know the topic. This does not prove that it was deleted, because brokers also
+    /// answer so for tens of milliseconds after a topic was created.
     Unknown,
-    /// It could not be asked about, or we may not.
+    /// The request for this topic failed, or access was denied.
     Error(String),
 }
 
@@ -44,7 +44,7 @@ impl Monitor {
     /// order.
     ///
     /// # Errors
-    /// As [`MonitorError`] says, when there is no answer at all.
+    /// Fails if the brokers do not answer.
     pub async fn topics(&self, names: &[Arc<str>]) -> Result<Vec<TopicFacts>, MonitorError> {
         self.describe_topics(names, Permissions::Check).await
     }
@@ -52,7 +52,7 @@ impl Monitor {
     /// Like [`topics`](Self::topics), but does not require the permission to read them.
     ///
     /// # Errors
-    /// As [`MonitorError`] says, when there is no answer at all.
+    /// Fails if the brokers do not answer.
     #[doc(hidden)]
     pub async fn visible_topics(&self, names: &[Arc<str>]) -> Result<Vec<TopicFacts>, MonitorError> {
         self.describe_topics(names, Permissions::Skip).await
@@ -102,11 +102,11 @@ impl Monitor {
         Ok(names.iter().map(|name| topic_facts(name, found.remove(&**name), &properties)).collect())
     }
 
-    /// The topics that belong to a pattern of this list and are not named there, with their partition counts,
-    /// sorted. One that the brokers cannot tell about now is left out: it comes with a later question.
+    /// Returns the topics that match a pattern and are not listed by name, sorted and with their partition
+    /// counts. A topic whose metadata is currently unavailable is left out, and a later call finds it.
     ///
     /// # Errors
-    /// As [`MonitorError`] says, when there is no answer at all.
+    /// Fails if the brokers do not answer.
     pub async fn matching(&self, topics: &Topics) -> Result<Vec<(Arc<str>, i32)>, MonitorError> {
         if topics.patterns().is_empty() {
             return Ok(Vec::new());
@@ -122,7 +122,7 @@ impl Monitor {
     }
 }
 
-/// Every topic that we may see, with its partition count.
+/// Returns every topic that we may describe, with its partition count.
 pub(super) fn all_topics(client: &Client) -> Result<Vec<(String, i32)>, AdminError> {
     let metadata = client.fetch_metadata(None, TIMEOUT).map_err(|error| AdminError {
         code: error.rdkafka_error_code().unwrap_or(ErrorCode::Fail),

@@ -1,6 +1,6 @@
-//! What is known without writing of whether transactions can be written, and how safely.
+//! Checks, without writing, whether we can write transactions to a cluster and how durable they are.
 //!
-//! Must not: fence a producer.
+//! These checks must not fence a running producer.
 
 use std::ffi::CStr;
 
@@ -13,43 +13,43 @@ use crate::clients::kafka::ffi::{self, AdminError};
 use crate::clients::kafka::login::{self, AuthenticatedClient};
 use crate::clients::kafka::producer::TRANSACTION_TIMEOUT;
 
-/// A topic as one to write to.
+/// Whether a topic can be written to.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Output {
-    /// It is there, and we may.
+    /// The topic exists, and we may write to it.
     Writable {
-        /// How many partitions it has.
+        /// The number of partitions.
         partitions: i32,
-        /// The fewest replicas that one of them has.
+        /// The lowest number of replicas of any partition.
         replicas: usize,
-        /// The fewest that are in sync.
+        /// The lowest number of in-sync replicas of any partition.
         in_sync: usize,
     },
-    /// The brokers do not know it.
+    /// The brokers do not know the topic.
     Missing,
-    /// We may not.
+    /// We are not allowed to write to the topic.
     Refused,
 }
 
-/// What the brokers say to a producer that asks for a transactional.id.
+/// The brokers' response to a producer that initializes a `transactional.id`.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum IdAnswer {
-    /// It has the id.
+    /// The producer got the id.
     Given,
-    /// It may not have it.
+    /// The producer is not allowed to use the id.
     Refused,
-    /// It may have it, with a shorter timeout.
+    /// The producer may use the id, but its transaction timeout is too long.
     TooLong,
-    /// Anything else, for people.
+    /// Any other error, with its message.
     Failed(String),
 }
 
 /// # Errors
 /// As [`MonitorError`] says.
 impl Monitor {
-    /// Whether records can go to this topic.
+    /// Returns whether records can be written to this topic.
     pub async fn output(&self, topic: &str) -> Result<Output, MonitorError> {
         let name = topic.to_owned();
         self.ask(move |client| {
@@ -66,7 +66,7 @@ impl Monitor {
         .await
     }
 
-    /// A setting of a topic; none where we may not see it.
+    /// Returns a numeric setting of a topic, or `None` if we may not read it.
     pub async fn topic_number(&self, topic: &str, key: &'static CStr) -> Result<Option<usize>, MonitorError> {
         let name = topic.to_owned();
         self.ask(move |client| Ok(number(ffi::topic_setting(client, &name, &[key], TIMEOUT)?))).await
@@ -80,7 +80,7 @@ impl Monitor {
         Ok(policy.await?.pop().flatten().map(|policy| policy.contains("compact")))
     }
 
-    /// A setting of each broker that is up; none where we may not see it.
+    /// Returns a numeric setting of each live broker, or `None` if we may not read it.
     pub async fn broker_numbers(&self, key: &'static CStr) -> Result<Option<Vec<usize>>, MonitorError> {
         self.ask(move |client| {
             let (_, brokers) = ffi::describe_cluster(client, TIMEOUT)?;
@@ -92,7 +92,7 @@ impl Monitor {
         .await
     }
 
-    /// Whether we may commit offsets in this group. Only for a process that soon ends.
+    /// Returns whether we may commit offsets in this group. Only a short-lived process may call this.
     pub async fn may_use_group(&self, group: &str) -> Result<bool, MonitorError> {
         let group = group.to_owned();
         match self.ask(move |client| ffi::describe_group(client, &group, TIMEOUT)).await {
@@ -106,23 +106,26 @@ impl Monitor {
         self.ask(move |client| Ok(!ffi::describe_group(client, &group, TIMEOUT)?.members.is_empty())).await
     }
 
-    /// Asks for the id with `check` behind it, which no producer of ours has, as a producer of ours would.
+    /// Initializes a producer with this id followed by `check`, which none of our real producers uses.
     pub async fn try_id_beside(&self, id: &str) -> IdAnswer {
         self.ask_for_id(beside(id), TRANSACTION_TIMEOUT.as_millis().to_string()).await
     }
 
-    /// Whether we may have this very id; none where that cannot be asked without taking it from whoever has it.
+    /// Returns whether we may use exactly this id, or `None` if that cannot be tested without fencing its
+    /// current producer.
     ///
-    /// Brokers look at the right first, then at the timeout, and only then at the id's producer. So it is asked for with a timeout that each is known to refuse.
+    /// Brokers check the permission first, then the timeout, and only then fence the id's producer. The id is
+    /// therefore requested with a timeout that every broker is known to reject.
     pub async fn may_have_id(&self, id: &str) -> Result<Option<bool>, MonitorError> {
         let longest =
             self.broker_numbers(c"transaction.max.timeout.ms").await?.and_then(|all| all.into_iter().max());
-        // librdkafka adds to it, and would overflow.
+        // librdkafka adds to the timeout, and would overflow at `i32::MAX`.
         let too_long = i32::MAX - 1_000;
         if longest.is_none_or(|longest| longest >= too_long as usize) {
             return Ok(None);
         }
-        // Not every server that speaks the protocol keeps the limit that it tells.
+        // Some Kafka-compatible servers do not enforce the limit that they report, so test it on an unused id
+        // first.
         if !matches!(
             self.ask_for_id(beside(id), too_long.to_string()).await,
             IdAnswer::TooLong | IdAnswer::Refused
@@ -142,7 +145,7 @@ impl Monitor {
         config.set("socket.timeout.ms", TIMEOUT.as_millis().to_string());
         let asked = tokio::task::spawn_blocking(move || {
             let producer: AuthenticatedClient<BaseProducer<Quiet>> = login::create(&config, Quiet)?;
-            // Asked before a broker is connected, librdkafka looks again only after half a second.
+            // Connect first, because librdkafka waits for half a second if no broker is connected yet.
             producer.client().fetch_cluster_id(TIMEOUT);
             producer.init_transactions(TRANSACTION_TIMEOUT)
         });
@@ -165,7 +168,7 @@ fn number(mut values: Vec<Option<String>>) -> Option<usize> {
     values.pop()??.parse().ok()
 }
 
-/// A refusal is an answer here, and nothing for the log.
+/// A producer context that logs nothing, because a refusal is an expected answer here.
 struct Quiet;
 
 impl ClientContext for Quiet {

@@ -20,10 +20,10 @@ pub struct TopicConfig {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Partitioning {
-    /// By the hash of its key, as in the Java producer.
+    /// The partition is chosen by the hash of the record's key, as in the Java producer.
     #[default]
     Key,
-    /// It has the number of the input partition.
+    /// The record goes to the partition with the same number as its input partition.
     Same,
 }
 

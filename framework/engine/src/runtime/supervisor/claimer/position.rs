@@ -1,16 +1,19 @@
-//! Whether the position of a claimed row can be read from: held against the ends of the log, and against a group that is mirrored to.
+//! Checks that the position in a claimed row can be read from. It is compared with the start and end of the
+//! log, and with the consumer group's offsets if those are mirrored.
 
 use super::*;
 use crate::clients::kafka::Ends;
 use crate::util::partition_log::log_partition;
 
-/// A partition that waits for its brokers this long is spoken of.
+/// A warning is logged once a partition has waited this long for its start and end offsets.
 const SILENT_AFTER: Duration = Duration::from_secs(10);
-/// A position that cannot be is read a second time before anything stops.
+/// The delay before an invalid position is checked a second time. The partition stops only if that confirms
+/// it.
 const CONFIRM_AFTER: Duration = Duration::from_secs(5);
 
 impl<S: Store> Claimer<S> {
-    /// Checks positions before they are assigned; one that cannot be is confirmed by a second reading before anything stops.
+    /// Checks the positions of claimed partitions before they are assigned. An invalid position is checked a
+    /// second time before its partition stops.
     pub(super) async fn check(self: Arc<Self>, claimed: Vec<Row>) {
         self.read_ranges(&claimed).await;
         let others = self.read_by_others(&claimed).await;
@@ -38,7 +41,8 @@ impl<S: Store> Claimer<S> {
         .await;
     }
 
-    /// How far another program has got in a group that is mirrored to, however long the brokers take.
+    /// Returns the offsets that another program has committed to the mirrored consumer group. It retries
+    /// until the brokers answer.
     async fn read_by_others(&self, claimed: &[Row]) -> BTreeMap<TopicPartition, i64> {
         let mut attempts = 0;
         loop {
@@ -59,7 +63,7 @@ impl<S: Store> Claimer<S> {
         }
     }
 
-    /// Whose order it was, the row tells.
+    /// Halts a paused partition. The reason in its row shows who paused it.
     async fn paused(self: Arc<Self>, place: TopicPartition, claim: ClaimNumber, row: Claimed) {
         match self.read("reading the pause reason", self.store.state_reason(&place)).await {
             Ok(reason) => {
@@ -73,8 +77,9 @@ impl<S: Store> Claimer<S> {
         }
     }
 
-    /// Hands out the ends of each partition as they become known, however long the brokers take: one without a leader does not hold back the others. Claims that
-    /// are not wanted any more are dropped.
+    /// Calls `hand_out` with the start and end offsets of each partition as they become known, and retries
+    /// until all are. A partition without a leader does not hold back the others. Claims that are no longer
+    /// current are dropped.
     async fn with_ends(&self, mut claimed: Vec<Row>, mut hand_out: impl FnMut(Row, Ends)) {
         let (began, mut said) = (Instant::now(), false);
         let mut attempts = 0;
@@ -105,7 +110,7 @@ impl<S: Store> Claimer<S> {
                         }
                     }
                 }
-                // Brokers that do not answer are told of for the sink as a whole.
+                // Unreachable brokers are logged once for the whole sink, so nothing is logged here.
                 Err(error) if began.elapsed() >= SILENT_AFTER => {
                     self.waits(claimed.iter().map(|(want, ..)| &want.place), "kafka", &error.to_string());
                 }
@@ -119,7 +124,7 @@ impl<S: Store> Claimer<S> {
         }
     }
 
-    /// The second reading.
+    /// Checks an invalid position a second time, and then continues or stops the partition.
     async fn confirm(self: Arc<Self>, want: Wanted, claim: ClaimNumber, row: Claimed) {
         tokio::time::sleep(CONFIRM_AFTER).await;
         let mut found = None;
@@ -154,7 +159,7 @@ impl<S: Store> Claimer<S> {
         self.bring(ClaimResult::stopped(place, claim, &row, reason));
     }
 
-    /// An expired position goes on where the configuration says, and the lost range is written down.
+    /// Moves an expired position to where `on_expired` says, and records the lost range as an event.
     async fn go_on_at(
         self: &Arc<Self>,
         want: Wanted,
@@ -181,7 +186,8 @@ impl<S: Store> Claimer<S> {
                 log_partition!(warn, place, "{place}: {reason}");
                 self.bring(ClaimResult::of(want, claim, Claimed { offset, leader_epoch: None, ..row }));
             }
-            // Somebody else, or an attempt of ours whose answer was lost: the row tells.
+            // Somebody else changed the row, or an earlier attempt succeeded and its reply was lost. A new
+            // claim finds out which.
             Ok(false) => self.again(place, claim),
             Err(failure) => {
                 log_partition!(
@@ -195,14 +201,15 @@ impl<S: Store> Claimer<S> {
     }
 }
 
-/// A stored offset against the log.
+/// Where a stored offset lies relative to the start and end of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Position {
-    /// Within the log, or at its very end.
+    /// The offset is within the log, or exactly at its end.
     Readable,
-    /// Below the log start.
+    /// The offset is below the log start offset.
     Expired,
-    /// Above the high watermark, read uncommitted: the last stable offset would look like a truncation.
+    /// The offset is above the high watermark. The last stable offset is not used here, because an open
+    /// transaction would look like a truncation.
     Beyond,
 }
 
@@ -218,8 +225,9 @@ impl Position {
     }
 }
 
-/// Whether the position is above the end of the very log that it was stored for, and its leader epoch is known: then the log's leader tells where the two part, as soon
-/// as it is asked to read from there.
+/// Returns whether a position beyond the end of the log can be left to the leader epoch check. That needs a
+/// known topic id and leader epoch. The leader then reports where the logs diverge as soon as the consumer
+/// fetches from there.
 fn judged_by_epoch(want: &Wanted, row: &Claimed, ends: &Ends) -> bool {
     Position::of(row.offset, ends) == Position::Beyond
         && row.leader_epoch.is_some()

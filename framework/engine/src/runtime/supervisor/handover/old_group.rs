@@ -1,7 +1,9 @@
-//! The group whose committed offsets become the first rows of topics that have none.
+//! Takes over the committed offsets of another consumer group as the first stored offsets of topics that have
+//! none.
 //!
-//! Invariant: rows are written first, then the group's offsets are marked as taken, and only then is anything read. So a start that is cut short is begun again,
-//! and offsets that somebody has read on from are not taken a second time.
+//! Invariant: the offset rows are written first, then the group's offsets are marked as taken, and only then
+//! are records read. An interrupted start is therefore repeated, and offsets from which a sink has already
+//! continued are not taken a second time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,23 +19,23 @@ use crate::runtime::supervisor::starts;
 use crate::util::command_hints::quoted;
 use crate::util::plural::counted;
 
-/// How the metadata of an offset begins that was taken; the group that took it follows.
+/// The prefix of the metadata of an offset that was taken over. It is followed by the group that took it.
 const TAKEN: &str = "oncesink: taken over by ";
 
 pub(in crate::runtime::supervisor) struct OldGroup(pub(super) Group);
 
-/// What there is to take.
+/// The offsets that a sink can take over from the old consumer group.
 #[derive(Default)]
 pub(in crate::runtime::supervisor) struct Heritage {
-    /// Of each topic without rows, by partition: where it begins, and its log.
+    /// For each topic without offset rows, the start offset and the log's ends of each partition.
     topics: BTreeMap<Arc<str>, Vec<(i64, Ends)>>,
-    /// Those of these topics that the old group has read records of.
+    /// The topics in `topics` of which the old group has read some records.
     pub(in crate::runtime::supervisor) resumed: BTreeSet<Arc<str>>,
     unmarked: Vec<GroupOffset>,
 }
 
 impl Heritage {
-    /// Whether the old group explains the rows in this topic's table.
+    /// Returns whether the old group's work explains why this topic's table already has rows.
     pub(in crate::runtime::supervisor) fn fills_table_of(
         &self,
         topic: &str,
@@ -45,13 +47,14 @@ impl Heritage {
 }
 
 impl OldGroup {
-    /// Changes nothing.
+    /// Finds the offsets to take over, and changes nothing.
     pub(super) async fn look<S: Store>(&self, settings: &SinkConfig, store: &S) -> Result<Heritage, Failure> {
         if !self.new_places(settings, store).await?.is_empty() {
             self.refuse_members().await?;
         }
         let mut committed = self.at_rest(store).await?;
-        // Again, behind the offsets: a process beside us may have taken and marked them since.
+        // Check again after reading the offsets, because another process of this sink may have taken and
+        // marked them since.
         let new = self.new_places(settings, store).await?;
         let mut heritage = Heritage::default();
         if !new.is_empty() {
@@ -66,7 +69,8 @@ impl OldGroup {
         Ok(Heritage { unmarked: committed, ..heritage })
     }
 
-    /// Of two processes that do this at once, the store takes the rows of the first. Gives all topics that have rows now.
+    /// Takes over the old group's offsets, and returns all topics that have offset rows afterwards. If two
+    /// processes do this at once, the store keeps the rows of the first.
     pub(in crate::runtime::supervisor) async fn take<S: Store>(
         &self,
         settings: &SinkConfig,
@@ -100,7 +104,8 @@ impl OldGroup {
         Ok(store.rows(&self.0.places).await?.into_iter().map(|row| row.place.topic).collect())
     }
 
-    /// The brokers take this only while the group has no member.
+    /// Marks offsets as taken by committing them with new metadata. The brokers allow this only while the
+    /// group has no members.
     async fn mark(&self, mut offsets: Vec<GroupOffset>, by: &str) -> Result<(), Failure> {
         if offsets.is_empty() {
             return Ok(());
@@ -122,7 +127,8 @@ impl OldGroup {
         }
     }
 
-    /// The group's offsets, unless somebody reads in it or has done so since they were taken.
+    /// Returns the group's offsets. Fails if the group has a member, or has read further since its offsets
+    /// were taken.
     pub(super) async fn at_rest<S: Store>(&self, store: &S) -> Result<Vec<GroupOffset>, Failure> {
         // If the members cannot be listed, the offsets may still show that the group has moved.
         let holders = self.0.holders().await;
@@ -160,7 +166,8 @@ impl OldGroup {
         }
     }
 
-    /// The partitions that `start` holds for: of topics without a record that are named, or match a pattern at its first start.
+    /// Returns the partitions that `start` applies to. Their topics are not recorded yet, and are either
+    /// named or match a pattern at its first start.
     async fn new_places<S: Store>(
         &self,
         settings: &SinkConfig,
@@ -184,7 +191,7 @@ impl OldGroup {
         Ok(self.0.places.iter().filter(|place| is_new(&place.topic)).cloned().collect())
     }
 
-    /// Offsets that do not say how far the table is.
+    /// Refuses to take over offsets that do not show how far the table has been written.
     fn refuse_unfit(
         &self,
         settings: &SinkConfig,
@@ -240,7 +247,8 @@ impl OldGroup {
     }
 }
 
-/// A consumer that was killed before its first commit has written rows, and left no offset.
+/// Returns where a partition starts. One that has records but no committed offset is refused, because a
+/// consumer that was killed before its first commit may have written rows.
 fn beginning(committed: Option<i64>, ends: &Ends) -> Result<i64, String> {
     let Ends { log_start, high_watermark, .. } = *ends;
     match committed {

@@ -1,4 +1,5 @@
-//! The group that offsets are mirrored to. After a way back it is ahead of the store, and a start would write all that again.
+//! Guards the consumer group that offsets are mirrored to. If another program has continued from the mirror,
+//! the group is ahead of the store, and a start would write those records again.
 
 use super::{ANSWER_MAX, Group, Stored, at_odds, listed};
 use crate::clients::kafka::MIRRORED;
@@ -9,11 +10,12 @@ use crate::model::store::{Identity, Starts, Store, TopicIdentity};
 use crate::util::command_hints::command;
 use crate::util::plural::counted;
 
-/// How Kafka Connect names the clients of its sinks.
+/// The prefix of the client ids that Kafka Connect gives its sink tasks.
 const CONNECT: &str = "connector-consumer-";
 
-/// The name under which the store records that the group was mirrored. It is stored like a topic pattern, as a
-/// topic without partitions, which every store can hold and older releases ignore. No topic has such a name.
+/// The name under which the store records that the group was mirrored. It is stored like a topic pattern, as
+/// a topic without partitions, which every store can hold and older releases ignore. No topic has such a
+/// name.
 const MIRROR_NOTE: &str = "(mirror_offsets)";
 
 /// Whether the offsets of the store's group have ever been mirrored to Kafka.
@@ -35,7 +37,8 @@ pub(in crate::runtime::supervisor) async fn note_mirrored<S: Store>(
 pub(crate) struct OwnGroup(pub(super) Group);
 
 impl OwnGroup {
-    /// Refuses where another program has gone on. Otherwise says for people whether the mirror is exact.
+    /// Fails if another program has advanced the group. Otherwise returns a message that says whether the
+    /// mirror matches the stored offsets.
     pub(super) async fn look<S: Store>(&self, store: &S) -> Result<Result<String, String>, Failure> {
         self.refuse_connect().await?;
         let (stored, committed) = self.0.offsets(store).await?;
@@ -64,14 +67,16 @@ impl OwnGroup {
         })
     }
 
-    /// The offsets that another program has committed last. A member that is none of ours may have had a partition since the start.
+    /// Returns the offsets that were last committed by another program. A foreign member may have held a
+    /// partition since this sink started.
     pub(crate) async fn of_others(&self, places: &[TopicPartition]) -> Result<Stored, Failure> {
         let committed = self.0.client.offsets(places, ANSWER_MAX).await;
         let committed = committed.map_err(|trouble| self.0.trouble(&trouble))?.into_iter();
         Ok(committed.filter(|one| one.metadata != MIRRORED).map(|one| (one.place, one.offset)).collect())
     }
 
-    /// Partitions would pass between it and us, and each would go by its own offsets.
+    /// Fails if Kafka Connect is a member of the group. Partitions would move between it and us, and each
+    /// would use its own offsets.
     pub(super) async fn refuse_connect(&self) -> Result<(), Failure> {
         match self.0.holders().await?.iter().find(|holder| holder.client.starts_with(CONNECT)) {
             Some(holder) => Err(self.0.refusal(&format!(

@@ -1,4 +1,4 @@
-//! Values and verdicts from made-up facts.
+//! Tests the metric values and health checks of a sink with made-up state.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ fn live(partitions: &[(i32, Shown)]) -> LiveSink {
 fn lags_are_differences_and_never_negative() {
     let running = shown(Some(9), Some(8), ends(2, 10, 12));
     let series = live(&[(0, running)]).partition_series().remove(0);
-    // The stored offset of the time before the ends were read counts, so that a lag is never too small.
+    // The lag uses the offset that was stored before the ends were read, so it is never too small.
     assert_eq!((series.lag_records, series.lag_readable_records), (Some(4), Some(2)));
     assert_eq!((series.stored_offset, series.log_start_offset), (Some(9), Some(2)));
     let ahead = shown(Some(20), Some(20), ends(0, 10, 12));
@@ -49,12 +49,12 @@ fn seconds_come_from_facts() {
     let at = |stored| shown(Some(stored), Some(stored), ends(0, 5, 9));
     assert_eq!(lag_seconds(&at(5), None, 10_000), Some(0.0));
     assert_eq!(lag_seconds(&at(3), first(Some(4_000)), 10_000), Some(6.0));
-    // A clock that stands behind the producer's.
+    // Our clock is behind the producer's.
     assert_eq!(lag_seconds(&at(3), first(Some(11_000)), 10_000), Some(0.0));
-    // A record without a timestamp, and one that nobody has seen yet.
+    // The first record has no timestamp, or has not been read yet.
     assert_eq!(lag_seconds(&at(3), first(None), 10_000), None);
     assert_eq!(lag_seconds(&at(3), None, 10_000), None);
-    // News since the ends were read.
+    // A record has arrived since the ends were read.
     assert_eq!(lag_seconds(&at(7), first(Some(4_000)), 10_000), Some(6.0));
     let unknown = Shown { state: "claiming", stored: None, ends: None };
     assert_eq!(lag_seconds(&unknown, None, 10_000), None);
@@ -72,7 +72,7 @@ fn a_first_record_counts_only_at_the_stored_offset() {
     let series = live.partition_series().remove(0);
     assert_eq!(series.buffered_records, 1);
     assert!(series.lag_seconds.is_some_and(|seconds| seconds > 1e9));
-    // Stored, and the writer has not said so yet.
+    // The record is stored, but the writer has not reported that yet.
     live.partitions().insert(TopicPartition::new("t", 0), shown(Some(4), Some(3), ends(0, 4, 4)));
     assert_eq!(live.partition_series().remove(0).lag_seconds, Some(0.0));
 }

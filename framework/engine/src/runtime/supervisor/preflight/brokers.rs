@@ -12,10 +12,11 @@ use crate::runtime::supervisor::starts;
 use crate::runtime::supervisor::startup_line::TopicIds;
 use crate::util::secret::Secret;
 
-/// How often an unknown topic is asked for before it counts as missing: right after it was made, brokers differ about it for tens of milliseconds.
+/// How many times an unknown topic is requested before it counts as missing. Brokers disagree about a new
+/// topic for tens of milliseconds.
 const UNKNOWN_CONFIRMED: u32 = 3;
 
-/// The first question to Kafka: here an address that is wrong shows.
+/// Reads the cluster id. This is the first request to Kafka, so its error explains a wrong broker address.
 pub(crate) async fn cluster_id(monitor: &Monitor, settings: &SinkSettings) -> Result<String, Failure> {
     monitor.cluster_id().await.map_err(|error| {
         let brokers = settings.kafka.get("bootstrap.servers").map(Secret::expose).unwrap_or_default();
@@ -37,11 +38,12 @@ pub(super) async fn refuse_unsupported(
     refusal.map_or(Ok(()), |refusal| Err(Failure::fatal(refusal)))
 }
 
-/// The topics as they are at the start.
+/// Which of the named topics exist at the start.
 pub(super) struct Existing {
-    /// Those that exist, with their partition counts.
+    /// The topics that exist, with their partition counts.
     pub(super) partitions: BTreeMap<Arc<str>, i32>,
-    /// Those that do not exist yet: they are waited for while the sink runs, and their partitions then begin at their beginning.
+    /// The topics that do not exist yet. The running sink waits for them, and then reads them from their
+    /// beginning.
     pub(super) unknown: Vec<Arc<str>>,
     pub(super) ids: TopicIds,
 }

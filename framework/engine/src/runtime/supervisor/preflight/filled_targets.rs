@@ -11,10 +11,12 @@ use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::topics::Topics;
 
-/// The states for a privilege that is missing: Postgres's, and that of MySQL and MariaDB.
+/// The SQLSTATEs for a missing privilege in Postgres, and in MySQL and MariaDB.
 const DENIED: [&str; 2] = ["42501", "42000"];
 
-/// The topics whose first claim would begin before the end: all of them, but for the policy `latest` only matches that came later than their pattern.
+/// Returns the topics whose first claim would start before the end of the log. That is all of them, except
+/// with the policy `latest`, where it is only the matches that were created after their pattern's first
+/// start.
 pub(super) async fn claimed_from_the_past<S: Store>(
     settings: &SinkConfig,
     store: &Arc<S>,
@@ -36,8 +38,11 @@ pub(super) async fn claimed_from_the_past<S: Store>(
     Ok(past)
 }
 
-/// A first claim that does not begin at the end must not fill a target that has rows already: after a group was renamed, or another database was named,
-/// everything would be there twice. `tables` is where the topics go, `past` those whose first claim would not begin at the end.
+/// Checks that no first claim would read old records into a target that already has rows. After a change of
+/// the group's name or of the database, that would write everything twice.
+///
+/// `tables` has the target of each topic, and `past` has the topics whose first claim would start before the
+/// end.
 pub(super) async fn first_claims<S: Store, K: Sink<S>>(
     settings: &SinkConfig,
     store: &Arc<S>,
@@ -51,7 +56,7 @@ pub(super) async fn first_claims<S: Store, K: Sink<S>>(
     for (topic, table) in tables {
         topics.entry(table).or_default().push(Arc::clone(topic));
     }
-    // Opened when a table has to be looked at, and dropped, which is a rollback.
+    // The transaction is opened only if a table has to be checked. Dropping it rolls it back.
     let mut looking = None;
     for (table, topics) in topics {
         if !topics.iter().any(|topic| past.contains(topic)) || begun(store, partitions, &topics).await? {
@@ -99,7 +104,7 @@ pub(super) async fn first_claims<S: Store, K: Sink<S>>(
     Ok(())
 }
 
-/// Whether any of these topics was claimed before in this group, or taken over from the old recipe.
+/// Returns whether any of these topics has been claimed by this group before, or has adopted offsets.
 async fn begun<S: Store>(
     store: &Arc<S>,
     partitions: &BTreeMap<Arc<str>, i32>,

@@ -13,7 +13,7 @@ use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::standstill::{ABSENT, Cause, Scope};
 use crate::runtime::supervisor::starts;
 
-/// The first start of a pattern.
+/// Registers the patterns that a sink uses for the first time, with the topics that they match.
 pub(super) struct First<'c, S> {
     pub(super) settings: &'c SinkConfig,
     pub(super) store: &'c Arc<S>,
@@ -23,8 +23,10 @@ pub(super) struct First<'c, S> {
 }
 
 impl<S: Store> First<'_, S> {
-    /// Records the topics that match a pattern at its first start by the policy, and then the pattern itself, with no partitions: a match without a record that is
-    /// found later, also after a time in which no process ran, begins at its beginning. In this order, so that a start that is cut short is begun again.
+    /// Registers the topics that match a new pattern at the positions of the start policy, and then the
+    /// pattern itself as a topic without partitions. Any unrecorded match that is found later is read from
+    /// its beginning, even if it was created while no process ran. The pattern comes last, so that an
+    /// interrupted start is repeated.
     pub(super) async fn matches(&self, topics: &Topics, matching: &[(Arc<str>, i32)]) -> Result<(), Failure> {
         let patterns: Vec<Arc<str>> = topics.patterns().iter().map(|one| Arc::clone(one.text())).collect();
         if patterns.is_empty() {
@@ -54,7 +56,7 @@ impl<S: Store> First<'_, S> {
     }
 
     async fn record(&self, facts: TopicFacts) -> Result<(), Failure> {
-        // Gone again since it was listed: it comes later, if it comes.
+        // The topic was deleted since it was listed. If it is created again, it counts as a new topic.
         let TopicState::Exists { id, partitions } = facts.state else { return Ok(()) };
         let target = self.targets.get(&facts.name).cloned();
         let target = target.unwrap_or_else(|| Arc::clone(&self.settings.name));
@@ -64,7 +66,8 @@ impl<S: Store> First<'_, S> {
     }
 }
 
-/// Topics that do not exist are waited for, and what comes of that depends on whether there ever were any of these names.
+/// Raises a stall for each topic that does not exist. The message depends on whether the topic has stored
+/// offsets.
 pub(super) async fn tell_of_absent<S: Store>(
     settings: &SinkConfig,
     store: &Arc<S>,
@@ -93,7 +96,8 @@ pub(super) async fn tell_of_absent<S: Store>(
     Ok(())
 }
 
-/// Records topics that do not exist yet with no partitions: once they are made, they are read from their beginning, whatever the policy.
+/// Registers the topics that do not exist yet with no partitions, so that they are later read from their
+/// beginning whatever the start policy is.
 pub(super) async fn absent<S: Store>(
     settings: &SinkConfig,
     store: &Arc<S>,

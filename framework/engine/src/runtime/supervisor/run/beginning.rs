@@ -1,14 +1,14 @@
-//! What one client's life begins with: the client, its writers, and those who work beside the loop.
+//! Starts a supervisor session: the Kafka client, its writers and the background tasks.
 
 use super::*;
 use crate::runtime::supervisor::handover;
 use crate::runtime::supervisor::strangers::Strangers;
 
 impl<S: Store> Supervisor<S> {
-    /// Starts them all.
+    /// Starts the Kafka client, the writers and the background tasks.
     ///
     /// # Errors
-    /// When a client or a writer cannot be made, as with a secret that cannot be read.
+    /// Fails if the client or a writer cannot be created, for example because a secret cannot be read.
     pub(super) fn start<K: Sink<S>>(
         settings: &SinkConfig,
         store: &Arc<S>,

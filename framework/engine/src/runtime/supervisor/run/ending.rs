@@ -1,11 +1,12 @@
-//! How a sink ends, and what it leaves behind: that its partitions were let go, and why, if nobody told it to stop; and the leader epochs that its offsets lack.
+//! Ends a sink. It stores that the partitions were released, the reason if the sink was not asked to stop,
+//! and the leader epochs that the offsets lack.
 //!
-//! Must not: write to a row that is not ours any more, or hold up an end for longer than a moment.
+//! This module must not write to a row that is no longer ours, or delay the end for more than a few seconds.
 
 use super::*;
 use crate::model::error::Class;
 
-/// How long that may take; whoever ends must not wait for a database that does not answer.
+/// The timeout for the final writes, so that an unresponsive database cannot block the end.
 const LET_GO_MAX: Duration = Duration::from_secs(2);
 const PAUSE: Duration = Duration::from_millis(50);
 
@@ -19,7 +20,7 @@ impl<S: Store> Supervisor<S> {
         self.keep_hold();
         self.stopping = Some(Stopping::Draining { until: Instant::now() + self.settings.drain });
         self.step(Event::Shutdown);
-        // Drained at once when nothing was open.
+        // If no transaction was open, the sink has already drained.
         if let Some(Over::Ended(over @ Ended::Stopped)) = &mut self.over {
             *over = ended;
         } else {
@@ -32,14 +33,15 @@ impl<S: Store> Supervisor<S> {
         self.step(Event::DrainOverdue);
     }
 
-    /// Writers first: their queues must be gone before the client closes.
+    /// Ends the writers and then closes the client, because their queues must be gone before the client
+    /// closes.
     pub(super) async fn close(mut self, mut events: UnboundedReceiver<kafka::Event>) -> Over {
         self.watchers.iter().for_each(tokio::task::AbortHandle::abort);
         for writer in &self.writers {
             let _ = writer.instructions.send(Instruction::End);
         }
         if self.store.seat().is_some() {
-            // Only a member can note why a partition stopped.
+            // If the offsets are kept in Kafka, only a group member can store why a partition stopped.
             self.finish_halts().await;
         }
         self.mirror_last().await;
@@ -69,7 +71,8 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    /// Remembers which rows are ours, before the end takes their partitions out. A partition that is halted has its own word in its row, which stays.
+    /// Remembers the fences of our rows before the shutdown removes their partitions. Halted partitions are
+    /// left out, so that their rows keep their state.
     pub(super) fn keep_hold(&mut self) {
         if !self.held.is_empty() {
             return;
@@ -79,14 +82,16 @@ impl<S: Store> Supervisor<S> {
             running.filter_map(|(place, partition)| Some((place.clone(), partition.fence?))).collect();
     }
 
-    /// A transaction that was settled on the way out has raised the fence. Before an end nothing is held, and this looks at nothing.
+    /// Updates a remembered fence, because settling a transaction during the shutdown raises it. Before the
+    /// shutdown, no fences are remembered and this does nothing.
     pub(super) fn hold_by(&mut self, place: &TopicPartition, fence: Fence) {
         if let Some(held) = self.held.get_mut(place) {
             *held = fence;
         }
     }
 
-    /// A partition that stopped a moment before the end has its word in its row, or `resume` and `status` would know nothing of it.
+    /// Waits until the state of recently halted partitions is stored. Otherwise `resume` and `status` would
+    /// not know that they stopped.
     pub(super) async fn finish_halts(&mut self) {
         let finished = async { while self.halts.join_next().await.is_some() {} };
         if tokio::time::timeout(LET_GO_MAX, finished).await.is_err() {
@@ -94,12 +99,13 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    /// Called when the writers have ended and the group has been left.
+    /// Stores that the partitions were released. Call it after the writers have ended and the client has left
+    /// the group.
     pub(super) async fn let_go(&mut self) {
         let why = match &self.over {
             Some(Over::Ended(Ended::Stopped | Ended::Reached | Ended::Short(_))) => None,
             Some(Over::Ended(Ended::Fatal(failure))) => Some(failure.to_string()),
-            // Goes on with another client, or has a COMMIT in doubt.
+            // The sink continues with another client, or has a COMMIT in doubt.
             _ => return,
         };
         let mut held: Vec<(TopicPartition, Fence)> = std::mem::take(&mut self.held).into_iter().collect();
@@ -116,7 +122,8 @@ impl<S: Store> Supervisor<S> {
                 }
             }
         };
-        // Behind the last transaction may stand its marker, and nobody looks again.
+        // An offset that passed a final transaction marker has no leader epoch, and no later check will add
+        // it.
         let completed = async {
             let places: Vec<TopicPartition> = held.iter().map(|(place, _)| place.clone()).collect();
             if let Ok(mut rows) = self.store.rows(&places).await {
@@ -138,7 +145,8 @@ impl<S: Store> Supervisor<S> {
     }
 }
 
-/// A run to the end may be over before its first round, and a report may wait right behind it.
+/// Updates the completeness times after a run with `until_end`. The run may have ended before the first
+/// regular round, and a report may query the times right afterwards.
 pub(super) async fn note_complete<S: Store>(store: &S, checked: &Checked) {
     let topics = checked.subscription.topics();
     if let Err(failure) = checked.completeness.note(store, &topics, HashMap::new()).await {

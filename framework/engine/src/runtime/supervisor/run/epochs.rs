@@ -1,14 +1,18 @@
-//! The leader epoch beside a stored offset that no record stands before: behind control records, or given by a person.
+//! Fills in the leader epoch of a stored offset that does not directly follow a record, such as one after
+//! control records or one that an operator set.
 //!
-//! A record brings its epoch along, such an offset does not; and without one, a log that was cut below the offset and has grown past it since is taken for the
-//! one that was read. So the brokers are asked: whoever leads a log that reaches the offset does so under an epoch that belongs to it.
-//! Must not: hold up a record, or name an epoch where a partition is halted, since its log may be another.
+//! Without an epoch, the sink cannot detect that a log was truncated below the offset and has since grown
+//! past it. The epoch is therefore taken from the current leader, provided that its log reaches the offset.
+//!
+//! This module must not delay records. It must not store an epoch for a halted partition, whose log may have
+//! diverged.
 
 use super::*;
 use crate::clients::kafka::{Ends, Monitor};
 
 impl<S: Store> Supervisor<S> {
-    /// For partitions that run and had nothing to write for a while, in the background, one round at a time.
+    /// Fills in the missing epochs of idle running partitions. It works in the background, one round at a
+    /// time.
     pub(super) fn complete_epochs(&mut self, rows: Vec<(Row, Known)>) {
         if self.completing.as_ref().is_some_and(|round| !round.is_finished()) {
             return;
@@ -25,11 +29,12 @@ impl<S: Store> Supervisor<S> {
     }
 }
 
-/// Stores the epochs that are missing in these rows, as far as the brokers tell them and nobody has touched the row since.
+/// Stores the missing epochs of these rows, if the brokers report them and the rows have not changed since
+/// they were read.
 pub(super) async fn complete<S: Store>(store: &S, monitor: &Monitor, mut rows: Vec<Row>) {
     rows.retain(|row| row.leader_epoch.is_none() && row.offset > 0);
     let places: Vec<TopicPartition> = rows.iter().map(|row| row.place.clone()).collect();
-    // What is not told now is asked for with the next look.
+    // After a failure, the next round asks again.
     let Ok(ends) = monitor.ends(&places).await else { return };
     for (row, ends) in rows.iter().zip(ends) {
         let Some(leader_epoch) = ends.ok().and_then(|ends| epoch_of(row.offset, &ends)) else { continue };

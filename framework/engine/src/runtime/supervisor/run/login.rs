@@ -1,4 +1,5 @@
-//! What keeps a running client logged in: a token that is missing is told, and secrets that have changed make a new client.
+//! Keeps a running Kafka client authenticated. It reports a missing token, and replaces the client when its
+//! secrets change.
 
 use super::*;
 

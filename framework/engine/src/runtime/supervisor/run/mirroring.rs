@@ -1,19 +1,22 @@
-//! Which stored offsets the group is told of.
+//! Chooses the stored offsets that are mirrored to the consumer group.
 
 use super::*;
 
-/// An end does not wait long for a database that does not answer.
+/// The timeout for reading the final offsets, so that an unresponsive database cannot block the end.
 const READ_MAX: Duration = Duration::from_secs(3);
 
 impl<S: Store> Supervisor<S> {
-    /// Called before any event that may take a partition out, and at every tick.
+    /// Updates the mirrored offsets. It is called at every tick, and before any event that may remove a
+    /// partition.
     pub(super) fn mirror(&self) {
         let Some(mirror) = &self.mirror else { return };
         for (place, partition) in self.partitions.iter() {
             let is_void = match &partition.life {
-                // Another owner may have moved it, and what a claim finds is not checked yet.
+                // Another owner may have moved the offset, and the position that a claim finds is not checked
+                // yet.
                 Life::Claiming => true,
-                // In a log that was cut or made anew, whoever went on from this offset would pass over records.
+                // If the log was truncated or recreated, a consumer that continued from this offset would
+                // skip records.
                 Life::Halted(halt) => !halt.in_place,
                 _ => false,
             };
@@ -21,7 +24,8 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    /// Writers let go of a partition without telling what its last transaction stored, so the store is asked.
+    /// Mirrors the final offsets. They are read from the store, because a writer releases a partition without
+    /// reporting what its last transaction stored.
     pub(super) async fn mirror_last(&mut self) {
         let (Some(mirror), Some(Over::Ended(_))) = (&self.mirror, &self.over) else { return };
         match tokio::time::timeout(READ_MAX, self.store.rows(&mirror.places())).await {

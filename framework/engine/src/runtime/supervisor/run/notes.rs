@@ -1,22 +1,24 @@
-//! What does not move, written down for whoever asks the database: in the row of a partition that is ours, and as an event where its row cannot be claimed.
+//! Stores the reasons for stalls in the database, where `status` reads them. A reason goes into the
+//! partition's offset row if that is ours, and into an event if the row cannot be claimed.
 //!
-//! Must not: write under a fence that is not ours, note what passes, or crowd a database that is in trouble: one note is on its way at a time.
+//! This module must not write under another owner's fence or store short-lived stalls. It makes one write at
+//! a time, so that it does not add load to a struggling database.
 
 use super::*;
 use crate::model::store::UNCLAIMED;
 use crate::runtime::supervisor::standstill::Note;
 
-/// After a note that could not be taken.
+/// The delay before the next attempt after a write has failed.
 const AGAIN_AFTER: Duration = Duration::from_secs(3);
 
-/// Where a note goes.
+/// Where the reason for a stall is stored: in the offset row or as an event.
 enum Slip {
     Row(ClaimNumber, Fence),
     Event(EventRow),
 }
 
 impl<S: Store> Supervisor<S> {
-    /// Brings the rows up to date, a look at a time.
+    /// Starts to store the stall reasons that have changed, unless an earlier write is still running.
     pub(super) fn note(&mut self) {
         let is_busy = self.noting.as_ref().is_some_and(|noting| !noting.is_finished());
         if is_busy || self.stopping.is_some() {
@@ -31,7 +33,8 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    /// None for a partition that is on its way to its next try, where it is noted.
+    /// Returns where to store a stall reason. Returns `None` for a partition between two attempts, whose
+    /// reason is stored during the next one.
     fn slip(&self, note: &Note) -> Option<Slip> {
         let partition = self.partitions.get(&note.place);
         if let Some(ours) = partition.filter(|partition| partition.writer().is_some())
@@ -46,7 +49,7 @@ impl<S: Store> Supervisor<S> {
         Some(Slip::Event(event))
     }
 
-    /// A claim that came in between has written the row anew, and what was noted may be gone.
+    /// Records that a reason was stored, unless a newer claim has rewritten the row and may have erased it.
     pub(super) fn noted(&self, place: &TopicPartition, claim: Option<ClaimNumber>, reason: Option<String>) {
         if claim.is_none_or(|claim| self.partitions.is_current(place, claim)) {
             self.live.standstills().noted(place, reason);

@@ -1,4 +1,5 @@
-//! What was seen by the look around: ends, topic ids, rows that were changed from outside, and whether the ends are reached.
+//! Handles the observations of the background tasks: end offsets, topic ids, offset rows that others have
+//! changed, and whether `until_end` is reached.
 
 use super::*;
 use crate::clients::kafka::{Ends, TopicFacts};
@@ -6,11 +7,12 @@ use crate::runtime::supervisor::standstill::REFUSED;
 use crate::runtime::supervisor::strangers::Estranged;
 use crate::util::partition_log::log_partition;
 
-/// A writer that found its queue empty this long ago, or later, had room for what came since the look before.
+/// A writer whose queue was empty within this time had room for the records that arrived since the previous
+/// check.
 const FULL_MAX: Duration = Duration::from_secs(2);
 
 impl<S: Store> Supervisor<S> {
-    /// Tells the watcher what to look at next.
+    /// Publishes the topics and partitions that the background tasks should check next.
     pub(super) fn look(&mut self) {
         let mut look = Look { topics: self.subscription.topics(), ..Look::default() };
         for (place, partition) in self.partitions.iter() {
@@ -42,7 +44,7 @@ impl<S: Store> Supervisor<S> {
             Observation::Topics(topics) => {
                 for topic in topics {
                     self.topic_moves(&topic);
-                    // An id that is not told for once says nothing.
+                    // A single reply without a topic id does not show that the topic has changed.
                     if let TopicState::Exists { id: Some(id), .. } = topic.state {
                         self.topic_is(&topic.name, &id);
                     }
@@ -59,7 +61,8 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    /// A topic that is not there, or not ours to read, is told of for as long as that lasts. One that matched a pattern may go.
+    /// Raises or clears the stall of a topic that is missing or unreadable. A topic that only matched a
+    /// pattern is allowed to disappear.
     fn topic_moves(&mut self, TopicFacts { name, state }: &TopicFacts) {
         let scope = Scope::Topic(Arc::clone(name));
         match state {
@@ -67,7 +70,8 @@ impl<S: Store> Supervisor<S> {
             TopicState::Error(reason) => {
                 self.live.stands(scope, Cause::Topic, REFUSED, reason, "");
             }
-            // Right after it was made, some brokers do not know it yet.
+            // Some brokers do not know a topic right after it was created, so this is logged only if it
+            // lasts.
             TopicState::Unknown if self.claimer.topics.is_named(name) => {
                 self.live.misses(name);
             }
@@ -75,9 +79,10 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    /// What others than sinks have of the group, with its lag, so that an alert on it does not fall silent.
+    /// Publishes the partitions that foreign group members hold, including their lag, so that lag alerts keep
+    /// working.
     fn estranged(&mut self, mut estranged: Vec<Estranged>) {
-        // What came back since then is ours to tell of.
+        // A partition that has since been assigned to this process is reported like any other.
         estranged.retain(|one| self.partitions.get(&one.place).is_none());
         let is_there = |place: &TopicPartition| estranged.iter().any(|one| one.place == *place);
         let mut shown = self.live.partitions();
@@ -102,7 +107,7 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    /// Whether records come where there are some; a client that brings none is replaced.
+    /// Checks that the partitions with lag receive records, and replaces a client that fetches nothing.
     fn feed(&mut self, ends: &[(TopicPartition, Option<i64>, Ends)]) {
         if self.stopping.is_some() || self.over.is_some() {
             return;
@@ -130,7 +135,7 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    /// The group is asked for the new topics as well; what is assigned flows on.
+    /// Adds new topics to the subscription. The assigned partitions keep running.
     fn arrived(&mut self, arrived: Vec<NewTopic>) {
         if self.stopping.is_some() {
             return;
@@ -138,13 +143,14 @@ impl<S: Store> Supervisor<S> {
         for NewTopic { topic, target } in arrived {
             self.subscription.add(topic, target);
         }
-        // Nothing to join for until now.
+        // If these are the sink's first topics, it still has to join the group.
         self.joined &= !std::mem::take(&mut self.no_topic_yet);
         let topics = self.subscription.topics().iter().map(|topic| topic.to_string()).collect();
         self.consumer.send(Command::Subscribe(topics));
     }
 
-    /// Whoever spoke, the claim finds out what was meant.
+    /// Claims a partition again if somebody else has changed its offset row. The claim finds out what the
+    /// change means.
     pub(super) fn row(&mut self, row: &Row, known: Known) {
         let Some(partition) = self.partitions.get(&row.place) else { return };
         if self.outside_changes.spoke(partition, known, row) {
@@ -158,7 +164,8 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    /// A row that was there is gone: said at once by the claim, not when the next record comes.
+    /// Claims a partition again if its offset row has been deleted, so that this is reported at once and not
+    /// at the next record.
     pub(super) fn no_row(&mut self, place: &TopicPartition, known: Known) {
         let Some(partition) = self.partitions.get(place) else { return };
         if known.fence.is_some() && partition.seen == known.fence && partition.is_settled() {
@@ -167,11 +174,12 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    /// A topic's id differs from the one that was claimed: it was created again, and none of its offsets means what is stored.
+    /// Stops a topic's partitions if its id differs from the claimed one. The topic was then recreated, so
+    /// the stored offsets do not apply to it.
     pub(super) fn topic_is(&mut self, name: &Arc<str>, id: &str) {
         let Some(known) = self.topic_ids.get_mut(name) else { return };
         let Some(known) = known else {
-            // Brokers that were upgraded. The next claim stores it.
+            // The brokers were upgraded and now report ids. The next claim stores the id.
             *known = Some(id.to_owned());
             return;
         };
@@ -194,7 +202,8 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    /// Whoever wrote them: the stored offsets in the database decide whether the ends are reached.
+    /// Reads the stored offsets in the background. They decide whether `until_end` is reached, whichever
+    /// process wrote them.
     pub(super) fn read_ends(&mut self) {
         self.reading_ends = true;
         let places: Vec<TopicPartition> = self.ends.keys().cloned().collect();
@@ -205,8 +214,12 @@ impl<S: Store> Supervisor<S> {
         });
     }
 
-    /// Whether a stored offset means what it says. One of ours does once its claim was granted and Kafka's client has found the log to go that far: before that the topic could
-    /// be another, or its log cut, and what is in it now would be taken for stored. One of others is theirs to judge, once the group has given us our share.
+    /// Returns whether a partition's stored offset can be trusted for `until_end`.
+    ///
+    /// For our own partition, that requires a granted claim and confirmation from the Kafka client that the
+    /// log reaches the offset. Otherwise the topic may have been recreated or truncated, and its current
+    /// records would count as stored. Another process's partition is left to that process, once we have
+    /// joined the group.
     fn stands_well(&self, place: &TopicPartition) -> bool {
         match self.partitions.get(place) {
             None => self.joined,
@@ -215,7 +228,8 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    /// The end of what is there is not that of a topic that is named and is not.
+    /// Returns the result of a run that has reached all its end offsets. It is an error if a named topic is
+    /// missing or a matched topic was left out.
     fn end_of_all(&self) -> Ended {
         let standstills = self.live.standstills();
         let absent = |name: &&Arc<str>| standstills.holds(&Scope::Topic(Arc::clone(name)), Cause::Topic);

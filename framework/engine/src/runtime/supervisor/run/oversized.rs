@@ -1,20 +1,22 @@
-//! A batch that is larger than the client takes. Its partition is looked for, and stops with the offset, the limit and its key; the others flow on. Left alone
-//! it would close the connection again and again, under all partitions of its broker.
+//! Handles a record batch that exceeds the client's size limit. Its partition is identified and stopped, with
+//! a message that gives the offset, the limit and its property. Otherwise the batch would close the
+//! connection repeatedly, which affects all partitions on that broker.
 
 use super::*;
 use crate::clients::kafka::Oversized;
 
-/// A refusal is told every 30 s for as long as it lasts; one that is older than this is over.
+/// How long the search continues after the last size error. The client repeats the error every 30 s for as
+/// long as it lasts.
 const LASTS: Duration = Duration::from_secs(40);
-/// Between two looks; what was read before the batch is stored meanwhile.
+/// The delay before each probe, during which the records before the oversized batch are stored.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// A partition is being looked for.
+/// An ongoing search for the partition that has an oversized record batch.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Search {
     limit: u64,
     until: Instant,
-    /// A look is under way.
+    /// Whether a probe is running.
     looking: bool,
 }
 
@@ -24,7 +26,7 @@ impl<S: Store> Supervisor<S> {
         self.search = Some(Search { limit: refused.limit, until: Instant::now() + LASTS, looking });
     }
 
-    /// Asks for each partition that has records behind its stored offset and has stored none lately.
+    /// Probes each partition that has lag and has not stored anything recently.
     pub(super) fn look_for_oversized(&mut self) {
         let Some(search) = self.search.as_mut().filter(|search| !search.looking) else { return };
         if search.until < Instant::now() {
@@ -61,7 +63,7 @@ impl<S: Store> Supervisor<S> {
                     "the record batch at offset {offset} takes {size} bytes, but receive.message.max.bytes \
                      in [kafka] allows only {limit}; raise it to continue"
                 );
-                // It was written under this epoch or an earlier one.
+                // The batch was written under the current leader epoch or an earlier one.
                 let ends = self.live.partitions().get(&place).and_then(|shown| shown.ends);
                 let halt = Halt::at_bad_record(reason, ends.and_then(|(_, ends)| ends.leader_epoch));
                 self.step(Event::Halt { place, halt });

@@ -1,4 +1,5 @@
-//! Partitions in trouble, and a client that died: told to people, counted, noted in the database.
+//! Handles partition failures and Kafka client errors: it logs them, counts them and records them in the
+//! database.
 
 use super::*;
 use crate::clients::kafka::{ErrorCode, GroupProtocol, refusal};
@@ -9,11 +10,13 @@ use crate::runtime::writer::Break;
 use crate::util::partition_log::log_partition;
 use crate::util::units::show_duration;
 
-/// The client repeats itself every 30 s while a login is refused, and does not say when it was taken.
+/// How long a login failure counts as ongoing. The client repeats the error every 30 s, and does not report
+/// when a login succeeds.
 const LOGIN_LASTS: Duration = Duration::from_secs(45);
 
 impl<S: Store> Supervisor<S> {
-    /// Meanwhile its partition is out of the queue, so that the row can come.
+    /// Starts the wait of a record whose foreign key refers to a missing row. Its partition leaves the writer
+    /// in the meantime, so that the row can arrive.
     fn orphaned(&mut self, bad: &BadRecord, read: i64) {
         self.foreign_key_waits.met(&bad.place, bad.offset, read, Instant::now());
         let (message, wait) = (&bad.message, show_duration(self.settings.foreign_key_wait));
@@ -63,23 +66,23 @@ impl<S: Store> Supervisor<S> {
                     "{place}: the log was truncated; checking which of the lost records were already written"
                 )
             }
-            // Told with the stop.
+            // This is logged when the partition stops.
             Gone::Broken(Break::Missing { .. }) => emit::write_gap(group, &place.topic),
             Gone::Broken(why) => {
                 let what = format!("{why:?} on its queue");
                 let outlook = "; reading again from the stored offset";
                 self.live.stands(place.into(), Cause::Topic, &what, &what, outlook);
             }
-            // A resume begins its wait anew.
+            // After a resume, the foreign key wait starts again.
             Gone::Stopped { .. } | Gone::Flooded { .. } => self.foreign_key_waits.forget(place),
             Gone::Orphan { bad, read } => self.orphaned(bad, *read),
             Gone::Waiting { bad } => self.waits_at(bad),
-            // Told with its reason before.
+            // The reason was already logged.
             Gone::Sick => {}
         }
     }
 
-    /// The row went back, or elsewhere, without a word of ours: a failover or a restore.
+    /// Reports a stored offset that changed although we did not write it, as after a failover or a restore.
     pub(super) fn rewound(&self, place: &TopicPartition, expected: Option<i64>, found: i64) {
         log_partition!(
             warn,
@@ -109,7 +112,8 @@ impl<S: Store> Supervisor<S> {
         });
     }
 
-    /// With the way to the rows of records that the log has no more: what becomes of them is for a person to say.
+    /// Adds to a halt's reason the query that lists the rows of truncated records. The operator has to decide
+    /// what to do with those rows.
     fn with_rows(&self, place: &TopicPartition, halt: &Halt) -> Halt {
         let Some(gone) = halt.gone else { return halt.clone() };
         let rows = match self.subscription.origin(&place.topic) {
@@ -127,7 +131,8 @@ impl<S: Store> Supervisor<S> {
         let stored = self.partitions.get(place).and_then(|partition| partition.stored);
         self.log_lines.halted(place, halt, stored, running, self.claimer.ranges.is_supported());
         self.log_awaited_schemas(place);
-        // The row of one that is refused is not ours to write into: why it stands is noted as for any row that cannot be claimed.
+        // We must not write to the row of a refused partition, so its reason is stored as an event, as for
+        // any row that cannot be claimed.
         let (cause, reason) = match halt.state {
             HaltState::Paused => (None, String::new()),
             HaltState::Refused => {
@@ -148,12 +153,14 @@ impl<S: Store> Supervisor<S> {
         let Some(state) = halt.noted() else { return };
         let Some(claim) = self.partitions.get(&place).map(|partition| partition.claim) else { return };
         let current = self.claimer.current.clone();
-        // A halt in the middle of a claim has a number of its own.
+        // A halt during a claim gets a new claim number.
         current.set(&place, claim);
         while self.halts.try_join_next().is_some() {}
         self.halts.spawn(async move {
             let mut attempts = 0;
-            // `resume` looks for it. Under another fence nothing is written, so once is right in any case: the end may have taken the partition out already.
+            // `resume` depends on the stored state. The first attempt is always made, because a shutdown may
+            // already have removed the partition. That is safe, because nothing is written under another
+            // fence.
             while attempts == 0 || current.is(&place, claim) {
                 let noted = store.note_state(&place, fence, state, Some(&reason), leader_epoch);
                 match tokio::time::timeout(NOTE_MAX, noted).await {
@@ -174,9 +181,11 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    /// The group has given up on us, and a join that gets no answer is silent for minutes.
+    /// Raises a delayed stall after the group has evicted this member, because an unanswered join request
+    /// reports nothing for minutes.
     pub(super) fn awaits_group(&self) {
-        // There nothing tells a member that is back without partitions from one that is not back.
+        // With this protocol, a member that has rejoined without partitions cannot be distinguished from one
+        // that has not rejoined.
         if self.settings.protocol == GroupProtocol::Consumer {
             return;
         }
@@ -188,7 +197,7 @@ impl<S: Store> Supervisor<S> {
         self.live.standstills().hints(Scope::Sink, Cause::Group, &why, Instant::now());
     }
 
-    /// The group has taken us: whatever kept us out is gone.
+    /// Records that this member has joined the group, and clears the group and login stalls.
     pub(super) fn is_member(&mut self) {
         (self.joined, self.given_up) = (true, false);
         self.log_lines.joined();
@@ -197,7 +206,8 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    /// Most of what the client says is for information. A refusal it says as well, and asks again for ever.
+    /// Handles an error from librdkafka. Most are informational. Login and group errors are reported as
+    /// stalls, because librdkafka retries them forever.
     pub(super) fn client_says(&mut self, code: ErrorCode, reason: &str) {
         if refusal::is_of_login(code, reason) {
             return self.login_refused(reason);
@@ -216,7 +226,7 @@ impl<S: Store> Supervisor<S> {
         self.live.stands(Scope::Sink, Cause::Group, &format!("{code:?}"), &why, "");
     }
 
-    /// A writer cannot write, whatever it has, or can again. It has said so itself.
+    /// Raises or clears a stall for all partitions of a writer. The writer has already logged the change.
     pub(super) fn ill(&mut self, writer: usize, cause: Cause, reason: Option<&str>) {
         let (mut standstills, now) = (self.live.standstills(), Instant::now());
         for (place, _) in self.partitions.iter().filter(|(_, partition)| partition.writer() == Some(writer)) {
@@ -231,7 +241,8 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    /// The brokers do not believe who we are. librdkafka goes on trying with what it was given; another secret needs another client.
+    /// Handles a failed login. librdkafka keeps retrying with its original secrets, so changed secrets need a
+    /// new client.
     fn login_refused(&mut self, reason: &str) {
         let why = format!("Kafka refuses the login: {reason}");
         self.live.standstills().stands_for(LOGIN_LASTS, Scope::Sink, Cause::Login, "", &why, Instant::now());
@@ -256,8 +267,9 @@ impl<S: Store> Supervisor<S> {
     }
 
     pub(super) fn client_died(&mut self, kind: &FatalKind, reason: &str) {
-        // Who comes back after the group had given up on him, as when a coordinator hangs, can be taken for another by what he had sent before. Where there is another
-        // one, he hears of it without having lost touch, and ends: so one of the two stays.
+        // A member that rejoins after an eviction, as after a coordinator hang, can be fenced by its own
+        // earlier requests, so it gets a new client. If a second process really has the same id, that one is
+        // fenced without having been evicted and ends, so one of the two remains.
         let by_ourselves = std::mem::take(&mut self.given_up);
         if *kind == FatalKind::FencedInstanceId && !by_ourselves {
             self.keep_hold();
@@ -284,7 +296,7 @@ impl<S: Store> Supervisor<S> {
                 self.live.stands(Scope::Sink, Cause::Group, "released", &why, "; trying again");
                 Over::ClientLost
             }
-            // Told with what mends it, when that was news.
+            // The cause has already been logged, with its fix.
             FatalKind::Other(_) if self.live.standstills().is_told(&Scope::Sink, Cause::Group) => {
                 Over::ClientLost
             }

@@ -1,10 +1,12 @@
-//! The numbers in the partitions' states that only grow, for the model of the protocol: it must know a state again that comes back with higher ones.
+//! Exposes the ever-growing counters in the partitions' state to the model checker, which must recognize a
+//! state that recurs with higher numbers.
 
 use super::*;
 use crate::runtime::growing_numbers::Number;
 
 impl Partitions {
-    /// Shows every claim number, tenure and fence, to be read or replaced. Time stands still, and whatever it would count begins anew.
+    /// Calls `show` with every claim number, tenure and fence, so that it can read or replace them. It also
+    /// resets the time and the failure counters.
     pub(crate) fn numbers(&mut self, show: &mut dyn FnMut(Number<'_>)) {
         self.now = Duration::ZERO;
         for (place, partition) in &mut self.map {

@@ -1,4 +1,5 @@
-//! The machine as a table, and under random sequences of events against a consumer and writers that keep the rules of librdkafka.
+//! Tests the state machine with fixed cases, and with random events from a simulated consumer and writers
+//! that follow the rules of librdkafka.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +33,7 @@ fn assigned(partitions: i32) -> (Partitions, Vec<ClaimNumber>) {
     (machine, claims)
 }
 
-/// Partitions that run.
+/// Returns a state machine in which this many partitions are running.
 fn running(partitions: i32) -> (Partitions, Vec<ClaimNumber>) {
     let (mut machine, claims) = assigned(partitions);
     for (partition, claim) in claims.iter().enumerate() {
@@ -68,7 +69,7 @@ fn every_assignment_begins_where_its_own_claim_found_the_row() {
     let effects = machine.step(Event::Assigned { places: vec![place(0)], tenure: Tenure(2) });
     let [Effect::Claim { claim, .. }] = effects.as_slice() else { panic!("{effects:?}") };
     let claim = *claim;
-    // Meanwhile others stored up to 20.
+    // In the meantime, other processes have stored the records up to offset 20.
     let start = Start { offset: 20, leader_epoch: Some(3) };
     let effects = machine.step(Event::Claimed { place: place(0), claim, fence: fence(4), start });
     assert!(
@@ -248,13 +249,13 @@ fn what_a_claim_brings_after_its_partition_halted_hides_no_word_from_outside() {
     machine.learn(&place(0), claims[0], Found::Mine { fence: fence(1), offset: 10 });
     let halt = Halt::stopped("the topic was created again");
     machine.step(Event::Halt { place: place(0), halt });
-    // A person resets, and the claim that was under way finds the row as the reset left it.
+    // An operator resets the partition, and the running claim finds the row as the reset left it.
     assert!(!machine.is_current(&place(0), claims[0]));
     machine.learn(&place(0), claims[0], Found::Mine { fence: fence(3), offset: 0 });
     let effects =
         machine.step(Event::Claimed { place: place(0), claim: claims[0], fence: fence(3), start: START });
     assert_eq!(effects, []);
-    // The look finds another fence than the last one known, and the word is heard.
+    // The next read of the row finds an unexpected fence, so the change is noticed.
     assert_eq!(machine.get(&place(0)).and_then(|partition| partition.seen), Some(fence(1)));
     let effects = machine.step(Event::OutsideWord(place(0)));
     assert!(matches!(effects.as_slice(), [Effect::Claim { .. }]), "{effects:?}");
@@ -277,7 +278,8 @@ fn a_stop_finishes_transactions_and_ends_when_all_have_let_go() {
     assert_eq!(Partitions::new(1).step(Event::Shutdown), [Effect::Drained], "nothing was open");
 }
 
-/// A revoke that comes while the sink ends takes its partitions along; nobody is left who could say that they have let go.
+/// A revoke during a shutdown removes its partitions, so no writer is left to report that it has released
+/// them.
 #[test]
 fn a_stop_ends_when_its_last_partitions_are_revoked_and_their_writer_is_not_waited_for() {
     let (mut machine, claims) = running(1);
@@ -312,7 +314,8 @@ fn ten_minutes_without_progress_behind_a_damaged_batch_stop_a_partition_and_prog
     assert_eq!(machine.get(&place(1)).map(Partition::state), Some("running"));
 }
 
-/// The writer gave the partition up because the log is another one from offset 60 on; then its row is claimed again and stands at `stored`.
+/// Returns the effects of claiming a row at `stored`, after the writer reported that the log was truncated at
+/// offset 60.
 fn truncated_at_60(stored: i64) -> Vec<Effect> {
     let (mut machine, claims) = running(1);
     let why = Gone::Broken(Break::Truncated { intact: Some(60) });
@@ -348,7 +351,7 @@ fn more_than_ten_fences_within_a_minute_stop_a_partition_and_name_the_other_owne
         effects
     };
     let (mut machine, _) = running(1);
-    // Once in six seconds is ten times a minute, which is no fight.
+    // Once in six seconds is ten times a minute, which is within the limit.
     for count in 0..30 {
         assert!(matches!(fenced(&mut machine, count * 6).as_slice(), [Effect::Claim { .. }]));
     }
@@ -373,20 +376,20 @@ fn what_a_claim_found_is_compared_with_later_looks_and_only_what_is_mine_is_writ
     assert_eq!(known(2), Some((None, None, None)), "of another claim");
 }
 
-/// A group, a consumer, claims and writers that answer in any order.
+/// A simulated group, consumer, claimer and writers, which answer in any order.
 #[derive(Default)]
 struct World {
     machine: Partitions,
     tenure: u64,
     epoch: i64,
-    /// What the group gives us.
+    /// The partitions that the group has assigned to us.
     ours: BTreeSet<i32>,
-    /// What the consumer fetches, with the claim it was assigned under.
+    /// The partitions that the consumer fetches, each with the claim under which it was assigned.
     fetching: BTreeMap<i32, ClaimNumber>,
-    /// What a writer takes records for.
+    /// The partitions for which a writer accepts records.
     taking: BTreeMap<i32, ClaimNumber>,
     pending: Vec<Event>,
-    /// A revoke that the group waits for.
+    /// The revoke whose answer the group is waiting for.
     revoke: Option<Vec<TopicPartition>>,
 }
 
@@ -413,7 +416,7 @@ impl World {
                         Some(&claim),
                         "its writer takes exactly this claim"
                     );
-                    // The consumer refuses what the group has taken back.
+                    // The consumer refuses a partition that the group has revoked.
                     if self.ours.contains(&place.partition) && self.revoke.is_none() {
                         assert!(!self.fetching.contains_key(&place.partition));
                         self.fetching.insert(place.partition, claim);
@@ -492,8 +495,9 @@ impl World {
 proptest! {
     #![proptest_config(ProptestConfig { cases: oncesink_test_support::cases(600), ..ProptestConfig::default() })]
 
-    /// Answers in any order, revokes, losses and troubles: every start is handed over unassigned and acknowledged first, every revoke is answered once, and
-    /// in the end exactly what the group gives us flows.
+    /// With replies in any order, and any revokes, losses and failures: a partition is assigned only while it
+    /// is unassigned and after its hand-over was acknowledged, every revoke is answered once, and in the end
+    /// exactly the assigned partitions run.
     #[test]
     fn in_the_end_exactly_what_the_group_gives_us_flows(ops in prop::collection::vec((0u8..10, 0i32..3, 0u8..8), 1..100)) {
         let mut world = World { machine: Partitions::new(2), ..World::default() };

@@ -1,4 +1,4 @@
-//! The machine's words: where a partition can stand, what can happen, what the loop is told to do.
+//! The types of the partition state machine: its states, its events and its effects.
 
 use std::time::Duration;
 
@@ -11,64 +11,65 @@ use crate::model::store::halts::{HaltKind, NeededReset, TOO_MANY_BAD_RECORDS};
 use crate::runtime::writer::Gone;
 use crate::util::command_hints;
 
-/// Where a partition stands.
+/// The state of an assigned partition.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Life {
-    /// A claim is under way, or will be after a back-off.
+    /// A claim is running, or will start after a back-off.
     Claiming,
-    /// Its writer has been told where it begins.
+    /// The writer has been sent the partition's start offset, and has not acknowledged it yet.
     HandingOver { writer: usize, start: Start },
-    /// The consumer has been told to assign it.
+    /// The consumer has been asked to assign the partition.
     Positioning { writer: usize },
-    /// Records flow.
+    /// The partition's records are being read and written.
     Running { writer: usize },
-    /// Its writer has been told to let go.
+    /// The writer has been asked to release the partition.
     Releasing { writer: usize, then: Then },
-    /// The consumer has been told to unassign it.
+    /// The consumer has been asked to unassign the partition.
     Unassigning { then: Then },
-    /// Waits for a word from outside, or for a restart.
+    /// The partition waits for an operator command or a restart.
     Halted(Halt),
-    /// Being revoked, or the sink ends: its writer has been told to let go.
+    /// The writer has been asked to release the partition, because it was revoked or the sink is ending.
     Leaving { writer: usize },
 }
 
-/// A claimed position.
+/// The position that a claim found, at which reading starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Start {
     pub(crate) offset: i64,
     pub(crate) leader_epoch: Option<i32>,
 }
 
-/// What follows when a partition has been taken out of its writer.
+/// What happens to a partition after its writer has released it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Then {
-    /// Claim it again.
+    /// The partition is claimed again.
     Claim,
-    /// Leave it halted.
+    /// The partition is halted.
     Halt(Halt),
 }
 
-/// Why a partition is halted. Its reason is for people.
+/// Why a partition is halted. `reason` is a message for operators.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Halt {
     pub(crate) state: HaltState,
     pub(crate) reason: String,
-    /// A record that is bad stands at the stored offset: it can be skipped.
+    /// Whether the record at the stored offset is bad, and can be skipped.
     pub(crate) bad_record: bool,
-    /// The stored offset is right, and only what comes next is not read.
+    /// Whether the stored offset is valid, so that the partition can resume from it.
     pub(crate) in_place: bool,
-    /// Under which that record was written.
+    /// The leader epoch of the bad record.
     pub(crate) leader_epoch: Option<i32>,
-    /// Offsets whose records are in the target, and in the log no more.
+    /// The offsets whose records are in the target but were truncated from the log.
     pub(crate) gone: Option<Interval>,
-    /// How far another program has read, if that is why.
+    /// The offset up to which another program has read, if that is the reason for the halt.
     pub(crate) read_to: Option<i64>,
-    /// The row is of this very log, and only the sink or its target bears another name.
+    /// Whether the row belongs to this topic and cluster, and only the name of the sink or its target
+    /// differs.
     pub(crate) renamed: bool,
 }
 
 impl Halt {
-    /// A position that cannot be.
+    /// Creates a halt for an invalid position, which needs a reset.
     pub(crate) fn stopped(reason: impl Into<String>) -> Self {
         let reason = reason.into();
         Self {
@@ -83,17 +84,17 @@ impl Halt {
         }
     }
 
-    /// Something in the way that may pass, or can be mended.
+    /// Creates a halt for a problem that can be fixed without moving the stored offset.
     pub(crate) fn in_place(reason: impl Into<String>) -> Self {
         Self { in_place: true, ..Self::stopped(reason) }
     }
 
-    /// A record that a person may leave out.
+    /// Creates a halt at a bad record, which an operator may skip.
     pub(crate) fn at_bad_record(reason: impl Into<String>, leader_epoch: Option<i32>) -> Self {
         Self { bad_record: true, leader_epoch, ..Self::in_place(reason) }
     }
 
-    /// So many bad records that they are an outage and no data.
+    /// Creates a halt for a partition that has reached `bad_records_max`.
     pub(crate) fn flooded(bad: &BadRecord, records: u64) -> Self {
         let reason = format!(
             "{TOO_MANY_BAD_RECORDS}: stopped after {records} bad records in a row for the same reason ({}); \
@@ -106,7 +107,8 @@ impl Halt {
         Self { state: HaltState::Flooded, ..Self::in_place(reason) }
     }
 
-    /// The log was cut and goes on otherwise than it was read, from the begin of this interval; its end is the stored offset.
+    /// Creates a halt for a truncated log. `gone` starts where the log diverges, and ends at the stored
+    /// offset.
     pub(crate) fn truncated(gone: Option<Interval>) -> Self {
         let records = gone.map_or_else(
             || "records that were already written to the target".to_owned(),
@@ -125,7 +127,8 @@ impl Halt {
         Self { gone, ..Self::stopped(reason) }
     }
 
-    /// Its row says so, and why. What a flood of bad records stopped before a restart is told as it was then; anything else is a person's order.
+    /// Creates a halt for a row in the state `paused`. The stored reason shows whether the sink paused the
+    /// partition itself or an operator did.
     pub(crate) fn paused(reason: Option<String>) -> Self {
         let state = match HaltKind::of(Some("paused"), reason.as_deref()) {
             Some(HaltKind::Paused) => HaltState::Paused,
@@ -148,8 +151,11 @@ impl Halt {
         self.needed_reset().map_or_else(|| self.reason.clone(), |needed| needed.stored_reason(&self.reason))
     }
 
-    /// The word in the row; none where a person's own stands there already. `stopped` is before a record that can be left out, and `stuck` is anywhere else; both are tried
-    /// again by a restart. `paused` is not: after a flood of bad records each try would set some more aside.
+    /// Returns the state to store in the row, or `None` if an operator has already set it.
+    ///
+    /// `stopped` is for a bad record that can be skipped, and `stuck` is for any other stop. A restart
+    /// retries both. Too many bad records are stored as `paused`, which a restart does not retry, because
+    /// each attempt would reject more records.
     pub(crate) fn noted(&self) -> Option<&'static str> {
         match self.state {
             HaltState::Stopped if self.bad_record => Some("stopped"),
@@ -160,7 +166,7 @@ impl Halt {
         }
     }
 
-    /// What leads on from a refusal, for people.
+    /// Returns the advice that follows a refused claim in a message.
     pub(crate) fn after_refusal(&self, sink: &str, topic: &str) -> String {
         let reset = |to: &str| {
             command_hints::command(format_args!("reset {sink} {topic} --to {to} --reason \"...\""))
@@ -178,26 +184,26 @@ impl Halt {
         }
     }
 
-    /// A row that belongs to others.
+    /// Creates a halt for an offset row that has another identity.
     pub(crate) fn refused(reason: impl Into<String>) -> Self {
         Self { state: HaltState::Refused, ..Self::stopped(reason) }
     }
 }
 
-/// The label of a halted partition.
+/// The kind of a halt, which determines its log message and its state label.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum HaltState {
-    /// A bad record, or a position that cannot be.
+    /// The partition is at a bad record, or its position is invalid.
     Stopped,
-    /// So many bad records that they are an outage: only a person's word goes on.
+    /// The partition has reached `bad_records_max`, and only an operator can resume it.
     Flooded,
     /// The row belongs to another sink, cluster or topic.
     Refused,
-    /// A person ordered a pause.
+    /// An operator has paused the partition.
     Paused,
 }
 
-/// Everything that can happen to the partitions of a sink.
+/// An input to the partition state machine.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Event {
     Assigned {
@@ -206,7 +212,7 @@ pub(crate) enum Event {
     },
     Revoked(Vec<TopicPartition>),
     Lost(Vec<TopicPartition>),
-    /// The client is dead: everything counts as lost.
+    /// The Kafka client has died, so all partitions are lost.
     ClientLost,
     /// The revoke has waited long enough for its writers.
     RevokeOverdue,
@@ -216,7 +222,7 @@ pub(crate) enum Event {
         fence: Fence,
         start: Start,
     },
-    /// The claim, or the check of its position, ended in a reason to halt.
+    /// The claim or the check of its position found a reason to halt.
     ClaimHalted {
         place: TopicPartition,
         claim: ClaimNumber,
@@ -245,7 +251,7 @@ pub(crate) enum Event {
         offset: i64,
         fence: Fence,
     },
-    /// A settle of ours wrote a new fence.
+    /// One of our settles has written a new fence.
     Refenced {
         place: TopicPartition,
         claim: ClaimNumber,
@@ -256,30 +262,30 @@ pub(crate) enum Event {
         claim: ClaimNumber,
         why: Gone,
     },
-    /// A record of it was delivered past its writer.
+    /// A record of the partition bypassed its writer.
     Stray {
         place: TopicPartition,
         offset: i64,
     },
-    /// Somebody else changed the row: claim again.
+    /// Somebody else has changed the offset row, so the partition must be claimed again.
     OutsideWord(TopicPartition),
-    /// The topic behind these partitions is not the one that the offsets belong to, or their position cannot be.
+    /// The partition must halt, for example because its topic was recreated or its position is invalid.
     Halt {
         place: TopicPartition,
         halt: Halt,
     },
-    /// Time has passed; this much since the beginning.
+    /// Time has passed. The value is the time since the supervisor started.
     Tick(Duration),
-    /// The sink ends: running transactions are finished.
+    /// The sink is ending. The transactions in progress may finish.
     Shutdown,
-    /// The drain deadline passed: what can be withdrawn is withdrawn.
+    /// The drain deadline has passed, so the transactions that can still be cancelled are cancelled.
     DrainOverdue,
 }
 
-/// Everything that the loop is told to do.
+/// An action that the partition state machine asks the event loop to carry out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Effect {
-    /// Claim after a back-off that grows with `attempts`; at once for 0.
+    /// Claims the partition after a back-off that grows with `attempts`. There is no delay if it is 0.
     Claim {
         place: TopicPartition,
         claim: ClaimNumber,
@@ -309,17 +315,17 @@ pub(crate) enum Effect {
     Unassign {
         place: TopicPartition,
     },
-    /// Call [`Event::RevokeOverdue`] when the budget has passed.
+    /// Starts the timer that sends [`Event::RevokeOverdue`].
     AwaitRevoke,
     AnswerRevoke {
         places: Vec<TopicPartition>,
     },
-    /// The partition is halted: say so, once.
+    /// Reports that the partition has halted. It is emitted once per halt.
     Halted {
         place: TopicPartition,
         halt: Halt,
     },
-    /// Every writer has let go.
+    /// Ends the session, because every writer has released its partitions.
     Drained,
 }
 

@@ -1,34 +1,35 @@
-//! Logins that the brokers refuse: with other secrets than the client was made with, a new client is due.
+//! Decides what to do when the brokers reject a login. If the secrets have changed since the client was
+//! created, a new client is needed.
 //!
-//! Must not: hold a login for good. A secret that is rotated on both sides is picked up without a restart.
+//! A secret that is rotated on both sides must be picked up without a restart.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use crate::clients::kafka::SecretsFingerprint;
 
-/// A refusal that lasts is said this often.
+/// The interval at which a persistent login failure is logged.
 const SAID_EVERY: Duration = Duration::from_secs(60);
 
-/// What a client was made with.
+/// The properties and secrets that a Kafka client was created with.
 pub(crate) struct Credentials {
     made_with: BTreeMap<String, String>,
     said: Option<Instant>,
-    /// The same with the content of the certificates.
+    /// A fingerprint of the secrets that also covers the content of the certificate files.
     pub(crate) secrets: SecretsFingerprint,
     pub(crate) lacks_token: bool,
 }
 
-/// What follows from a refusal.
+/// What to do after the brokers have rejected a login.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
-    /// The secrets are others by now.
+    /// Create a new client, because the secrets have changed.
     Renew,
-    /// They are the same; people should know.
+    /// Log the failure, because the secrets are unchanged.
     Say,
-    /// One of them cannot be read; why.
+    /// Log this error, because a secret cannot be read.
     Unreadable(String),
-    /// It was said a short while ago.
+    /// Do nothing, because the failure was logged recently.
     Silence,
 }
 
@@ -37,7 +38,7 @@ impl Credentials {
         Self { secrets: SecretsFingerprint::of(&made_with), made_with, said: None, lacks_token: false }
     }
 
-    /// A login was refused; `now` are the properties with the secrets as they are now.
+    /// Decides what to do about a rejected login. `now` has the properties with the current secrets.
     pub(crate) fn refused(&mut self, now: Result<BTreeMap<String, String>, String>, at: Instant) -> Verdict {
         let recent = self.said.is_some_and(|said| at.saturating_duration_since(said) < SAID_EVERY);
         match now {

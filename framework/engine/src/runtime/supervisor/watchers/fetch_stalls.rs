@@ -1,7 +1,10 @@
-//! Partitions that are behind and get nothing from Kafka: free of clocks, time comes in.
+//! Detects partitions that have lag but receive no records from Kafka. The caller passes in the time.
 //!
-//! A client can look healthy and fetch nothing, as after a rebalance that went wrong within it; only the end of the log tells. Invariant: a partition counts as
-//! starved for as long only as its writer found its queue empty in between, so that records of it had room to come. A slow database starves nobody.
+//! A client can look healthy and fetch nothing, for example after a rebalance that went wrong inside it. Only
+//! the end offsets reveal this.
+//!
+//! Invariant: a partition counts as starved only while its writer keeps finding its queue empty, so that
+//! there is room for records. A slow database therefore never looks like a fetch stall.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,14 +14,15 @@ use crate::clients::kafka;
 use crate::model::record::TopicPartition;
 use crate::util::secret::Secret;
 
-/// The patience with a topic that was deleted and created again. The leader epochs of the new one begin at 0, and librdkafka takes its leaders for old news as long as
-/// they are below those it knows: it goes on asking the former leader, which does not mend itself.
+/// The stall timeout for a topic that was deleted and created again. The new topic's leader epochs start at
+/// 0, and librdkafka ignores leaders whose epochs are below those that it knows. It then keeps asking the
+/// former leader, and does not recover by itself.
 const RECREATED_MAX: Duration = Duration::from_secs(5);
 
-/// The ends of a log are looked at once a second: less says nothing.
+/// The minimum stall timeout. End offsets are read only once a second, so a shorter stall is not significant.
 const PATIENCE_MIN: Duration = Duration::from_secs(5);
 
-/// Since when partitions get nothing, as of the last look.
+/// Tracks since when each partition with lag has received no records.
 #[derive(Debug)]
 pub(crate) struct FetchStalls {
     patience: Duration,
@@ -31,15 +35,15 @@ impl FetchStalls {
         Self { patience, since: BTreeMap::new(), recreated: BTreeSet::new() }
     }
 
-    /// For a client with these properties. librdkafka itself gives up what is not answered within `socket.timeout.ms` and tries again: what lasts longer than that
-    /// twice does not mend itself.
+    /// Creates a detector for a client with these properties. librdkafka retries a request after
+    /// `socket.timeout.ms`, so a stall that lasts twice as long will not end by itself.
     pub(crate) fn of(properties: &BTreeMap<String, Secret>) -> Self {
         let answer = properties.get("socket.timeout.ms").map_or(kafka::ANSWER_MAX, Secret::expose);
         let patience = answer.parse().map_or(PATIENCE_MIN, Duration::from_millis).saturating_mul(2);
         Self::new(patience.max(PATIENCE_MIN))
     }
 
-    /// The client has known another topic of this name.
+    /// Records that a topic was recreated while this client knew it.
     pub(crate) fn recreated(&mut self, topic: &Arc<str>) {
         self.recreated.insert(Arc::clone(topic));
     }
@@ -49,7 +53,8 @@ impl FetchStalls {
         if is_recreated { self.patience.min(RECREATED_MAX) } else { self.patience }
     }
 
-    /// Those that could have got records since the last look and got none; gives the one that has starved for too long, if there is any.
+    /// Records the partitions that could have received records since the last check but did not. Returns the
+    /// one that has been starved the longest, if it has exceeded its timeout.
     pub(crate) fn look(
         &mut self,
         hungry: impl IntoIterator<Item = TopicPartition>,
@@ -83,7 +88,7 @@ mod tests {
         assert_eq!(look(0, &[0, 1]), None);
         assert_eq!(look(9, &[0, 1]), None);
         assert_eq!(look(10, &[1, 2]), Some((1, 10)));
-        // Partition 0 got something at 10: its time begins anew.
+        // Partition 0 received records at 10 s, so its timer restarts.
         assert_eq!(look(15, &[0, 2]), None);
         assert_eq!(look(19, &[0]), None);
         assert_eq!(look(25, &[0]), Some((0, 10)));

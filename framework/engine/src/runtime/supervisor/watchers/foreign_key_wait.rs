@@ -1,22 +1,22 @@
-//! Records that refer to rows which are not there yet. The row may come by another partition, through this process or any other, so that a record is tried
-//! again for some time before it counts as bad.
+//! Tracks the records whose foreign keys refer to rows that do not exist yet. The row may arrive from another
+//! partition, in any process, so the record is retried for a while before it counts as bad.
 //!
-//! Invariant: a record waits once. What was read together with the first one that has to wait has been here as long as it when the wait ends, and does not
-//! wait again.
+//! Invariant: a record waits only once. The records that were read together with the first waiting one have
+//! waited just as long, and do not wait again.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use crate::model::record::TopicPartition;
 
-/// The waits, at most one a partition.
+/// The foreign key waits of a sink, at most one per partition.
 #[derive(Debug)]
 pub(crate) struct ForeignKeyWaits {
     wait: Duration,
     waits: HashMap<TopicPartition, Wait>,
 }
 
-/// Records `from..read` wait since then.
+/// A foreign key wait, which covers the records at the offsets `from..read`.
 #[derive(Clone, Copy, Debug)]
 struct Wait {
     from: i64,
@@ -25,12 +25,13 @@ struct Wait {
 }
 
 impl ForeignKeyWaits {
-    /// None yet; `wait` is how long each waits.
+    /// Creates an empty tracker. `wait` is the duration of each wait.
     pub(crate) fn new(wait: Duration) -> Self {
         Self { wait, waits: HashMap::new() }
     }
 
-    /// A record was met whose row is not there; the writer had read up to `read` by then.
+    /// Records that the row for the record at `offset` is missing. `read` is the offset up to which the
+    /// writer had read.
     pub(crate) fn met(&mut self, place: &TopicPartition, offset: i64, read: i64, now: Instant) {
         let wait = Wait { from: offset, read, since: now };
         let known = self.waits.entry(place.clone()).or_insert(wait);
@@ -39,20 +40,20 @@ impl ForeignKeyWaits {
         }
     }
 
-    /// Records below this offset have waited; 0 when none has.
+    /// Returns the offset below which records have finished waiting, or 0 if none has.
     pub(crate) fn waited(&self, place: &TopicPartition, now: Instant) -> i64 {
         let is_over = |wait: &&Wait| now.saturating_duration_since(wait.since) >= self.wait;
         self.waits.get(place).filter(is_over).map_or(0, |wait| wait.read)
     }
 
-    /// The stored offset has moved on.
+    /// Ends a wait once the stored offset has passed its records.
     pub(crate) fn stored(&mut self, place: &TopicPartition, offset: i64) {
         if self.waits.get(place).is_some_and(|wait| offset >= wait.read) {
             self.waits.remove(place);
         }
     }
 
-    /// The partition stopped.
+    /// Ends the wait of a partition that has stopped.
     pub(crate) fn forget(&mut self, place: &TopicPartition) {
         self.waits.remove(place);
     }
@@ -72,7 +73,7 @@ mod tests {
         foreign_key_waits.met(&place, 40, 200, begin + 2 * second);
         assert_eq!(foreign_key_waits.waited(&place, begin + 4 * second), 0);
         assert_eq!(foreign_key_waits.waited(&place, begin + 5 * second), 100);
-        // Beyond what was read then a wait begins anew.
+        // A record beyond those that were read when the wait began starts a new wait.
         foreign_key_waits.met(&place, 150, 300, begin + 6 * second);
         assert_eq!(foreign_key_waits.waited(&place, begin + 10 * second), 0);
         assert_eq!(foreign_key_waits.waited(&place, begin + 11 * second), 300);
@@ -80,7 +81,7 @@ mod tests {
         assert_eq!(foreign_key_waits.waited(&place, begin + 11 * second), 300);
         foreign_key_waits.stored(&place, 300);
         assert_eq!(foreign_key_waits.waited(&place, begin + 11 * second), 0);
-        // The partition went back.
+        // The partition was reset to an earlier offset.
         foreign_key_waits.met(&place, 150, 300, begin);
         foreign_key_waits.met(&place, 20, 60, begin + 9 * second);
         assert_eq!(foreign_key_waits.waited(&place, begin + 10 * second), 0);

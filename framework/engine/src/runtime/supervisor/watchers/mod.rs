@@ -1,6 +1,8 @@
-//! What is noticed over time, each from facts that the supervisor hands in: what lasts too long, comes again, or was not us.
+//! Detectors for problems that show only over time: something lasts too long, recurs, or was done by another
+//! process. The supervisor passes in the facts.
 //!
-//! All are pure and free of clocks. They have no common shape, since each sees other facts at other moments.
+//! None of them does I/O or reads a clock. They share no trait, because each needs different facts at
+//! different moments.
 
 pub(crate) mod credentials;
 pub(crate) mod fetch_stalls;

@@ -1,8 +1,9 @@
-//! Partitions that are read to where an open transaction begins: free of clocks, time comes in.
+//! Detects partitions that are blocked by an open Kafka transaction. The caller passes in the time.
 //!
-//! Kafka gives out nothing from there on until the transaction ends. Its coordinator ends each one within `transaction.max.timeout.ms`, 15 minutes unless the
-//! brokers say otherwise. But what it has to end in a partition without a leader it forgets (KAFKA-20734), and that stays open, with everything behind it,
-//! until the same producer ends another one there or a person does.
+//! Kafka delivers nothing after the start of an open transaction until it ends. The coordinator ends every
+//! transaction within `transaction.max.timeout.ms`, which is 15 minutes by default. However, it can forget a
+//! transaction in a partition that has no leader (KAFKA-20734). That one stays open until the same producer
+//! ends another transaction there, or an operator aborts it.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -10,24 +11,25 @@ use std::time::{Duration, Instant};
 use crate::clients::kafka::Ends;
 use crate::model::record::TopicPartition;
 
-/// No transaction is open for longer by right.
+/// The longest time for which a transaction can be open with the brokers' default settings.
 const PATIENCE: Duration = Duration::from_secs(15 * 60);
 
-/// Where each partition waits.
+/// Tracks the open transaction that blocks each partition.
 #[derive(Debug, Default)]
 pub(crate) struct OpenTransactions(BTreeMap<TopicPartition, Held>);
 
-/// A partition that waits for the end of a transaction.
+/// An open transaction that blocks a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Held {
-    /// Where the transaction begins.
+    /// The offset at which the transaction begins.
     pub(crate) offset: i64,
     since: Instant,
     told: bool,
 }
 
 impl OpenTransactions {
-    /// Takes the ends of what is read here, with the stored offsets; gives those that have waited for too long, each once.
+    /// Records the end offsets and stored offsets of the assigned partitions. Returns the partitions that
+    /// have been blocked for too long, each only once.
     pub(crate) fn look(
         &mut self,
         ends: &[(TopicPartition, Option<i64>, Ends)],
@@ -67,7 +69,7 @@ mod tests {
         };
         assert_eq!(look(0, 5, 5), None);
         assert_eq!(look(14, 5, 5), None);
-        // That one has ended; the next one begins at 9.
+        // The first transaction has ended, and the next one begins at offset 9.
         assert_eq!(look(15, 5, 9), None, "there is something to read");
         assert_eq!(look(16, 9, 9), None);
         assert_eq!(look(30, 9, 9), None);

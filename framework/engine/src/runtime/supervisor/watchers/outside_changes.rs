@@ -1,6 +1,7 @@
-//! Words from outside: whether a look at a row shows what nobody here has written.
+//! Detects changes to an offset row that this process did not make.
 //!
-//! Pure. Invariant: what a writer of ours settles is no word from outside, however early a look sees it.
+//! This module does no I/O. Invariant: a settle by one of our writers never counts as an external change,
+//! even if the row is read before the writer reports the result.
 
 use std::collections::HashMap;
 
@@ -10,23 +11,24 @@ use crate::model::store::{Fence, Row};
 use crate::runtime::supervisor::state::Partition;
 use crate::runtime::supervisor::watch::Known;
 
-/// What our writers write into rows without having said so yet.
+/// Distinguishes external changes to offset rows from the settles of our own writers.
 #[derive(Debug, Default)]
 pub(crate) struct OutsideChanges {
-    /// By writer: the token of its latest settle.
+    /// The token of each writer's latest settle.
     settles: HashMap<usize, Uuid>,
 }
 
 impl OutsideChanges {
-    /// A writer is about to settle what is in doubt, by this token.
+    /// Records that a writer is about to settle a commit in doubt with this token.
     pub(crate) fn settles(&mut self, writer: usize, token: Uuid) {
         self.settles.insert(writer, token);
     }
 
-    /// An epoch or a token other than the last one that was read or written is a word from outside, and so is an offset that went back under my own fence, as
-    /// after a failover that lost the last commits.
+    /// Returns whether somebody else has changed a row. That is so if its fence is not the last one that we
+    /// read or wrote. It is also so if the offset went back under our own fence, as after a failover that
+    /// lost the last commits.
     pub(crate) fn spoke(&self, partition: &Partition, known: Known, row: &Row) -> bool {
-        // What was claimed or stored since then is newer than this look.
+        // The partition has been claimed or has stored records since this row was read.
         if partition.seen != known.fence || !partition.is_settled() {
             return false;
         }
@@ -39,10 +41,11 @@ impl OutsideChanges {
         settled != Some(row.fence)
     }
 
-    /// Whether a claim that met this fence and offset under its lock has found a rewind: below the offset that was certain, and not by anybody else's word.
+    /// Returns whether a claim that found this fence and offset has discovered a rewind. That is an offset
+    /// below the known stored one, which no other process or operator has set.
     pub(crate) fn went_back(&self, partition: &Partition, previous: Fence, offset: i64) -> bool {
         let (Some(fence), Some(stored)) = (partition.fence, partition.stored) else { return false };
-        // A writer that has let go of the partition meanwhile does not report the fence of its settle.
+        // A writer that has released the partition in the meantime does not report the fence of its settle.
         let settled = self.settles.values().any(|token| *token == previous.token);
         let ours = previous.token == fence.token || previous.epoch < fence.epoch || settled;
         ours && offset < stored
@@ -58,7 +61,7 @@ mod tests {
 
     const MINE: Fence = Fence { epoch: 4, token: Uuid::from_u128(4) };
 
-    /// A partition that runs at offset 5.
+    /// Returns a state machine with one partition that is running at offset 5.
     fn running() -> Partitions {
         let place = TopicPartition::new("t", 0);
         let mut partitions = Partitions::new(1);

@@ -1,15 +1,16 @@
-//! How long partitions stand still in a rebalance: free of clocks, time comes in.
+//! Measures how long partitions are stalled by a rebalance. The caller passes in the time.
 //!
-//! Three kinds: `assign`, from the group's assignment until each of its partitions is claimed, has halted or has gone again; `revoke`, from the group's wish
-//! until our answer, while all partitions of a member stand still; `lost`, from the loss until what is assigned next is claimed: how long this member did
-//! not read what it had.
+//! There are three kinds of stall:
+//! - `assign` lasts from an assignment until each of its partitions is running, halted or gone.
+//! - `revoke` lasts from a revoke until our answer. All partitions of the member are stalled during it.
+//! - `lost` lasts from the loss of the partitions until the next assignment is claimed.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use crate::model::record::TopicPartition;
 
-/// Stalls that have not ended.
+/// The start times of the rebalance stalls that have not ended.
 #[derive(Debug, Default)]
 pub(crate) struct RebalanceStalls {
     assigns: Vec<(Instant, BTreeSet<TopicPartition>)>,
@@ -18,28 +19,28 @@ pub(crate) struct RebalanceStalls {
 }
 
 impl RebalanceStalls {
-    /// The group assigned these.
+    /// Records that the group has assigned these partitions.
     pub(crate) fn assigned(&mut self, places: &[TopicPartition], now: Instant) {
         self.assigns.push((now, places.iter().cloned().collect()));
     }
 
-    /// The group wants partitions back.
+    /// Records that the group has revoked partitions.
     pub(crate) fn revoked(&mut self, now: Instant) {
         self.revoke = Some(now);
     }
 
-    /// Partitions are gone without a question.
+    /// Records that the partitions were lost without a revoke.
     pub(crate) fn lost(&mut self, now: Instant) {
         self.revoke = None;
         self.lost.get_or_insert(now);
     }
 
-    /// The revoke was answered; how long that took.
+    /// Records that the revoke was answered, and returns how long that took.
     pub(crate) fn answered(&mut self, now: Instant) -> Option<Duration> {
         self.revoke.take().map(|began| now - began)
     }
 
-    /// Partitions may have settled; the stalls that have ended with that, by kind.
+    /// Returns the kind and duration of each stall that has ended because its partitions have settled.
     pub(crate) fn settled(
         &mut self,
         is_settled: impl Fn(&TopicPartition) -> bool,
@@ -77,7 +78,7 @@ mod tests {
         assert!(rebalance_stalls.settled(|place| place.partition == 0, after(2)).is_empty());
         let ended = rebalance_stalls.settled(|place| place.partition == 2, after(3));
         assert_eq!(ended, [("assign", Duration::from_secs(2))]);
-        // Partition 0 has settled before: that it moves again is no matter of this rebalance.
+        // Partition 0 has already settled once, so its later changes do not belong to this rebalance.
         let ended = rebalance_stalls.settled(|place| place.partition == 1, after(5));
         assert_eq!(ended, [("assign", Duration::from_secs(5))]);
         assert!(rebalance_stalls.settled(|_| true, after(6)).is_empty());

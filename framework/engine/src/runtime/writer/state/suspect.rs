@@ -2,8 +2,8 @@
 //!
 //! 1. After the first such error the transaction runs again on a new connection.
 //! 2. If it fails with the same error again, it is split, and the writer keeps the smaller size.
-//! 3. When only a few records are left, they are [examined](crate::runtime::writer::examination) together with other
-//!    records in transactions that are rolled back.
+//! 3. When only a few records are left, they are [examined](crate::runtime::writer::examination) together
+//!    with other records in transactions that are rolled back.
 //! 4. A record is bad only if the examination found it at fault and it then fails alone on top of everything
 //!    before it. Otherwise its partition leaves the writer and is retried later.
 //!
