@@ -53,7 +53,10 @@ impl Servers {
                 let schema = self.postgres.schema(stem).await;
                 Place { kind, name: schema.name().to_owned(), url: schema.url().to_owned() }
             }
-            Kind::Mysql => Place::on_mysql(&self.mysql, stem).await,
+            Kind::Mysql => {
+                let database = self.mysql.database(stem).await;
+                Place { kind, name: database.name().to_owned(), url: database.root_url() }
+            }
         }
     }
 }
@@ -65,11 +68,6 @@ pub(crate) struct Place {
 }
 
 impl Place {
-    pub(crate) async fn on_mysql(server: &MysqlServer, stem: &str) -> Self {
-        let database = server.database(stem).await;
-        Self { kind: Kind::Mysql, name: database.name().to_owned(), url: database.root_url() }
-    }
-
     /// One in which both databases read and print values as alike as they can.
     pub(crate) async fn session(&self) -> Session {
         let mut session = Session::open(&self.url).await.expect("a session");

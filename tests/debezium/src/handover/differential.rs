@@ -2,7 +2,7 @@
 //!
 //! Each case has two databases. Kafka Connect writes all records into the first. Into the second, it writes
 //! the first half, and the imported oncesink writes the rest. Both must end up with the same tables, column
-//! names and types, primary keys and rows. On MySQL, new text and timestamp columns get oncesink's own types.
+//! names and types, primary keys and rows.
 
 mod cases;
 mod records;
@@ -13,20 +13,19 @@ use std::time::{Duration, Instant};
 
 use futures_util::{StreamExt, stream};
 use oncesink_test_support::kafka::{Connect, Kafka, Record};
-use oncesink_test_support::mysql::MysqlServer;
 use oncesink_test_support::process::{Launch, Process, program};
 
 pub(crate) use self::cases::CASES;
 use self::cases::Case;
 use self::records::Half;
 use self::target::{Contents, Target};
-use crate::place::{Kind, Place, Servers};
+use crate::place::{Kind, Servers};
 
 /// How long a worker may take to start all connectors and write their records.
 const WORKER_PATIENCE: Duration = Duration::from_secs(1200);
 const COMMAND_PATIENCE: Duration = Duration::from_secs(180);
 const PARALLEL: usize = 4;
-/// The option for the default time zone of the usual MySQL test server.
+/// The option for the default time zone of the MySQL test server.
 const SERVER_ZONE: &str = "zone = \"+05:00\"";
 
 /// A case while it runs.
@@ -46,18 +45,13 @@ struct Run {
 
 /// Runs the named cases, or all if `only` is empty, and returns a message for each one that fails.
 pub(crate) async fn run(kafka: &Kafka, servers: &Servers, only: &[String]) -> Vec<String> {
-    let in_utc = MysqlServer::start_with(&[("default-time-zone", "+00:00")]).await;
-    let place = async |case: &Case| match case.kind {
-        Kind::Mysql if !case.has_server_zone => Place::on_mysql(&in_utc, "imported").await,
-        kind => servers.place(kind, "imported").await,
-    };
     let mut runs = Vec::new();
     let is_chosen = |case: &Case| only.is_empty() || only.iter().any(|name| name == case.name);
     for (number, case) in CASES.iter().enumerate().filter(|(_, case)| is_chosen(case)) {
         let prefix = format!("t{number:02}");
         let setup = case.setup.replace('@', &prefix);
-        let reference = Target::new(place(case).await, &format!("{prefix}_reference"), &setup).await;
-        let migrated = Target::new(place(case).await, &format!("{prefix}_migrated"), &setup).await;
+        let reference = Target::new(servers, case.kind, &format!("{prefix}_reference"), &setup).await;
+        let migrated = Target::new(servers, case.kind, &format!("{prefix}_migrated"), &setup).await;
         let (sent, file) = (BTreeMap::new(), String::new());
         runs.push(Run { case, prefix, reference, migrated, sent, file, fault: None });
     }
@@ -108,8 +102,18 @@ async fn produce(kafka: &Kafka, runs: &mut [Run], topics: fn(&Case) -> &'static 
     kafka.produce_to_each(&records).await;
 }
 
-/// Runs all connectors in one worker until they have committed the records that were sent so far.
+/// Runs all connectors until they have committed the records that were sent so far.
+///
+/// Each kind of database gets its own worker. Within one worker, Debezium's connectors share their column
+/// types, so they would all create the types of one database.
 async fn write_with_connect(kafka: &Kafka, runs: &mut [Run], target: fn(&Run) -> &Target) {
+    let (postgres, mysql): (Vec<_>, _) = runs.iter_mut().partition(|run| run.case.kind == Kind::Postgres);
+    for runs in [postgres, mysql].into_iter().filter(|runs| !runs.is_empty()) {
+        write_with_worker(kafka, runs, target).await;
+    }
+}
+
+async fn write_with_worker(kafka: &Kafka, runs: Vec<&mut Run>, target: fn(&Run) -> &Target) {
     let connectors: Vec<String> = runs.iter().map(|run| run.connector(target(run))).collect();
     let (connect, start) = (Connect::with_committing_sinks(kafka, &connectors), Instant::now());
     for run in runs {
@@ -177,10 +181,7 @@ impl Run {
 
     async fn compare(&self, halfway: &Contents) -> Result<String, String> {
         self.fault.clone().map_or(Ok(()), Err)?;
-        let (mut expected, found) = (self.reference.contents().await, self.migrated.contents().await);
-        if self.case.kind == Kind::Mysql {
-            expected.widen_new_columns(halfway);
-        }
+        let (expected, found) = (self.reference.contents().await, self.migrated.contents().await);
         if expected != found {
             return Err(format!("the databases differ\nConnect:\n{expected}oncesink:\n{found}"));
         }

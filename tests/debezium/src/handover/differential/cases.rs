@@ -31,8 +31,6 @@ pub(crate) struct Case {
     pub(super) later_topics: &'static [&'static str],
     /// The field that the records gain after the takeover.
     pub(super) new_field: Option<&'static str>,
-    /// Whether the MySQL server's default time zone differs from UTC.
-    pub(super) has_server_zone: bool,
     /// The SQL that prepares both databases.
     pub(super) setup: &'static str,
     pub(super) settings: &'static str,
@@ -45,7 +43,6 @@ const USUAL: Case = Case {
     topics: &["@.public.Boats"],
     later_topics: &[],
     new_field: Some("homePort"),
-    has_server_zone: false,
     setup: "",
     settings: "",
 };
@@ -237,5 +234,11 @@ pub(crate) const CASES: &[Case] = &[
         ..MYSQL
     },
     Case { name: "mysql_marked_by_the_source", shape: Shape::Marked, ..MYSQL },
-    Case { name: "mysql_outside_utc", has_server_zone: true, ..MYSQL },
+    Case {
+        name: "mysql_timestamp_column",
+        setup: "CREATE TABLE boats (id int PRIMARY KEY, boatname text, secret text, seen bigint,
+            builtat timestamp(6) NULL, price decimal(10,2))",
+        settings: "collection.name.format=boats",
+        ..MYSQL
+    },
 ];

@@ -6,7 +6,7 @@ use std::fmt;
 use oncesink_test_support::database::Session;
 use oncesink_test_support::postgres::address;
 
-use crate::place::{Kind, Place};
+use crate::place::{Kind, Servers};
 
 pub(super) struct Target {
     /// The name of the connector.
@@ -32,8 +32,9 @@ pub(super) struct Contents(BTreeMap<String, Table>);
 impl Target {
     /// The connector looks for its tables in all schemas that it can see. It therefore gets its own database
     /// on Postgres, and its own user on MySQL.
-    pub(super) async fn new(place: Place, name: &str, setup: &str) -> Self {
-        let (kind, server) = (place.kind, address(&place.url));
+    pub(super) async fn new(servers: &Servers, kind: Kind, name: &str, setup: &str) -> Self {
+        let place = servers.place(kind, "imported").await;
+        let server = address(&place.url);
         let (url, jdbc, user) = match kind {
             Kind::Postgres => {
                 place.execute(&[format!("CREATE DATABASE {name}")]).await;
@@ -109,21 +110,6 @@ fn texts<const N: usize>(row: Vec<Option<String>>) -> [String; N] {
 impl Contents {
     pub(super) fn is_empty(&self) -> bool {
         self.0.values().all(|table| table.rows.is_empty())
-    }
-
-    /// Gives the columns that `halfway` lacks the MySQL types that oncesink is documented to create. They are
-    /// wider than the connector's: `text` ends at 64 KiB, and `timestamp` in 2038.
-    pub(super) fn widen_new_columns(&mut self, halfway: &Self) {
-        for (name, table) in &mut self.0 {
-            let old = halfway.0.get(name).map_or(&[][..], |table| &table.columns);
-            for (_, of) in table.columns.iter_mut().filter(|column| !old.contains(column)) {
-                match of.as_str() {
-                    "text" => "longtext".clone_into(of),
-                    "timestamp" => "datetime".clone_into(of),
-                    _ => {}
-                }
-            }
-        }
     }
 
     pub(super) fn summary(&self) -> String {
