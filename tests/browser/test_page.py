@@ -1,6 +1,7 @@
 """The status page in a browser. The page is opened once, so every change must arrive by itself."""
 
 import os
+import re
 import time
 import unittest
 from contextlib import ExitStack
@@ -67,7 +68,7 @@ class StatusPage(unittest.TestCase):
         shop.fill("payments", 2_000)
         self.shows("h1", "Catching up")
         self.wait_for_updates(8)
-        self.assertRegex(self.browser.text("#catch-up"), r"^in \d+ (s|min)")
+        eventually(lambda: self.browser.text("#catch-up"), re.compile(r"in \d+ (s|min)").match)
         self.assertGreater(self.browser.evaluate("document.querySelector('.chart.lag .line').getBBox().height"), 20)
         self.inspect("catching-up")
         shop.database.execute("DROP TRIGGER slow ON orders")
