@@ -14,8 +14,10 @@ fn every_command_of_the_documents_is_one() {
         let commands = page.commands().into_iter().filter(|words| words[0] == "oncesink" && words.len() > 1);
         for words in commands {
             let parsed = Arguments::try_parse_from(words.iter().take_while(|word| *word != ">"));
-            assert!(parsed.is_ok(), "{}: {words:?}: {:?}", page.name, parsed.err());
-            verbs.extend(words.into_iter().nth(1));
+            // clap returns --version and --help as errors with the exit code 0.
+            let error = parsed.err().filter(|error| error.exit_code() != 0);
+            assert!(error.is_none(), "{}: {words:?}: {error:?}", page.name);
+            verbs.extend(words.into_iter().nth(1).filter(|word| word != "--version"));
         }
     }
     let shown = [
