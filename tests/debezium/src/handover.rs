@@ -6,13 +6,17 @@
 pub(crate) mod differential;
 mod pipeline;
 
+use std::time::Duration;
+
 use futures_util::future::join_all;
 use oncesink_test_support::kafka::{Connect, Kafka};
+use tokio::sync::Mutex;
 
 use self::pipeline::Pipeline;
 use crate::place::{Kind, Servers};
 
 const KILLS: u32 = 4;
+const REQUEST_PATIENCE: Duration = Duration::from_secs(120);
 
 /// Panics where a count is wrong.
 pub(crate) async fn run(kafka: &Kafka, servers: &Servers) {
@@ -36,6 +40,15 @@ pub(crate) async fn run(kafka: &Kafka, servers: &Servers) {
     join_all(all.iter_mut().map(over_again)).await;
 }
 
+/// Sends one request at a time. A standalone worker can deadlock if it stops one connector while it resumes
+/// another.
+async fn request(connect: &Connect, connector: &str, action: &str) {
+    static TURN: Mutex<()> = Mutex::const_new(());
+    let _turn = TURN.lock().await;
+    let answered = tokio::time::timeout(REQUEST_PATIENCE, connect.order(connector, action)).await;
+    assert!(answered.is_ok(), "Connect did not answer the request to {action} {connector}");
+}
+
 async fn under_connect(one: &mut Pipeline<'_>, connect: &Connect) {
     one.import().await;
     one.says(&["migrate"], 0, "created").await;
@@ -43,11 +56,11 @@ async fn under_connect(one: &mut Pipeline<'_>, connect: &Connect) {
     one.written_by(connect).await;
     one.says(&["run"], 3, "still has members").await;
     one.produce().await;
-    connect.order(&one.name, "stop").await;
+    request(connect, &one.name, "stop").await;
     one.is_ready().await;
     one.produce().await;
     if one.has_key {
-        connect.order(&one.name, "resume").await;
+        request(connect, &one.name, "resume").await;
         one.written_by(connect).await;
     }
 }
@@ -77,7 +90,7 @@ async fn over(one: &mut Pipeline<'_>) {
 async fn back(one: &mut Pipeline<'_>, connect: &Connect) {
     one.written_by(connect).await;
     one.says(&["run"], 3, "has Kafka Connect as a member").await;
-    connect.order(&one.name, "stop").await;
+    request(connect, &one.name, "stop").await;
     one.check_comes_to("was advanced by another program").await;
     one.count("back").await;
 }
