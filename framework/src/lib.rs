@@ -102,7 +102,7 @@ pub use oncesink_engine::{
     Topics, Touches, Uuid, Written, check, command_hints, kafka, metrics, position, run,
 };
 #[doc(hidden)]
-pub use oncesink_engine::{FailureCause, rehearse};
+pub use oncesink_engine::{FailureCause, refuse_swapped, rehearse};
 #[doc(inline)]
 pub use oncesink_engine::{inbox, letters, schemas, tables};
 #[doc(hidden)]

@@ -49,6 +49,7 @@ where
     async fn tables(&self, sink: &SinkSection, topic: &str) -> Result<Vec<TracedTable>, VerbError> {
         let config = sink.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string()))?;
         let store = S::of(sink, &sink.group, &who())?;
+        oncesink::refuse_swapped(&store, &sink.group, topic).await?;
         let mut tx = store.begin(store.connect().await?, K::STATEMENTS).await?;
         let opened = K::open(config, &[topic.to_owned()], &mut tx).await;
         store.rollback(tx).await;

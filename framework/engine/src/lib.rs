@@ -59,9 +59,9 @@ pub mod attempt {
     pub use crate::writer::{Attempt, Connection, EndedAttempt, Gate, Inbox, Outcome, Took, open_on};
 }
 mod supervisor;
-#[doc(hidden)]
-pub use supervisor::rehearse;
 pub use supervisor::{Checked, Ended, LiveSink, Promise, SinkSettings, SinkTask, TopicIds, check, run};
+#[doc(hidden)]
+pub use supervisor::{refuse_swapped, rehearse};
 
 /// By this name the twin of the stores is a module of the Postgres connector's tests as well.
 #[cfg(test)]

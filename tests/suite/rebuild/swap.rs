@@ -3,6 +3,7 @@
 use std::time::{Duration, SystemTime};
 
 use oncesink_test_support::eventually;
+use oncesink_test_support::kafka::Record;
 
 use super::{launch, run, run_in};
 use crate::harness::{Home, PATIENCE, Rig, on_all};
@@ -58,6 +59,24 @@ async fn a_rebuilt_table_continues_with_its_own_group_only<P: Home>() {
     swap(&rig, "retired", "rebuilt").await;
     run(&new, "run --until-end").await.failed(3, replaced);
     rig.run_until_end().await;
+    rig.each_once().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_old_group_cannot_replay_into_the_new_table_or_delete_from_it() {
+    let mut rig = Rig::new("old_group", 1).await;
+    rig.sink_lines = "on_bad_record = \"dead-letter\"".to_owned();
+    rig.produce(3).await;
+    rig.kafka.produce(&rig.topic, [Record::to(0).value("{")]).await;
+    rig.run_until_end().await;
+    rebuild(&rig, SystemTime::UNIX_EPOCH).await;
+    swap(&rig, "rebuilt", "retired").await;
+    let corrected = r#"UPDATE oncesink_dead_letters SET record_value = '{"partition_id":0,"seq":9}'"#;
+    rig.schema.execute(corrected).await;
+
+    for line in ["dead-letters replay", "reset % --to earliest --delete-rows --reason test"] {
+        run_in(&rig, line).await.failed(3, "has been replaced by a table that consumer group");
+    }
     rig.each_once().await;
 }
 

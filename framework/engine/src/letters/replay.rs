@@ -22,7 +22,7 @@ use crate::record::{Record, TopicPartition};
 use crate::schemas::Schemas;
 use crate::sink::Sink;
 use crate::store::Store;
-use crate::supervisor::SinkSettings;
+use crate::supervisor::{SinkSettings, refuse_swapped};
 use crate::tables::{self, Rounds};
 use crate::writer::{ConfigSource, open_on};
 
@@ -154,6 +154,7 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
             letters.iter().for_each(|letter| self.leave(place, letter.offset, Obstacle::OtherSink));
             return Ok(());
         };
+        self.timed(refuse_swapped(&**self.store, &self.settings.group, &place.topic)).await?;
         if !self.permissions.write_again {
             letters.retain(|letter| {
                 let obstacle = doubled(letter, &pass.history);

@@ -35,3 +35,4 @@ pub(crate) use run::{before_it_began, told};
 pub use settings::SinkSettings;
 pub use sinks::{Ended, SinkTask, run};
 pub use startup_line::{Promise, TopicIds};
+pub use table_owners::refuse_swapped;

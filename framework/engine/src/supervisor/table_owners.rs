@@ -14,6 +14,7 @@ use crate::sink::Sink;
 use crate::store::Store;
 use crate::supervisor::settings::SinkSettings;
 use crate::tables::{FilledTable, TableOwners, target_tables};
+use crate::topics::Topics;
 
 /// The time between two checks of a running sink.
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -81,6 +82,16 @@ pub(super) async fn refuse_conflicts<S: Store, K: Sink<S>>(
     Ok(())
 }
 
+/// Fails if a table that this group has filled from a topic was replaced by the table of another group.
+/// A command must call this before it changes rows on behalf of the group.
+pub async fn refuse_swapped<S: Store>(store: &S, group: &str, topic: &str) -> Result<(), Failure> {
+    let found = conflicts(store, group, &[], false).await?;
+    match found.iter().find(|conflict| conflict.is_swapped && conflict.topic == topic) {
+        Some(conflict) => Err(Failure::configuration(conflict.swapped_message(group))),
+        None => Ok(()),
+    }
+}
+
 async fn would_duplicate<S: Store, K: Sink<S>>(store: &S, sink: &K, topic: &str) -> Result<bool, Failure> {
     let mut tx = store.begin(store.connect().await?, K::STATEMENTS).await?;
     let holds_rows = sink.holds_rows(&mut tx, topic).await;
@@ -98,6 +109,7 @@ pub(super) struct SwapWatcher<S> {
     store: Arc<S>,
     sink: Arc<str>,
     group: Arc<str>,
+    topics: Vec<Arc<str>>,
 }
 
 impl<S: Store> SwapWatcher<S> {
@@ -106,6 +118,7 @@ impl<S: Store> SwapWatcher<S> {
             store: Arc::clone(store),
             sink: Arc::clone(&settings.name),
             group: Arc::clone(&settings.group),
+            topics: settings.topics.clone(),
         }
     }
 
@@ -131,7 +144,9 @@ impl<S: Store> SwapWatcher<S> {
                 Ok(Err(failure)) => return tracing::debug!("cannot check for swapped tables: {failure}"),
                 Err(_) => return tracing::debug!("the check for swapped tables timed out"),
             };
-        let swapped = found.iter().filter(|conflict| conflict.is_swapped);
+        // The group keeps the offsets of a topic that was moved to another sink.
+        let is_read = |topic: &str| Topics::parse(&self.topics).is_ok_and(|topics| topics.select(topic));
+        let swapped = found.iter().filter(|conflict| conflict.is_swapped && is_read(&conflict.topic));
         let messages: BTreeSet<String> = swapped.map(|found| found.swapped_message(&self.group)).collect();
         for message in messages.difference(reported) {
             tracing::warn!("{}: {message}", self.sink);
