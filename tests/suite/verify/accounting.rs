@@ -8,6 +8,7 @@ use crate::harness::{Home, on_all};
 
 on_all!(
     dead_letters_have_rows_only_after_a_replay,
+    a_corrected_dead_letter_is_expected_as_it_was_replayed,
     skipped_bad_records_are_found_again_by_the_constraints,
     the_start_and_every_skip_and_reset_decide_what_is_expected,
     rows_that_a_reset_deleted_are_not_expected,
@@ -33,6 +34,17 @@ async fn dead_letters_have_rows_only_after_a_replay<P: Home>() {
         .execute("DELETE FROM t WHERE id = 1; DELETE FROM oncesink_dead_letters WHERE record_offset = 3")
         .await;
     verify(&rig, "exit 1, missing 1, rejected_records").await;
+}
+
+async fn a_corrected_dead_letter_is_expected_as_it_was_replayed<P: Home>() {
+    let lines = format!("on_bad_record = 'dead-letter'\n{INSERT}");
+    let rig = rig::<P>(1, "CREATE TABLE t (id integer, n integer)", &lines).await;
+    load(&rig, [numbered(0, 0, 0), Record::to(0).value("{"), numbered(0, 2, 2)]).await;
+    rig.schema.execute(r#"UPDATE oncesink_dead_letters SET record_value = '{"id":1,"n":1}'"#).await;
+    succeed(&rig, "dead-letters replay").await;
+    assert_eq!(verify(&rig, EQUAL).await["records"]["replayed"], 3);
+    rig.schema.execute("INSERT INTO t VALUES (1, 1)").await;
+    verify(&rig, "exit 1, extra 1").await;
 }
 
 async fn skipped_bad_records_are_found_again_by_the_constraints<P: Home>() {

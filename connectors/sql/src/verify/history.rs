@@ -251,6 +251,32 @@ pub(super) async fn letters<S: BesideRows>(
     S::fetch(tx, &query, &values).await?.iter().map(letter).collect()
 }
 
+/// The key and the value from which a dead letter was replayed. An operator may have corrected them.
+pub(super) struct ReplayedContent {
+    pub(super) key: Option<Vec<u8>>,
+    pub(super) value: Option<Vec<u8>>,
+}
+
+/// Reads the content of the replayed dead letters in a range, by offset.
+pub(super) async fn replayed_contents<S: BesideRows>(
+    tx: &mut S::Tx,
+    group: &str,
+    place: &TopicPartition,
+    range: Interval,
+) -> Result<BTreeMap<i64, ReplayedContent>, Failure> {
+    let query = format!(
+        "SELECT record_offset, record_key, record_value FROM @dead_letters@
+         WHERE consumer_group = $1 AND topic = $2 AND partition_id = $3
+           AND record_offset >= $4 AND record_offset < $5 AND status = '{REPLAYED}'"
+    );
+    let values =
+        [group.into(), (&*place.topic).into(), place.partition.into(), range.from.into(), range.to.into()];
+    let content = |row: &Row| {
+        Ok((row.int(0)?, ReplayedContent { key: row.maybe_bytes(1)?, value: row.maybe_bytes(2)? }))
+    };
+    S::fetch(tx, &query, &values).await?.iter().map(content).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

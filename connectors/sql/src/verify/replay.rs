@@ -2,15 +2,16 @@
 //!
 //! Invariant: every record that is read is replayed or counted under the reason for which it was left out.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
 
 use oncesink_engine::config::{OnBadRecord, SinkSection};
 use oncesink_engine::inbox::{self, Dedupe, Sighting};
 use oncesink_engine::verify::event_ids;
-use oncesink_engine::{BadRecord, Batch, Class, Encoded, Failure, Part, Reason, SinkError};
+use oncesink_engine::{BadRecord, Batch, Class, Encoded, Failure, Part, Reason, SinkError, SliceBuilder};
 
 use super::Verifiable;
-use super::history::{self, History, length};
+use super::history::{self, History, ReplayedContent, length};
 use super::report::Records;
 use super::sources::Findings;
 use crate::TableSink;
@@ -141,6 +142,12 @@ impl<D: Verifiable> Replayer<'_, D> {
             }
             None => !history.has_read(offset),
         });
+        if !part.is_empty() && letters.values().any(|letter| letter.is_replayed) {
+            let place = part.topic_partition();
+            let contents =
+                history::replayed_contents::<D::Store>(tx, &self.section.group, place, range).await?;
+            *part = with_contents(part, &contents);
+        }
         Ok(())
     }
 
@@ -199,6 +206,19 @@ impl<D: Verifiable> Replayer<'_, D> {
         }
         Ok(offsets)
     }
+}
+
+/// Returns the records of a part, each replayed dead letter with the content that was written for it.
+fn with_contents(part: &Part, contents: &BTreeMap<i64, ReplayedContent>) -> Part {
+    let mut slice = SliceBuilder::new(part.topic_partition().clone(), part.interval().from);
+    for record in part.records() {
+        let (key, value) = match contents.get(&record.offset()) {
+            Some(content) => (content.key.as_deref(), content.value.as_deref()),
+            None => (record.key(), record.value()),
+        };
+        slice.push(record.offset(), record.timestamp(), None, key, value, record.headers().bytes());
+    }
+    Part::whole(Arc::new(slice.build()))
 }
 
 fn leave_out(part: &mut Part, mut is_left_out: impl FnMut(i64) -> bool) {
