@@ -379,7 +379,10 @@ fn judge_process(facts: &Facts<'_>, diagnosis: &mut Diagnosis) {
             }
             None => diagnosis.set(State::Running, None, None),
         },
-        (Some(_), _) => diagnosis.set(State::Claiming, None, None),
+        (Some(_), _) => {
+            let reason = "it has no stored offset. If this lasts, see the log of its process";
+            diagnosis.set(State::Claiming, Some(reason).filter(|_| facts.row.is_none()), None);
+        }
     }
 }
 

@@ -141,7 +141,14 @@ impl Command {
             _ => {}
         }
         // Read once: it may be a pipe.
-        let (text, name) = (Config::text(&path)?, path.display().to_string());
+        let text = Config::text(&path).map_err(Failed::from).map_err(|mut failed| {
+            if matches!(verb, Verb::Status(_)) {
+                failed.message += ". Without a configuration file, use \"oncesink status --url\" or \
+                                   \"oncesink monitor\"";
+            }
+            failed
+        })?;
+        let name = path.display().to_string();
         let config = Config::parse(&text, &name, &environment, &known)?;
         self.registry.check(&config)?;
         oncesink::command_hints::name_implied_sinks(place::implied_sinks(&config));

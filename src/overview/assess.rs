@@ -79,6 +79,7 @@ impl Assessor {
         let mut clock = Clock { now_ms: seen.at_ms, earlier: &earlier, waiting: &mut self.waiting };
         let mut sinks: Vec<Sink> =
             seen.groups.iter().map(|stored| sink(stored, cluster, &mut clock)).collect();
+        distinguish_names(&mut sinks);
         self.history.add(seen.at_ms, sinks.iter().map(|sink| (sink.group.clone(), reading(sink))).collect());
 
         let mut all_problems = problems::of_connections(&seen.connections);
@@ -221,6 +222,16 @@ fn sink(stored: &Stored, cluster: &Cluster, clock: &mut Clock<'_>) -> Sink {
         outbox,
         pauses,
         partitions,
+    }
+}
+
+/// Adds the consumer group to each name that several sinks have, as they do while a table is rebuilt.
+fn distinguish_names(sinks: &mut [Sink]) {
+    let names: Vec<String> = sinks.iter().map(|sink| sink.name.clone()).collect();
+    for sink in sinks {
+        if names.iter().filter(|name| **name == sink.name).count() > 1 {
+            sink.name = format!("{} ({})", sink.name, sink.group);
+        }
     }
 }
 
