@@ -74,9 +74,9 @@ async fn the_old_group_cannot_replay_into_the_new_table_or_delete_from_it() {
     let corrected = r#"UPDATE oncesink_dead_letters SET record_value = '{"partition_id":0,"seq":9}'"#;
     rig.schema.execute(corrected).await;
 
-    for line in ["dead-letters replay", "reset % --to earliest --delete-rows --reason test"] {
-        run_in(&rig, line).await.failed(3, "has been replaced by a table that consumer group");
-    }
+    let replaced = "has been replaced by a table that consumer group";
+    run_in(&rig, "dead-letters replay").await.failed(4, replaced);
+    run_in(&rig, "reset % --to earliest --delete-rows --reason test").await.failed(3, replaced);
     rig.each_once().await;
 }
 

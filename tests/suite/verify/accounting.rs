@@ -40,7 +40,9 @@ async fn a_corrected_dead_letter_is_expected_as_it_was_replayed<P: Home>() {
     let lines = format!("on_bad_record = 'dead-letter'\n{INSERT}");
     let rig = rig::<P>(1, "CREATE TABLE t (id integer, n integer)", &lines).await;
     load(&rig, [numbered(0, 0, 0), Record::to(0).value("{"), numbered(0, 2, 2)]).await;
-    rig.schema.execute(r#"UPDATE oncesink_dead_letters SET record_value = '{"id":1,"n":1}'"#).await;
+    let value = r#"'{"id":1,"n":1}'"#;
+    let bytes = if P::KIND == "sqlite" { format!("CAST({value} AS BLOB)") } else { value.to_owned() };
+    rig.schema.execute(&format!("UPDATE oncesink_dead_letters SET record_value = {bytes}")).await;
     succeed(&rig, "dead-letters replay").await;
     assert_eq!(verify(&rig, EQUAL).await["records"]["replayed"], 3);
     rig.schema.execute("INSERT INTO t VALUES (1, 1)").await;
