@@ -44,6 +44,7 @@ fn scalar<'r>(syntax: Syntax, raw: &'r str, form: &Form) -> Result<Cow<'r, str>,
             let text = string(raw, form)?;
             match syntax {
                 Syntax::Money(currency) if Decimal::parse(&text).is_some() => money(&text, currency)?.into(),
+                Syntax::Money(currency) => require_exact_amount(&text, currency).map(|()| text)?,
                 // Debezium sends an hstore as JSON inside a string, and GeoJSON often arrives that way too.
                 Syntax::Hstore | Syntax::Spatial => match members(&text) {
                     Ok(members) => object(syntax, &members)?.into(),
@@ -146,6 +147,22 @@ fn money(number: &str, currency: Currency) -> Result<String, Fault> {
     Ok(text)
 }
 
+/// Rejects a formatted amount that the server would change. The server reads a text without digits as 0,
+/// ignores thousands separators wherever they are, and rounds the fraction.
+fn require_exact_amount(text: &str, currency: Currency) -> Result<(), Fault> {
+    let is_digit = |c: char| c.is_ascii_digit();
+    let parts = text.rsplit_once(currency.decimal_point).filter(|(_, rest)| rest.starts_with(is_digit));
+    let (whole, fraction) = parts.unwrap_or((text, ""));
+    let groups = Vec::from_iter(whole.split(|c| !is_digit(c)).filter(|group| !group.is_empty()));
+    if !text.contains(is_digit) || matches!(groups[..], [_, .., last] if last.len() < 3) {
+        return Err(Fault::new(Reason::WrongType, "a string that is not an amount in the server's format"));
+    }
+    if fraction.chars().filter(|c| is_digit(*c)).skip(currency.scale.into()).any(|digit| digit != '0') {
+        return Err(Fault::new(Reason::Inexact, "an amount with more decimal places than the currency has"));
+    }
+    Ok(())
+}
+
 fn hstore(members: &Members<'_>) -> Result<String, Fault> {
     let pair = |(key, raw): (&String, &&RawValue)| {
         let raw = raw.get();
@@ -165,6 +182,27 @@ fn hstore(members: &Members<'_>) -> Result<String, Fault> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_formatted_amount_that_the_server_would_change_is_rejected() {
+        let (dollar, euro) = (Currency::DEFAULT, Currency { scale: 2, decimal_point: ',' });
+        for (text, currency, expected) in [
+            ("-$1,234.50", dollar, Ok(())),
+            ("($12,34,567.500)", dollar, Ok(())),
+            ("1.234,50 €", euro, Ok(())),
+            ("", dollar, Err(Reason::WrongType)),
+            ("12,50", dollar, Err(Reason::WrongType)),
+            ("12.50 €", euro, Err(Reason::WrongType)),
+            ("$1.005", dollar, Err(Reason::Inexact)),
+            ("$.005", dollar, Err(Reason::Inexact)),
+        ] {
+            assert_eq!(
+                require_exact_amount(text, currency).map_err(|fault| fault.reason),
+                expected,
+                "{text}"
+            );
+        }
+    }
 
     #[test]
     fn an_amount_is_written_with_the_decimal_point_of_the_server() {
