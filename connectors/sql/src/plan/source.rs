@@ -352,7 +352,8 @@ impl<T: Table> Mapping<T> {
                 && !self.is_in_before(source)
             {
                 let at_source = if self.section.is_debezium {
-                    ". To add columns to the record key, set message.key.columns in the source connector"
+                    ". To add columns to the record key, set message.key.columns in the source connector. To \
+                     tell shards apart, map the column to \"topic\""
                 } else {
                     ", or delete = \"none\" if the records have no key"
                 };
