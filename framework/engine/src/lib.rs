@@ -40,11 +40,11 @@ pub use model::suspicion::Suspicion;
 pub use model::topics::{Pattern, Topics};
 pub use model::{inbox, position, store, tables};
 pub use runtime::metrics;
-#[doc(hidden)]
-pub use runtime::supervisor::rehearse;
 pub use runtime::supervisor::{Checked, Ended, LiveSink, SinkTask, check, run};
 #[doc(hidden)]
 pub use runtime::supervisor::{Promise, TopicIds};
+#[doc(hidden)]
+pub use runtime::supervisor::{refuse_swapped, rehearse};
 pub use runtime::writer::ConfigSource;
 #[doc(hidden)]
 pub use services::{id_paths, verify};

@@ -34,3 +34,4 @@ pub use preflight::{Checked, check, rehearse};
 pub(crate) use run::{before_it_began, told};
 pub use sinks::{Ended, SinkTask, run};
 pub use startup_line::{Promise, TopicIds};
+pub use table_owners::refuse_swapped;

@@ -24,6 +24,7 @@ use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::tables::{self, Rounds};
+use crate::runtime::supervisor::refuse_swapped;
 use crate::runtime::writer::{ConfigSource, open_on};
 use crate::util::back_off::back_off;
 use crate::util::partition_log::log_partition;
@@ -160,6 +161,7 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
             letters.iter().for_each(|letter| self.leave(place, letter.offset, Obstacle::OtherSink));
             return Ok(());
         };
+        self.timed(refuse_swapped(&**self.store, &self.settings.group, &place.topic)).await?;
         if !self.permissions.write_again {
             letters.retain(|letter| {
                 let obstacle = doubled(letter, &pass.history);
