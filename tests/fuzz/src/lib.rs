@@ -30,18 +30,28 @@ const SECRET: &str = "hunter2-is-secret";
 mod tests {
     use std::path::Path;
 
+    use base64::Engine;
+    use base64::engine::general_purpose::STANDARD;
+
     use super::*;
 
-    /// What was found once stays mended.
+    /// Runs a target on its named inputs, and on those that `scripts/fuzz` has packed into one file.
     fn replay(name: &str) {
         let (_, target) = TARGETS.into_iter().find(|(known, _)| *known == name).unwrap();
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus").join(name);
         let mut inputs = 0;
-        for entry in std::fs::read_dir(folder).unwrap() {
+        for entry in std::fs::read_dir(&folder).unwrap() {
             let path = entry.unwrap().path();
             // The last one is that which failed.
             println!("{}", path.display());
             target(&std::fs::read(path).unwrap());
+            inputs += 1;
+        }
+        let packed = folder.with_extension("base64");
+        let lines = if packed.exists() { std::fs::read_to_string(&packed).unwrap() } else { String::new() };
+        for (number, line) in (1..).zip(lines.lines()) {
+            println!("{}:{number}", packed.display());
+            target(&STANDARD.decode(line).unwrap());
             inputs += 1;
         }
         assert!(inputs > 10, "{inputs} inputs");
