@@ -376,6 +376,14 @@ impl BadRecord {
         Reason::ALL.into_iter().map(Reason::code).chain(Self::FINER.map(|(code, _)| code))
     }
 
+    /// Returns the reason and the message that stand for one of the finer codes, such as
+    /// [`BadRecord::UNKNOWN_SCHEMA`]. [`Reason`] cannot gain variants, so such a code begins the message.
+    #[doc(hidden)]
+    pub fn with_finer_code(code: &'static str, message: impl fmt::Display) -> (Reason, String) {
+        let finer = Self::FINER.iter().find(|(known, _)| *known == code);
+        (finer.map_or(Reason::Rejected, |(_, reason)| *reason), format!("{code}: {message}"))
+    }
+
     /// Returns the code that appears in metrics, logs and dead letters.
     pub fn code(&self) -> &'static str {
         let finer =

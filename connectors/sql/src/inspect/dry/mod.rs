@@ -12,7 +12,7 @@ mod propose;
 
 use std::sync::Arc;
 
-use oncesink_engine::{Account, Record, SinkError, names};
+use oncesink_engine::{Account, Batch, Record, SinkError, names};
 
 pub use self::ddl::tables;
 pub use self::declared::{Declared, DeclaredColumn, DeclaredType};
@@ -22,7 +22,7 @@ pub use self::propose::{Proposal, Wish, toml_string};
 pub use super::make::limits::FEWER_COLUMNS;
 use crate::compat::capability::Target;
 use crate::config::Way;
-use crate::plan::{Keys, Mappings, Section, Table, TableKeys, TableName};
+use crate::plan::{Keys, Mappings, Planned, Section, Table, TableKeys, TableName};
 use crate::route::topic::Taker;
 use crate::statement::Statement;
 
@@ -39,6 +39,17 @@ pub trait Dry {
         topic: &str,
         records: &[Record<'_>],
     ) -> Result<Trial, String>;
+
+    /// Encodes a batch of one topic for these tables, exactly as a sink would before its transaction.
+    fn encode(
+        &self,
+        _keys: &Keys,
+        _tables: &[Declared],
+        _topic: &str,
+        _batch: &Batch,
+    ) -> Result<Result<Planned, SinkError>, String> {
+        Err("this connector cannot encode records without a database".to_owned())
+    }
 
     /// Proposes a table and a table mapping for the records of one topic.
     fn propose(&self, wish: &Wish<'_>, records: &[Record<'_>]) -> Result<Proposal, String>;
@@ -91,13 +102,8 @@ impl<T: Table> Dry for Declarer<T> {
         topic: &str,
         records: &[Record<'_>],
     ) -> Result<Trial, String> {
-        let mut takers = Vec::new();
-        for (name, section) in keys.sections(topic) {
-            takers.push(self.taker(section, tables, topic).map_err(|error| format!("{name}: {error}"))?);
-        }
-        let unknown = takers.iter().filter_map(Taker::mapping).flat_map(effects::unknown).collect();
-        let mut mappings = Mappings::default();
-        mappings.add_sections(topic, takers);
+        let mut mappings = self.compile(keys, tables, topic)?;
+        let unknown = mappings.all_of(topic).into_iter().flatten().flat_map(effects::unknown).collect();
         if let Some(foreseen) = mappings.foresee(records).map_err(|failure| failure.message)? {
             mappings = foreseen.sink;
         }
@@ -106,6 +112,19 @@ impl<T: Table> Dry for Declarer<T> {
             account: mappings.account(topic, records).unwrap_or_default(),
             unknown,
         })
+    }
+
+    fn encode(
+        &self,
+        keys: &Keys,
+        tables: &[Declared],
+        topic: &str,
+        batch: &Batch,
+    ) -> Result<Result<Planned, SinkError>, String> {
+        let mappings = self.compile(keys, tables, topic)?;
+        let records: Vec<Record<'_>> = batch.records().collect();
+        let foreseen = mappings.foresee(&records).map_err(|failure| failure.message)?;
+        Ok(foreseen.map_or(mappings, |foreseen| foreseen.sink).encode(batch))
     }
 
     fn propose(&self, wish: &Wish<'_>, records: &[Record<'_>]) -> Result<Proposal, String> {
@@ -124,6 +143,17 @@ impl<T: Table> Declarer<T> {
             columns: vec![DeclaredColumn::new("", of, self.target)],
             ..Declared::default()
         })
+    }
+
+    /// Compiles the table mappings of a topic against declared tables.
+    fn compile(&self, keys: &Keys, tables: &[Declared], topic: &str) -> Result<Mappings<T>, String> {
+        let mut takers = Vec::new();
+        for (name, section) in keys.sections(topic) {
+            takers.push(self.taker(section, tables, topic).map_err(|error| format!("{name}: {error}"))?);
+        }
+        let mut mappings = Mappings::default();
+        mappings.add_sections(topic, takers);
+        Ok(mappings)
     }
 
     fn taker(&self, section: Section, tables: &[Declared], topic: &str) -> Result<Taker<T>, String> {

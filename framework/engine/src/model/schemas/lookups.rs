@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Instant;
 
-use super::{FetchedSchema, Id, Registered, SchemaCache, SchemaKey, invalid, locked};
+use super::{FetchedSchema, Id, Registered, SchemaCache, SchemaKey, locked};
 use crate::{BadRecord, Part, Reason, Record};
 
 /// Why a record has no usable schema. It applies only to this record in this call, so a sink must not cache
@@ -31,6 +31,13 @@ impl Lack {
     /// `unknown_schema`, or with `invalid_record` for a schema that encrypts or transforms its records. Put
     /// nothing in front of it.
     pub fn refusal(&self) -> (Reason, String) {
+        let (code, message) = self.code_and_message();
+        BadRecord::with_finer_code(code, message)
+    }
+
+    /// Returns the code of the bad record, and its message without that code.
+    #[doc(hidden)]
+    pub fn code_and_message(&self) -> (&'static str, String) {
         let why = match &self.cause {
             LackCause::NoRegistry => "but no schema registry is configured. Set url in [schema_registry]",
             LackCause::NotFetched => "which has not been fetched yet",
@@ -39,12 +46,9 @@ impl Lack {
                 "which the schema registry does not have or does not show to this login. Check that \
                  schema_registry.url is the producer's registry, and that the login may read the schema's subject"
             }
-            LackCause::Rule(why) => return invalid(format_args!("schema {} {why}", self.id)),
+            LackCause::Rule(why) => return (BadRecord::INVALID_RECORD, format!("schema {} {why}", self.id)),
         };
-        (
-            Reason::InvalidJson,
-            format!("{}: the record uses schema {}, {why}", BadRecord::UNKNOWN_SCHEMA, self.id),
-        )
+        (BadRecord::UNKNOWN_SCHEMA, format!("the record uses schema {}, {why}", self.id))
     }
 }
 

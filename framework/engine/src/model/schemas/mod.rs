@@ -18,7 +18,7 @@ use crate::model::error::{BadRecord, Reason};
 
 /// Reason and message of a record whose bytes do not fit their format: the code `invalid_record`.
 pub fn invalid(why: impl fmt::Display) -> (Reason, String) {
-    (Reason::InvalidJson, format!("{}: {why}", BadRecord::INVALID_RECORD))
+    BadRecord::with_finer_code(BadRecord::INVALID_RECORD, why)
 }
 
 pub(crate) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
