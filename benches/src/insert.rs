@@ -11,7 +11,7 @@ use oncesink::sqlx::Row;
 use oncesink_test_support::kafka::{KafkaCluster, Record};
 use oncesink_test_support::postgres::{PostgresServer, Schema};
 
-use crate::data::Orders;
+use crate::data::{self, Orders};
 use crate::report::{Figure, least, median, most, span};
 use crate::{cost, process, psql};
 
@@ -41,7 +41,7 @@ struct Loaded {
 pub(crate) struct Insert<'s> {
     kafka: &'s KafkaCluster,
     postgres: &'s PostgresServer,
-    orders: Orders,
+    pub(crate) orders: Orders,
     pub(crate) schema: Schema,
     pub(crate) topic: String,
     rows: u64,
@@ -153,8 +153,10 @@ impl<'s> Insert<'s> {
         let mut first = 0;
         while first < rows {
             let last = rows.min(first + PRODUCE_CHUNK);
-            let records = (first..last)
-                .map(|n| Record::to((n % orders.partitions as u64) as i32).value((orders.record)(n)));
+            let records = (first..last).map(|n| {
+                let record = Record::to((n % orders.partitions as u64) as i32).value((orders.record)(n));
+                if orders.are_events { record.key(data::event_key(n)) } else { record }
+            });
             kafka.produce(&topic, records).await;
             first = last;
         }
@@ -164,9 +166,10 @@ impl<'s> Insert<'s> {
 
     /// The defaults, but for the number of writers.
     pub(crate) fn config(&self, writers: usize) -> String {
+        let format = if self.orders.are_events { ", format = \"debezium\"" } else { "" };
         format!(
             "[kafka]\nbrokers = \"{}\"\n\n[http]\nlisten = \"127.0.0.1:0\"\n\n[sinks.orders]\ntopics = [\"{}\"]\ngroup = \"{}\"\n\
-             writers = {writers}\ntable = {{ table = \"orders\" }}\ntarget = {{ kind = \"postgres\", url = \"{}\" }}\n",
+             writers = {writers}\ntable = {{ table = \"orders\"{format} }}\ntarget = {{ kind = \"postgres\", url = \"{}\" }}\n",
             self.kafka.bootstrap(),
             self.topic,
             self.group(),

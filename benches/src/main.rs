@@ -18,6 +18,7 @@ mod peers;
 mod process;
 mod psql;
 mod report;
+mod shapes;
 mod timed;
 mod transaction;
 
@@ -45,7 +46,7 @@ impl Asked {
         while let Some(argument) = arguments.next() {
             match argument.as_str() {
                 "--quick" => asked.quick = true,
-                "--peers" => asked.names.push(peers::NAME.to_owned()),
+                "--peers" => asked.names.extend(peers::ALL.map(|(name, ..)| name.to_owned())),
                 "--json" => asked.json = Some(arguments.next().ok_or("--json needs a file")?),
                 "--base" => asked.base = Some(arguments.next().ok_or("--base needs a binary")?.into()),
                 name if report::NAMES.contains(&name) => asked.names.push(name.to_owned()),
@@ -134,8 +135,8 @@ async fn measure(asked: &Asked) -> Vec<Figure> {
         }
     }
     // Only when named: it has Maven fetch the peer.
-    if asked.names.iter().any(|name| name == peers::NAME) {
-        figures.push(peers::measure(kafka().await, &postgres, rows * 5 / 2).await);
+    for peer in peers::ALL.into_iter().filter(|(name, ..)| asked.names.iter().any(|asked| asked == name)) {
+        figures.push(peers::measure(kafka().await, &postgres, peer, rows * 5 / 2).await);
     }
     figures.extend(latency::measure(&postgres, asked).await);
     for change in keyed::ASKED.iter().filter(|change| asked.wants(change.name)) {
@@ -150,6 +151,9 @@ async fn measure(asked: &Asked) -> Vec<Figure> {
     }
     for pair in pairs::ASKED.iter().filter(|pair| asked.wants(pair.name)) {
         figures.push(pair.measure(kafka().await, &postgres, rows, asked.rounds()).await);
+    }
+    for shape in shapes::ALL.iter().filter(|shape| asked.wants(shape.name)) {
+        figures.push(shape.measure(kafka().await, &postgres, rows, asked.rounds()).await);
     }
     for format in &formats::ASKED {
         if asked.wants(format.encode) {

@@ -10,12 +10,14 @@ use oncesink_test_support::postgres::{PostgresServer, address};
 use serde_json::json;
 
 use crate::cost;
-use crate::data::FLAT;
+use crate::data::{self, EVENTS, FLAT, Orders};
 use crate::insert::{Insert, Side};
 use crate::process::{self, PATIENCE};
-use crate::report::{Figure, median, span};
+use crate::report::{Figure, NO_TARGET, median, span};
 
-pub(crate) const NAME: &str = "peers";
+/// The name of each comparison, with its records and its target.
+pub(crate) const ALL: [(&str, Orders, &str); 2] =
+    [("peers", FLAT, ">= 9"), ("peers_debezium", EVENTS, NO_TARGET)];
 const ROUNDS: usize = 3;
 /// Tasks there, writers here.
 const WRITERS: usize = 2;
@@ -29,9 +31,14 @@ struct Peers<'s> {
 /// Rows a second, microseconds of CPU a row, and MB.
 type Measured = [f64; 3];
 
-pub(crate) async fn measure(kafka: &KafkaCluster, postgres: &PostgresServer, rows: u64) -> Figure {
-    eprintln!("peers: {rows} records in {} partitions ...", FLAT.partitions);
-    let mut peers = Peers { kafka, insert: Insert::new(kafka, postgres, FLAT, rows).await, rows };
+pub(crate) async fn measure(
+    kafka: &KafkaCluster,
+    postgres: &PostgresServer,
+    (name, orders, target): (&'static str, Orders, &'static str),
+    rows: u64,
+) -> Figure {
+    eprintln!("{name}: {rows} records in {} partitions ...", orders.partitions);
+    let mut peers = Peers { kafka, insert: Insert::new(kafka, postgres, orders, rows).await, rows };
     process::run(&process::built(), &peers.insert.config(WRITERS), &["migrate"]).await;
     // First, so that the servers are warm behind it.
     let (we_leave, they_leave) = (peers.kill_ours().await, peers.kill_theirs().await);
@@ -54,7 +61,7 @@ pub(crate) async fn measure(kafka: &KafkaCluster, postgres: &PostgresServer, row
     );
     let ratios = ours.iter().zip(&theirs).map(|([ours, ..], [theirs, ..])| ours / theirs).collect();
     let against = "Kafka Connect with Debezium's JDBC sink: UNNEST, batches of 5,000, two tasks (rows/s)";
-    Figure { name: NAME, against, ratios, target: ">= 9", base: false, note }
+    Figure { name, against, ratios, target, base: false, note }
 }
 
 fn told(runs: &[Measured]) -> String {
@@ -64,14 +71,14 @@ fn told(runs: &[Measured]) -> String {
 
 impl Peers<'_> {
     fn connect(&self) -> Connect {
-        let fields = json!([
-            { "field": "order_id", "type": "string" },
-            { "field": "customer_id", "type": "int64" },
-            { "field": "amount", "type": "bytes", "name": "org.apache.kafka.connect.data.Decimal", "parameters": { "scale": "2" } },
-            { "field": "status", "type": "string" },
-            { "field": "note", "type": "string" },
-            { "field": "created_at", "type": "string", "name": "io.debezium.time.ZonedTimestamp" },
-        ]);
+        let (value_schema, upsert) = match data::event_schemas() {
+            [key, value] if self.insert.orders.are_events => {
+                let upsert = "insert.mode=upsert\nprimary.key.mode=record_key\ndelete.enabled=true";
+                let converter = "key.converter=org.apache.kafka.connect.json.JsonConverter";
+                (value, format!("{upsert}\n{converter}\nkey.converter.schema.content={key}"))
+            }
+            _ => (json!({ "type": "struct", "fields": data::flat_fields() }), String::new()),
+        };
         let Insert { schema, topic, .. } = &self.insert;
         let connector = format!(
             "name={}
@@ -86,11 +93,11 @@ impl Peers<'_> {
              consumer.override.max.poll.records=5000
              dialect.postgres.unnest.insert.enabled=true
              value.converter=org.apache.kafka.connect.json.JsonConverter
-             value.converter.schema.content={}",
+             value.converter.schema.content={value_schema}
+             {upsert}",
             self.insert.group(),
             address(schema.url()),
             schema.name(),
-            json!({ "type": "struct", "fields": fields })
         );
         Connect::at_its_best(self.kafka, &[connector])
     }
@@ -101,7 +108,7 @@ impl Peers<'_> {
         eventually(PATIENCE, async || {
             tokio::time::sleep(Duration::from_millis(500)).await;
             assert!(connect.works(), "{}", connect.log());
-            let offsets = group.of(&self.insert.topic, FLAT.partitions).await?;
+            let offsets = group.of(&self.insert.topic, self.insert.orders.partitions).await?;
             (offsets.iter().sum::<i64>() == self.rows as i64).then_some(())
         })
         .await;

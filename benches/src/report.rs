@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 /// All names, in the order in which they are measured.
-pub(crate) const NAMES: [&str; 36] = [
+pub(crate) const NAMES: [&str; 42] = [
     "encode",
     "copy_100_rows_guard",
     "guarantee_cost_10000",
@@ -13,6 +13,7 @@ pub(crate) const NAMES: [&str; 36] = [
     "flat_one_writer",
     "flat_two_writers",
     "peers",
+    "peers_debezium",
     "p50_at_1000",
     "p99_at_1000",
     "p50_at_20000",
@@ -29,6 +30,11 @@ pub(crate) const NAMES: [&str; 36] = [
     "mysql_sums",
     "sqlite_sums",
     "events_with_schema",
+    "cpu_nested_field",
+    "cpu_when",
+    "cpu_newer",
+    "cpu_debezium",
+    "cpu_debezium_schema",
     "avro_encode",
     "avro_insert",
     "protobuf_encode",
