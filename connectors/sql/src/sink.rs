@@ -22,7 +22,7 @@ use crate::inspect::dry::Declarer;
 use crate::offsets::undo::{TracedTable, TracesRows};
 use crate::plan::{Changes, Config, Mappings, Mode, RecordAt, Same, Section, Table, TableKeys, TableName};
 use crate::read_tables::ReadTables;
-use crate::route::topic::Taker;
+use crate::route::topic::TableRoute;
 use crate::statement::Statement;
 
 /// A row of the offsets table: the topic, the partition, the stored offset, and the sink with its tables in
@@ -299,7 +299,7 @@ impl<D: Database, C: TableKeys> TableSink<D, C> {
             for (name, section) in config.sections(topic) {
                 let wrong = |error: String| Failure::configuration(format!("{name}: {error}"));
                 let table = if section.way == Way::Skip {
-                    sections.push(Taker::Skip(section.when));
+                    sections.push(TableRoute::Skip(section.when));
                     continue;
                 } else if let Some(sql) = &section.sql {
                     sink.statements = Statements::Foreign;

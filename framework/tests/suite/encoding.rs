@@ -1,8 +1,8 @@
-//! Plain JSON into the rows of each database, without a server: what the short way writes, and what a record costs in allocations.
+//! Encodes plain JSON for each database without a server, and checks typed values and allocations.
 
 use std::sync::Arc;
 
-use oncesink::plan::{Mappings, Section, Table};
+use oncesink::plan::{Mapping, Mappings, Section, Table};
 use oncesink::{Batch, Part, SliceBuilder, TopicPartition};
 use serde_json::{Value, json};
 
@@ -37,15 +37,23 @@ fn cells<T: Table>(mappings: &Mappings<T>, batch: &Batch) -> Option<Vec<Option<V
     Some(chosen.cells(0).map(|cell| cell.map(<[u8]>::to_vec)).collect())
 }
 
-fn assert_ways_agree<T: Table>([short, long]: [&Mappings<T>; 2]) {
-    let mut rows = 0;
-    for column in short.targets()[0].table.columns() {
+/// Returns mappings for the same table that give the connector only JSON, and no typed values.
+fn untyped<T: Table>(typed: &Mappings<T>, options: &Value) -> Mappings<T> {
+    let mapping = Mapping::of(section(options), Arc::clone(&typed.targets()[0].table)).unwrap();
+    let mut mappings = Mappings::default();
+    mappings.add(TOPIC, mapping.without_typed_values());
+    mappings
+}
+
+fn assert_typed_equals_json<T: Table>(typed: &Mappings<T>, options: &Value) {
+    let (untyped, mut rows) = (untyped(typed, options), 0);
+    for column in typed.targets()[0].table.columns() {
         for value in VALUES.split_whitespace() {
             let record = format!("{{{}:{value}}}", json!(column.name));
             let batch = batch(&[(None, Some(record.clone()))]);
-            // Only the long way calls a record bad.
-            let Some(row) = cells(short, &batch) else { continue };
-            assert_eq!(Some(row), cells(long, &batch), "{record}");
+            // A connector only reports an error for JSON, so a bad record is the same in both cases.
+            let Some(row) = cells(typed, &batch) else { continue };
+            assert_eq!(Some(row), cells(&untyped, &batch), "{record}");
             rows += 1;
         }
     }
@@ -78,12 +86,10 @@ macro_rules! on {
             use super::*;
 
             #[test]
-            fn the_short_way_writes_any_value_as_the_long_one_does_into_every_type_of_column() {
-                for short in [json!({}), json!({"zone": "Europe/Berlin", "times": "epoch-ms"})] {
-                    let mut long = short.clone();
-                    long["when"] = json!({"topic": TOPIC});
-                    let sinks = [short, long].map(|keys| $connector::of_every_type(section(&keys), TOPIC).unwrap());
-                    assert_ways_agree(sinks.each_ref().map(|sink| sink.mappings()));
+            fn a_typed_value_is_written_as_its_json_is_into_every_type_of_column() {
+                for options in [json!({}), json!({"zone": "Europe/Berlin", "times": "epoch-ms"})] {
+                    let sink = $connector::of_every_type(section(&options), TOPIC).unwrap();
+                    assert_typed_equals_json(sink.mappings(), &options);
                 }
             }
 
@@ -92,13 +98,13 @@ macro_rules! on {
                 let key = $types[1];
                 let by_key = json!({"mode": "upsert", "key": [key], "delete": "tombstone"});
                 let by_value = json!({"mode": "upsert", "key": [key], "key_from": "value", "delete": "none"});
-                let long = json!({"when": {"topic": TOPIC}});
+                let with_condition = json!({"when": {"topic": TOPIC}});
                 for (keys, deletes, most) in [
                     (&json!({}), false, 0.0),
                     (&by_value, false, 0.0),
                     (&by_key, false, 0.0),
-                    // These go the long way, which shows that the counter counts.
-                    (&long, false, 1.0),
+                    (&with_condition, false, 0.0),
+                    // A delete allocates, which shows that the counter works.
                     (&by_key, true, 7.0),
                 ] {
                     let sink = $connector::of_every_type(section(keys), TOPIC).unwrap();

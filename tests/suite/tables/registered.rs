@@ -21,7 +21,7 @@ async fn init_and_create_have_a_table_for_every_schema<H: Home>() {
         topics.insert(topic.clone(), 1);
         records.extend(case.produced().await.into_iter().map(|record| (topic.clone(), record)));
         let keys = if case.name.contains("debezium") { "format = 'debezium'" } else { "delete = 'none'" };
-        // With fields that are ignored, only the missing table keeps a record from the short way into rows.
+        // With fields that are ignored, only the missing table keeps a record from becoming a row.
         let unknown = if case.name == "create-table" { "ignore" } else { "add" };
         sections += &format!(
             "tables.'{topic}' = {{ table = '${{topic[1]}}', create = true, unknown_fields = '{unknown}', {keys} }}\n"

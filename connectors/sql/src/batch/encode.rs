@@ -15,7 +15,7 @@ use super::stages::Stages;
 use crate::compat::column::Table;
 use crate::compat::table_config::Mode;
 use crate::map::mapping::Mapping;
-use crate::route::topic::{Taker, Topic};
+use crate::route::topic::{TableRoute, TopicRoutes};
 
 /// A table with a write mode and a key. Topics that have all three in common are written together.
 #[derive(Debug)]
@@ -31,7 +31,7 @@ pub struct Target<T> {
 /// The mappings of a sink's topics.
 #[derive(Debug)]
 pub struct Mappings<T> {
-    pub(crate) by_topic: BTreeMap<String, Topic<T>>,
+    pub(crate) by_topic: BTreeMap<String, TopicRoutes<T>>,
     targets: Vec<Target<T>>,
     /// Present if the mappings write to the scratch tables of a verification.
     pub(crate) usages: Option<crate::inspect::scratch::Usages>,
@@ -46,12 +46,12 @@ impl<T> Default for Mappings<T> {
 impl<T: Table> Mappings<T> {
     /// Adds a topic with a single table mapping.
     pub fn add(&mut self, topic: &str, mapping: Mapping<T>) {
-        self.add_sections(topic, vec![Taker::Write(Box::new(mapping))]);
+        self.add_sections(topic, vec![TableRoute::Write(Box::new(mapping))]);
     }
 
     /// Adds a topic with all its table mappings. Targets are written in the order of their indices, so a
     /// topic with several mappings does not share targets with other topics.
-    pub(crate) fn add_sections(&mut self, topic: &str, sections: Vec<Taker<T>>) {
+    pub(crate) fn add_sections(&mut self, topic: &str, sections: Vec<TableRoute<T>>) {
         let mut targets: Vec<usize> = Vec::new();
         for section in &sections {
             let Some(mapping) = section.mapping() else {
@@ -75,7 +75,7 @@ impl<T: Table> Mappings<T> {
                 self.targets.len() - 1
             }));
         }
-        self.by_topic.insert(topic.to_owned(), Topic { sections, targets });
+        self.by_topic.insert(topic.to_owned(), TopicRoutes { sections, targets });
     }
 
     /// Returns the mapping of a topic, or the first one if the topic has several.
@@ -88,7 +88,7 @@ impl<T: Table> Mappings<T> {
         Some(self.topic(topic).ok()?.mappings().collect())
     }
 
-    pub(crate) fn topic(&self, topic: &str) -> Result<&Topic<T>, Failure> {
+    pub(crate) fn topic(&self, topic: &str) -> Result<&TopicRoutes<T>, Failure> {
         self.by_topic.get(topic).ok_or_else(|| not_opened(topic))
     }
 

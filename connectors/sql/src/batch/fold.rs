@@ -14,8 +14,8 @@ use super::rows::{Group, Groups, RowAt};
 use crate::compat::column::{Cell, Table};
 use crate::compat::table_config::Mode;
 use crate::map::mapping::Mapping;
-use crate::map::row::RowReader;
-use crate::value::{self, Form, Sum};
+use crate::map::row::RowBuilder;
+use crate::value::{self, Form, Sum, Value};
 
 /// What a write does if its row does not exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,7 +43,7 @@ pub(crate) struct Entry<'e, 'b, T> {
     /// collapsed.
     pub(crate) counted: Option<Counted>,
     pub(crate) mapping: &'e Mapping<T>,
-    pub(crate) row: &'e RowReader<'b>,
+    pub(crate) row: &'e RowBuilder<'b>,
 }
 
 /// The result of folding one step.
@@ -274,8 +274,10 @@ impl Net {
         if !columns.iter().any(|column| entry.row.carries(*column)) {
             return true;
         }
-        let amount =
-            |column: usize| Sum::of(&value::number(entry.row.cells[column].as_ref()?.text(&form)?.0).ok()?);
+        let amount = |column: usize| match entry.row.untyped_cell(entry.mapping, column)? {
+            Value::Json(json) | Value::Formatted { json, .. } => Sum::of(&value::number(json).ok()?),
+            _ => None,
+        };
         let sums = &mut self.more().sums;
         if sums.is_empty() {
             sums.extend(columns.iter().map(|column| (amount(*column), Vec::new())));

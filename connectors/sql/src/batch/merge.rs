@@ -11,11 +11,11 @@ use super::text_version;
 use crate::compat::capability::Class;
 use crate::compat::column::{NonFinite, Table};
 use crate::config::Place;
-use crate::map::cell::RowCell;
-use crate::map::convert::Converter;
+use crate::decode::arena::RecordArena;
+use crate::map::convert::ColumnConverter;
 use crate::map::mapping::{Mapping, column_of};
-use crate::map::source::Source;
-use crate::value::{self, Fault};
+use crate::map::source::ColumnSource;
+use crate::value::{self, Fault, Value};
 use oncesink_engine::path::Path;
 
 /// What a write by key does in addition to setting columns.
@@ -78,7 +78,7 @@ impl Merge {
 /// Returns whether a column holds only the position within a MySQL binlog file.
 fn is_binlog_offset<T: Table>(mapping: &Mapping<T>, column: usize) -> bool {
     mapping.section.is_debezium
-        && matches!(&mapping.sources[column], Some(Source::Value(path)) if *path == ["source", "pos"])
+        && matches!(&mapping.sources[column], Some(ColumnSource::Value(path)) if *path == ["source", "pos"])
 }
 
 /// Checks that records can update a column, and returns its index. `against` is a reason to refuse it that
@@ -91,7 +91,7 @@ fn changing<T: Table>(mapping: &Mapping<T>, index: usize, against: Option<&str>)
         None if mapping.key.contains(&index) || column.insert_only => {
             "a key or identity column is never updated; use another column"
         }
-        None if matches!(mapping.sources[index], None | Some(Source::Gone)) => {
+        None if matches!(mapping.sources[index], None | Some(ColumnSource::DeleteMark)) => {
             "no field is mapped to it; set its field path in columns"
         }
         None => return Ok(index),
@@ -117,7 +117,7 @@ fn version_column<T: Table>(mapping: &Mapping<T>, word: &str) -> Result<usize, S
     let field = names
         .filter(|names| names.len() == 1)
         .and_then(|names| mapping.slot_for(&names[0]))
-        .map(Source::Field);
+        .map(ColumnSource::Field);
     let found = mapping.sources.iter().position(|source| field.is_some() && *source == field);
     found.ok_or_else(|| {
         format!(
@@ -157,18 +157,23 @@ impl PartialOrd for TextVersion {
 }
 
 impl Version {
-    pub(crate) fn of(cell: &RowCell<'_>, converter: &Converter) -> Result<Self, Fault> {
-        let (raw, form) = match (cell.text(&converter.form), cell) {
+    pub(crate) fn from_value<'b>(
+        value: Value<'b>,
+        converter: &ColumnConverter,
+        arena: &'b RecordArena,
+    ) -> Result<Self, Fault> {
+        let value = converter.untyped(value, arena);
+        let (raw, form) = match (converter.json_and_form(value, arena), value) {
             (Some(text), _) => text,
-            (_, RowCell::NonFinite(NonFinite::Infinity)) => return Ok(Self::Greatest),
-            (_, RowCell::NonFinite(NonFinite::MinusInfinity)) => return Ok(Self::Least),
-            (_, RowCell::Unfit(fault)) => return Err((**fault).clone()),
+            (_, Value::NonFinite(NonFinite::Infinity)) => return Ok(Self::Greatest),
+            (_, Value::NonFinite(NonFinite::MinusInfinity)) => return Ok(Self::Least),
+            (_, Value::Invalid(fault)) => return Err(fault.clone()),
             _ => return Err(Fault::new(Reason::WrongType, "a value that cannot be ordered")),
         };
         Ok(match converter.class {
-            Class::Instant => Self::Time(value::instant(raw, converter.detail.digits, form)?),
-            Class::WallTime => Self::Time(value::wall(raw, converter.detail.digits, form)?),
-            Class::Date => Self::Time(value::date(raw, form)?),
+            Class::Instant => Self::Time(value::instant(raw, converter.detail.digits, &form)?),
+            Class::WallTime => Self::Time(value::wall(raw, converter.detail.digits, &form)?),
+            Class::Date => Self::Time(value::date(raw, &form)?),
             Class::Float => Self::Float(value::double(&value::number(raw)?)?),
             Class::Text if value::Decimal::parse(raw).is_some() => Self::Text(TextVersion(raw.to_owned())),
             // The only parsed type that can be a version is pg_lsn.

@@ -61,11 +61,6 @@ impl Group {
         }
     }
 
-    /// Truncates the buffer to this length, which removes the cells that were appended since.
-    pub(crate) fn cut(&mut self, bytes: usize) {
-        self.bytes.truncate(bytes);
-    }
-
     /// Appends a null.
     pub(crate) fn null(&mut self) {
         self.bytes.extend_from_slice(&(-1_i32).to_be_bytes());
@@ -173,15 +168,6 @@ impl Groups {
         }
         self.last = self.find();
         self.last
-    }
-
-    /// Returns the index of the group for a slice of columns, which is faster to compare than an iterator.
-    #[inline]
-    pub(crate) fn of_these(&mut self, columns: usize, carried: &[usize]) -> usize {
-        match self.groups.get(self.last) {
-            Some(last) if last.columns == carried => self.last,
-            _ => self.of(columns, carried.iter().copied()),
-        }
     }
 
     fn find(&mut self) -> usize {

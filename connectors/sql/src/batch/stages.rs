@@ -7,7 +7,6 @@
 
 use std::sync::Arc;
 
-use oncesink_engine::schemas::Framed;
 use oncesink_engine::{BadRecord, Batch, Counts, Part, Reason, Record, SinkError, Written};
 
 use super::changes::{Changes, RecordAt};
@@ -17,13 +16,12 @@ use super::fold::{Counted, Entry, Fold, Folded, Need};
 use super::rows::{Groups, RowAt};
 use crate::compat::column::Table;
 use crate::compat::table_config::Mode;
-use crate::decode::arena::Arena;
-use crate::map::cell::{RowCell, encode_cell};
+use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
-use crate::map::row::RowReader;
-use crate::map::straight::Straight;
-use crate::route::records::Records;
-use crate::route::topic::{Action, Outcome, Step, Topic};
+use crate::map::row::RowBuilder;
+use crate::route::records::RecordReader;
+use crate::route::step::{RecordResult, RowAction, RowStep};
+use crate::route::topic::TopicRoutes;
 
 /// The approximate number of bytes of encoded row per byte of Avro or Protobuf.
 const DENSITY: usize = 2;
@@ -83,7 +81,7 @@ pub(crate) struct Stages<'m, T> {
     /// The changes of the current stage, indexed by target.
     open: Vec<Option<Work<'m, T>>>,
     /// The topic of the current stage, if it has several table mappings, whose order then matters.
-    ordered: Option<&'m Topic<T>>,
+    ordered: Option<&'m TopicRoutes<T>>,
     done: Vec<(usize, Changes)>,
     same: &'m Same,
     /// The number of bytes to reserve for the first target, which is usually the only one.
@@ -120,7 +118,7 @@ impl<'m, T: Table> Stages<'m, T> {
     }
 
     /// Encodes the records of one batch part. Each record is counted once, according to its first step.
-    pub(crate) fn part(&mut self, topic: &'m Topic<T>, index: usize, part: &Part) {
+    pub(crate) fn part(&mut self, topic: &'m TopicRoutes<T>, index: usize, part: &Part) {
         let ordered = Some(topic).filter(|topic| topic.mappings().nth(1).is_some());
         if ordered.map(std::ptr::from_ref) != self.ordered.map(std::ptr::from_ref) {
             self.end_stage();
@@ -134,28 +132,22 @@ impl<'m, T: Table> Stages<'m, T> {
     /// may remain.
     fn some<'b>(
         &mut self,
-        topic: &'m Topic<T>,
+        topic: &'m TopicRoutes<T>,
         index: usize,
         part: &mut impl Iterator<Item = Record<'b>>,
     ) -> bool {
-        let arena = Arena::default();
-        let (mut records, mut straight) = (Records::new(topic, &arena), None);
+        let arena = RecordArena::default();
+        let mut records = RecordReader::new(topic, &arena);
         while !arena.is_full() {
             let Some(record) = part.next() else { return false };
-            if let Ok(framed) = record.framed_value()
-                && let Some(straight) = straight.get_or_insert_with(|| Straight::new(topic, &arena))
-                && self.straight(straight, topic.targets[0], index, &record, framed).is_some()
-            {
-                continue;
-            }
             let mut steps = 0;
             let outcome = records.read(&record, |step, row| {
                 match step.action {
                     _ if steps > 0 => self.has_several = true,
-                    Action::Delete | Action::Truncate => self.counts[index].deleted += 1,
+                    RowAction::Delete | RowAction::Truncate => self.counts[index].deleted += 1,
                     _ => self.counts[index].records += 1,
                 }
-                self.rows[index] += usize::from(step.action == Action::Write);
+                self.rows[index] += usize::from(step.action == RowAction::Write);
                 self.step(topic, step, row, RecordAt { part: index, offset: record.offset() })?;
                 steps += 1;
                 Ok(())
@@ -169,43 +161,6 @@ impl<'m, T: Table> Stages<'m, T> {
             }
         }
         true
-    }
-
-    /// Encodes a record on the fast path. Returns `None`, and leaves no trace, if the record needs the
-    /// general path.
-    #[inline(never)]
-    fn straight<'b>(
-        &mut self,
-        straight: &mut Straight<'m, 'b, T>,
-        target: usize,
-        part: usize,
-        record: &Record<'b>,
-        framed: Option<Framed<'b>>,
-    ) -> Option<()> {
-        let mapping = straight.mapping;
-        let density = if framed.is_some() { DENSITY } else { 1 };
-        let work = self.open[target]
-            .get_or_insert_with(|| Work::new(mapping, density * std::mem::take(&mut self.room)));
-        let at = straight.row(record, framed, &mut work.groups)?;
-        work.has_rows = true;
-        self.counts[part].records += 1;
-        if let Some(fold) = &mut work.fold {
-            key_of(mapping, &work.groups, at, &mut self.key);
-            self.same.replace(target, &mut self.key);
-            let (from, counted) =
-                (RecordAt { part, offset: record.offset() }, Some(Counted { part, deletes: false }));
-            let entry = Entry { key: &self.key, from, counted, mapping, row: &straight.beside };
-            let need = if mapping.mode == Mode::Update { Need::Must } else { Need::Make };
-            if fold.put(&entry, at, need, &work.groups, &mut self.counts) != Folded::In {
-                work.groups.group_mut(at.group).drop_row();
-                self.counts[part].records -= 1;
-                return None;
-            }
-        } else if mapping.mode == Mode::InsertIgnore {
-            work.order.push(at);
-        }
-        self.rows[part] += 1;
-        Some(())
     }
 
     pub(crate) fn finish(mut self, batch: &Batch) -> Result<Planned, SinkError> {
@@ -240,28 +195,30 @@ impl<'m, T: Table> Stages<'m, T> {
 
     fn step(
         &mut self,
-        topic: &'m Topic<T>,
-        step: &Step<'_, '_, T>,
-        row: &RowReader<'_>,
+        topic: &'m TopicRoutes<T>,
+        step: &RowStep<'_, '_, T>,
+        row: &RowBuilder<'_>,
         from: RecordAt,
-    ) -> Outcome {
+    ) -> RecordResult {
         let Some(mapping) = topic.sections[step.section].mapping() else { return Ok(()) };
         let target = topic.targets[step.section];
         // A soft delete is an update of the row.
-        let deletes = step.action != Action::Write && mapping.section.soft.is_none();
+        let deletes = step.action != RowAction::Write && mapping.section.soft.is_none();
         if self.must_wait(step, row, target, deletes)? {
             self.end_stage();
         }
         // The loop runs at most twice, because a new stage accepts any step.
         loop {
-            let work =
-                self.open[target].get_or_insert_with(|| Work::new(mapping, std::mem::take(&mut self.room)));
+            let work = self.open[target].get_or_insert_with(|| {
+                let is_binary = matches!(step.input.record.framed_value(), Ok(Some(_)));
+                Work::new(mapping, std::mem::take(&mut self.room) * if is_binary { DENSITY } else { 1 })
+            });
             *(if deletes { &mut work.has_deletes } else { &mut work.has_rows }) = true;
-            if step.action == Action::Truncate {
+            if step.action == RowAction::Truncate {
                 work.truncate = Some(from);
                 return Ok(());
             }
-            let at = if deletes { None } else { Some(encode_row(step, row, &mut work.groups)?) };
+            let at = if deletes { None } else { Some(row.encode(step, &mut work.groups)?) };
             let Some(fold) = &mut work.fold else {
                 if mapping.mode == Mode::InsertIgnore {
                     work.order.extend(at);
@@ -276,8 +233,9 @@ impl<'m, T: Table> Stages<'m, T> {
                 None => *key = row.key(step)?,
             }
             self.same.replace(target, key);
-            let counted =
-                step.is_sole().then_some(Counted { part: from.part, deletes: step.action == Action::Delete });
+            let counted = step
+                .is_sole()
+                .then_some(Counted { part: from.part, deletes: step.action == RowAction::Delete });
             let entry = Entry { key, from, counted, mapping, row };
             let folded = match at {
                 Some(at) => fold.put(&entry, at, need(step, row), &work.groups, &mut self.counts),
@@ -294,7 +252,12 @@ impl<'m, T: Table> Stages<'m, T> {
                         "no row of {} has this key: it was deleted just before",
                         mapping.table.display()
                     );
-                    return Err(Box::new(mapping.bad(step.input.record, Reason::MissingRow, message, None)));
+                    return Err(Box::new(mapping.bad_record(
+                        step.input.record,
+                        Reason::MissingRow,
+                        message,
+                        None,
+                    )));
                 }
                 Folded::In | Folded::Gone => return Ok(()),
             }
@@ -305,12 +268,12 @@ impl<'m, T: Table> Stages<'m, T> {
     /// it depends on.
     fn must_wait(
         &self,
-        step: &Step<'_, '_, T>,
-        row: &RowReader<'_>,
+        step: &RowStep<'_, '_, T>,
+        row: &RowBuilder<'_>,
         target: usize,
         deletes: bool,
     ) -> Result<bool, Box<BadRecord>> {
-        let (mapping, truncates) = (step.mapping, step.action == Action::Truncate);
+        let (mapping, truncates) = (step.mapping, step.action == RowAction::Truncate);
         // If a delete can affect rows with other keys, it must run after the earlier records and before the
         // later ones.
         let apart = mapping.table.deletes_reach_other_rows();
@@ -354,7 +317,7 @@ fn key_of<T: Table>(mapping: &Mapping<T>, groups: &Groups, at: RowAt, key: &mut 
 }
 
 /// Returns what a step does if its row does not exist.
-fn need<T: Table>(step: &Step<'_, '_, T>, row: &RowReader<'_>) -> Need {
+fn need<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> Need {
     let mapping = step.mapping;
     let is_whole = || {
         mapping
@@ -367,34 +330,11 @@ fn need<T: Table>(step: &Step<'_, '_, T>, row: &RowReader<'_>) -> Need {
     match step.action {
         // A soft delete that arrives before its row inserts a row to hold its version, provided that it has
         // all required columns.
-        Action::Delete if mapping.mode == Mode::Upsert && row.version.is_some() && is_whole() => Need::Make,
-        Action::Delete => Need::IfThere,
+        RowAction::Delete if mapping.mode == Mode::Upsert && row.version.is_some() && is_whole() => {
+            Need::Make
+        }
+        RowAction::Delete => Need::IfThere,
         _ if mapping.mode == Mode::Update || row.is_partial => Need::Must,
         _ => Need::Make,
     }
-}
-
-/// Encodes a row and appends it to the group of rows with the same columns.
-#[inline]
-fn encode_row<T: Table>(
-    step: &Step<'_, '_, T>,
-    row: &RowReader<'_>,
-    groups: &mut Groups,
-) -> Result<RowAt, Box<BadRecord>> {
-    let (mapping, record) = (step.mapping, step.input.record);
-    let columns = mapping.table.columns();
-    let carried = (0..columns.len()).filter(|index| row.carries(*index));
-    let at = groups.of(columns.len(), carried);
-    let group = groups.group_mut(at);
-    group.begin_row();
-    for nth in 0..group.columns.len() {
-        let index = group.columns[nth];
-        match &row.cells[index] {
-            Some(RowCell::Null) | None => group.null(),
-            Some(cell) => group
-                .value(|out| encode_cell(mapping, record, index, &columns[index], cell, out))
-                .inspect_err(|_| group.drop_row())?,
-        }
-    }
-    Ok(RowAt { group: at, row: group.len() - 1 })
 }

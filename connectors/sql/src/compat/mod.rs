@@ -2,6 +2,7 @@
 
 pub mod capability;
 pub(crate) mod column;
+mod handover;
 pub(crate) mod index_advice;
 pub mod quote;
 pub(crate) mod table_config;

@@ -2,17 +2,17 @@
 
 use serde::Deserialize;
 
-use crate::decode::debezium::Event;
-use crate::decode::document::Document;
-use crate::decode::json::{self, Refusal};
-use crate::decode::key::Key;
+use crate::decode::debezium::{ChangeEvent, has_event_objects};
+use crate::decode::document::{Document, RowLocation};
+use crate::decode::error::RecordError;
+use crate::decode::key::RecordKey;
 
 /// How a record that is not a full change event is read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Flattened {
     /// `__deleted` and `__op` say what happened to the row.
-    Event,
+    ChangeEvent,
     /// Every field is a column.
     Row,
 }
@@ -42,15 +42,15 @@ impl EventOptions {
     pub(crate) fn read<'b>(
         self,
         value: &Document<'b>,
-        key: Option<&Key<'b>>,
+        key: Option<&RecordKey<'b>>,
         is_column: &dyn Fn(&str) -> bool,
-    ) -> Result<Event<'b>, Refusal> {
+    ) -> Result<ChangeEvent<'b>, RecordError> {
         if self.keeps_flat_rows() && !is_full_event(value)? {
-            return Ok(Event::Bare(value.node.clone()));
+            return Ok(ChangeEvent::Bare(RowLocation::TopLevel));
         }
-        Ok(match (Event::read_for_table(value, key, is_column)?, self.deletes) {
-            (Event::Delete(Some(row)), Some(DeleteEvents::Write)) => Event::Row(row),
-            (Event::Delete(_), Some(DeleteEvents::Skip)) => Event::Other,
+        Ok(match (ChangeEvent::read_for_table(value, key, is_column)?, self.deletes) {
+            (ChangeEvent::Delete(Some(row)), Some(DeleteEvents::Write)) => ChangeEvent::Row(row),
+            (ChangeEvent::Delete(_), Some(DeleteEvents::Skip)) => ChangeEvent::Other,
             (event, _) => event,
         })
     }
@@ -58,7 +58,7 @@ impl EventOptions {
     /// Returns whether a record that is written as a row stands for a deleted one.
     pub(crate) fn writes_deleted_row(self, value: &Document<'_>) -> bool {
         (self.keeps_flat_rows() || self.writes_deletes())
-            && matches!(Event::read(value, None), Ok(Event::Delete(_)))
+            && matches!(ChangeEvent::read(value, None), Ok(ChangeEvent::Delete(_)))
     }
 
     pub(crate) fn keeps_flat_rows(self) -> bool {
@@ -76,8 +76,7 @@ impl EventOptions {
 
 /// Returns whether a value is a full change event. A row can have columns named `op`, `before` and `after`,
 /// but only an event has objects in them.
-fn is_full_event(value: &Document<'_>) -> Result<bool, Refusal> {
-    let members = value.members()?;
-    let is_object = |name| json::member(members, name).is_some_and(|raw| raw.starts_with('{'));
-    Ok(json::member(members, "op").is_some() && ["source", "after", "before"].into_iter().any(is_object))
+fn is_full_event(value: &Document<'_>) -> Result<bool, RecordError> {
+    let object = value.object()?;
+    Ok(object.has("op") && has_event_objects(object))
 }

@@ -15,8 +15,8 @@ use crate::compat::table_config::{ColumnConfig, Delete, KeyFrom, Mode, TableConf
 use crate::config::naming::Naming;
 use crate::config::router::Router;
 use crate::config::template::{TableName, TopicName};
-use crate::decode::csv::{Csv, Header};
-use crate::decode::text::Text;
+use crate::decode::csv::{CsvFormat, CsvHeaderPolicy};
+use crate::decode::text::TextFormat;
 use oncesink_engine::path::Path;
 
 /// One table mapping, which says where some records of a topic go and how they are written. It has the
@@ -31,7 +31,7 @@ pub struct Section {
     /// Whether `unknown_fields` is set explicitly, in which case it also applies to nested fields.
     pub(crate) judges: bool,
     pub(crate) is_debezium: bool,
-    pub(crate) text: Option<Text>,
+    pub(crate) text: Option<TextFormat>,
     /// The separator between the names of a flattened object and its fields.
     pub(crate) flatten: Option<String>,
     /// The path to the rows within the record's value.
@@ -185,7 +185,7 @@ struct Written {
     format: Option<Format>,
     fields: Option<Vec<String>>,
     delimiter: Option<String>,
-    header: Option<Header>,
+    header: Option<CsvHeaderPolicy>,
     null: Option<String>,
     flatten: Option<String>,
     rows: Option<Place>,
@@ -207,7 +207,7 @@ impl Written {
     }
 
     /// Returns how to decode values if the format is text or CSV, neither of which can be detected.
-    fn text(&self) -> Result<Option<Text>, String> {
+    fn text(&self) -> Result<Option<TextFormat>, String> {
         let is_whole = |place: &Place| matches!(place, Place::Record(Path::Value(names)) | Place::Row(names) if names.is_empty());
         let takes_whole = self.columns.values().flat_map(|column| &column.value.from).any(is_whole);
         let mistake = match self.format {
@@ -216,9 +216,9 @@ impl Written {
             }
             Some(Format::Csv) => {
                 let fields = self.fields.clone().unwrap_or_default();
-                let mut csv = Csv::new(fields, self.delimiter.as_deref())?;
+                let mut csv = CsvFormat::new(fields, self.delimiter.as_deref())?;
                 (csv.header, csv.null) = (self.header.unwrap_or_default(), self.null.clone());
-                return Ok(Some(Text::Csv(csv)));
+                return Ok(Some(TextFormat::Csv(csv)));
             }
             _ if self.fields.is_some() || self.delimiter.is_some() => {
                 "fields and delimiter require format = \"csv\"; set that, or remove them"
@@ -227,7 +227,7 @@ impl Written {
                 "header and null require format = \"csv\"; set that, or remove them"
             }
             Some(Format::Text) if takes_whole || self.mode == Some(Way::Skip) => {
-                return Ok(Some(Text::Whole));
+                return Ok(Some(TextFormat::Whole));
             }
             Some(Format::Text) => {
                 "format = \"text\" needs a column for the text; write for instance columns.line = \"value\""

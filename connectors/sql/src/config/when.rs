@@ -9,9 +9,9 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::place::Place;
-use crate::decode::document::{Document, Node};
-use crate::decode::json::Refusal;
-use crate::decode::key::Key;
+use crate::decode::document::{Document, JsonNode};
+use crate::decode::error::RecordError;
+use crate::decode::key::RecordKey;
 use crate::value::{self, Decimal};
 use oncesink_engine::path::Path;
 
@@ -100,18 +100,18 @@ impl When {
         &self,
         record: &Record<'_>,
         value: Option<&Document<'_>>,
-        key: &Result<Key<'_>, Refusal>,
-    ) -> Result<bool, Refusal> {
+        key: &Result<RecordKey<'_>, RecordError>,
+    ) -> Result<bool, RecordError> {
         for (place, values) in &self.0 {
             let number = |number: i64| Cow::Owned(number.to_string());
             let found = match (place, value) {
                 (Place::Record(Path::Value(path)), Some(value)) => value.at(path)?.and_then(text),
                 (Place::Schema, Some(value)) => {
-                    value.node.schema.as_ref().and_then(|schema| schema.name.as_deref()).map(Cow::Borrowed)
+                    value.schema.and_then(|schema| schema.name.as_deref()).map(Cow::Borrowed)
                 }
                 (Place::Record(Path::Value(_)) | Place::Schema | Place::Row(_) | Place::Index, _) => continue,
                 (Place::Record(Path::Key(path)), _) => match key.as_ref().map_err(Clone::clone)? {
-                    Key::Text(text) if path.is_empty() => Some(Cow::Borrowed(*text)),
+                    RecordKey::Text(text) if path.is_empty() => Some(Cow::Borrowed(*text)),
                     key => key.at(path).and_then(text),
                 },
                 (Place::Record(Path::Header(name)), _) => {
@@ -131,7 +131,7 @@ impl When {
 }
 
 /// Returns the text of a string, a number or a boolean.
-fn text(node: Node<'_>) -> Option<Cow<'_, str>> {
+fn text(node: JsonNode<'_>) -> Option<Cow<'_, str>> {
     match node.raw.as_bytes().first()? {
         b'"' => value::unescape(node.raw).ok(),
         b'{' | b'[' | b'n' => None,

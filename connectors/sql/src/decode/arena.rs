@@ -1,32 +1,73 @@
-//! Where text lives that was made of a record, so that it is borrowed like the record's own bytes.
+//! [`RecordArena`], which owns the text that is derived from records.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 
-use super::registered::Prepared;
+use super::registry::CachedSchema;
+use super::schema::Schema;
+use crate::value::{Fault, Value};
 
-/// Bytes of text from which on the next record is better served by a new one.
+/// The number of bytes at which an arena should be replaced before the next record.
 const FULL: usize = 1 << 20;
 
-/// Kept by whoever reads records, for as long as their cells are in use.
+/// Owns decoded and converted text, so that values can borrow it like the bytes of their record.
+///
+/// Whoever reads records keeps an arena for as long as their values are in use.
 #[derive(Default)]
-pub(crate) struct Arena {
+pub(crate) struct RecordArena {
     texts: typed_arena::Arena<u8>,
-    bytes: Cell<usize>,
-    schemas: typed_arena::Arena<Arc<Prepared>>,
+    faults: typed_arena::Arena<Fault>,
+    registry_schemas: typed_arena::Arena<Arc<CachedSchema>>,
+    connect_schemas: typed_arena::Arena<Arc<Schema>>,
+    /// The buffer into which a value is printed before it is kept.
+    scratch: RefCell<Vec<u8>>,
+    size: Cell<usize>,
 }
 
-impl Arena {
+impl RecordArena {
     pub(crate) fn keep(&self, text: &str) -> &str {
-        self.bytes.update(|bytes| bytes + text.len());
+        self.size.update(|size| size + text.len());
         self.texts.alloc_str(text)
     }
 
-    pub(crate) fn is_full(&self) -> bool {
-        self.bytes.get() >= FULL
+    /// Returns the JSON form of a value. It is only printed if the value did not come from JSON.
+    #[inline]
+    pub(crate) fn json<'b>(&'b self, value: Value<'b>) -> &'b str {
+        value.existing_json().unwrap_or_else(|| self.print(&value))
     }
 
-    pub(super) fn hold(&self, schema: Arc<Prepared>) -> &Prepared {
-        self.schemas.alloc(schema)
+    /// Prints a value as JSON, and keeps the text.
+    pub(crate) fn print(&self, value: &Value<'_>) -> &str {
+        let mut scratch = self.scratch.borrow_mut();
+        scratch.clear();
+        value.write_json(&mut scratch);
+        // The printer only writes UTF-8.
+        self.keep(str::from_utf8(&scratch).unwrap_or_default())
+    }
+
+    /// Returns a string value that does not borrow from `text`.
+    pub(crate) fn string(&self, text: &str) -> Value<'_> {
+        Value::Json(self.print(&Value::Text(text)))
+    }
+
+    /// Returns the value that stands for a failed conversion.
+    #[cold]
+    pub(crate) fn invalid(&self, fault: Fault) -> Value<'_> {
+        self.size.update(|size| size + size_of::<Fault>() + fault.what.len());
+        Value::Invalid(self.faults.alloc(fault))
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        self.size.get() >= FULL
+    }
+
+    pub(super) fn keep_registry_schema(&self, schema: Arc<CachedSchema>) -> &CachedSchema {
+        self.registry_schemas.alloc(schema)
+    }
+
+    /// Keeps a schema that was read from this many bytes of a Kafka Connect envelope.
+    pub(super) fn keep_connect_schema(&self, schema: Arc<Schema>, text_size: usize) -> &Schema {
+        self.size.update(|size| size + text_size);
+        self.connect_schemas.alloc(schema)
     }
 }

@@ -1,26 +1,28 @@
-//! Lines of values between delimiters, quoted as in RFC 4180, as JSON objects of strings.
+//! Decodes CSV, quoted as in RFC 4180, into JSON objects of strings.
 //!
-//! Invariant: nothing between two delimiters is null, and `""` an empty text. Libraries do not tell the two apart, and mend a wrong quote in silence.
+//! Invariant: an empty unquoted value is null, and `""` is an empty text. CSV libraries do not distinguish
+//! the two, and they silently repair wrong quotes.
 
 use std::borrow::Cow;
 
 use serde::Deserialize;
 
-use super::decoder::{Value, invalid};
-use super::json::{Members, Refusal};
-use super::output::Output;
+use super::error::RecordError;
+use super::json::Members;
+use super::json_writer::JsonWriter;
 use crate::value;
+use crate::value::Value;
 
 const LINE_ENDS: [char; 2] = ['\r', '\n'];
 
-type Line<'t> = Vec<Option<Cow<'t, str>>>;
+type CsvLine<'t> = Vec<Option<Cow<'t, str>>>;
 
 const IS_HEADER: &str = "is a header; to skip it, set header = \"skip\"";
 
 /// The option `header`: what to do with a line that consists of the names in `fields`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Header {
+pub(crate) enum CsvHeaderPolicy {
     #[default]
     Error,
     Skip,
@@ -28,16 +30,16 @@ pub(crate) enum Header {
 
 /// The options of `format = "csv"`.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Csv {
+pub(crate) struct CsvFormat {
     fields: Vec<String>,
     delimiter: char,
-    pub(crate) header: Header,
-    /// A further text that stands for NULL.
+    pub(crate) header: CsvHeaderPolicy,
+    /// An additional text that stands for NULL.
     pub(crate) null: Option<String>,
 }
 
-impl Csv {
-    /// The error is for people.
+impl CsvFormat {
+    /// Checks the options. The error is a message for the user.
     pub(crate) fn new(fields: Vec<String>, delimiter: Option<&str>) -> Result<Self, String> {
         if fields.is_empty() {
             return Err(
@@ -55,21 +57,23 @@ impl Csv {
                      \"\\t\""
                     .to_owned())
             }
-            Ok(delimiter) => Ok(Self { fields, delimiter, header: Header::Error, null: None }),
+            Ok(delimiter) => Ok(Self { fields, delimiter, header: CsvHeaderPolicy::Error, null: None }),
         }
     }
 
-    /// Writes an object for one line, and an array for any other number of lines. If the configuration `skips` some
-    /// records by their value, a header is written like any line; see [`Csv::refuse_header`].
-    pub(super) fn json(&self, text: &str, skips: bool, out: &mut Output) -> Result<(), Refusal> {
+    /// Writes an object for one line, and an array for any other number of lines. If the configuration
+    /// `skips` some records by their value, a header is written like any line; see
+    /// [`CsvFormat::refuse_header`].
+    pub(super) fn json(&self, text: &str, skips: bool, out: &mut JsonWriter<'_>) -> Result<(), RecordError> {
         out.begin(text.len(), self.fields.iter().map(String::len).sum());
         // Spreadsheets begin a file with a byte order mark.
-        let mut rest = self.behind_empty_lines(text.strip_prefix('\u{feff}').unwrap_or(text));
+        let mut rest = self.skip_empty_lines(text.strip_prefix('\u{feff}').unwrap_or(text));
         let mut separator = "[";
         for nth in 1_usize.. {
             let line = self.line(&mut rest).and_then(|line| self.checked(line, skips));
-            let line = line.map_err(|why| invalid(format_args!("row {nth} of the CSV {why}")))?;
-            rest = self.behind_empty_lines(rest);
+            let line =
+                line.map_err(|why| RecordError::invalid_record(format_args!("row {nth} of the CSV {why}")))?;
+            rest = self.skip_empty_lines(rest);
             match line {
                 Some(line) if nth == 1 && rest.is_empty() => {
                     self.object(&line, out);
@@ -91,31 +95,31 @@ impl Csv {
     }
 
     /// Rejects the object of a line if that line is a header.
-    pub(super) fn refuse_header(&self, object: &Members<'_>) -> Result<(), Refusal> {
-        let line: Line<'_> = object.iter().map(|(_, raw)| value::text(raw).ok()).collect();
+    pub(super) fn refuse_header(&self, object: &Members<'_>) -> Result<(), RecordError> {
+        let line: CsvLine<'_> = object.iter().map(|(_, raw)| value::text(raw).ok()).collect();
         match self.is_header(&line) {
-            Ok(true) => Err(invalid(format_args!("a row of the CSV {IS_HEADER}"))),
+            Ok(true) => Err(RecordError::invalid_record(format_args!("a row of the CSV {IS_HEADER}"))),
             _ => Ok(()),
         }
     }
 
-    /// With one field an empty line is a null.
-    fn behind_empty_lines<'t>(&self, text: &'t str) -> &'t str {
+    /// Skips empty lines, unless there is only one field. An empty line is then a null.
+    fn skip_empty_lines<'t>(&self, text: &'t str) -> &'t str {
         if self.fields.len() == 1 { text } else { text.trim_start_matches(LINE_ENDS) }
     }
 
-    fn line<'t>(&self, rest: &mut &'t str) -> Result<Line<'t>, String> {
+    fn line<'t>(&self, rest: &mut &'t str) -> Result<CsvLine<'t>, String> {
         let mut line = Vec::with_capacity(self.fields.len());
         while line.len() < self.fields.len() {
             let nth = line.len() + 1;
             line.push(self.value(rest).map_err(|what| format!("has {what} in value {nth}"))?);
-            if let Some(behind) = rest.strip_prefix(self.delimiter) {
-                *rest = behind;
+            if let Some(after) = rest.strip_prefix(self.delimiter) {
+                *rest = after;
                 continue;
             }
-            let behind =
+            let after =
                 rest.strip_prefix("\r\n").or(rest.strip_prefix(LINE_ENDS)).or(rest.is_empty().then_some(""));
-            *rest = behind.ok_or_else(|| {
+            *rest = after.ok_or_else(|| {
                 format!(
                     "has no delimiter = {:?} after the closing quote of value {nth}; a quote inside a \
                      quoted value must be doubled",
@@ -133,12 +137,11 @@ impl Csv {
 
     fn value<'t>(&self, rest: &mut &'t str) -> Result<Option<Cow<'t, str>>, &'static str> {
         let Some(quoted) = rest.strip_prefix('"') else {
-            let (value, behind) =
-                rest.split_at(rest.find([self.delimiter, '\r', '\n']).unwrap_or(rest.len()));
+            let (value, after) = rest.split_at(rest.find([self.delimiter, '\r', '\n']).unwrap_or(rest.len()));
             if value.trim_start().starts_with('"') {
                 return Err("a space before the opening quote");
             }
-            *rest = behind;
+            *rest = after;
             return Ok((!value.is_empty() && self.null.as_deref() != Some(value)).then_some(value.into()));
         };
         let mut end = 0;
@@ -154,7 +157,7 @@ impl Csv {
     }
 
     /// Returns `None` for a header that is skipped.
-    fn checked<'t>(&self, line: Line<'t>, skips: bool) -> Result<Option<Line<'t>>, String> {
+    fn checked<'t>(&self, line: CsvLine<'t>, skips: bool) -> Result<Option<CsvLine<'t>>, String> {
         let (found, wanted) = (line.len(), self.fields.len());
         if found < wanted {
             let count =
@@ -162,23 +165,24 @@ impl Csv {
             let other = [";", "\t", "|", ","]
                 .into_iter()
                 .find(|other| !other.starts_with(self.delimiter) && count(other) + 1 == wanted);
-            let cure = other.map(|other| format!("; delimiter = {other:?} would fit")).unwrap_or_default();
-            return Err(format!("has {found} of the {wanted} values listed in fields{cure}"));
+            let advice = other.map(|other| format!("; delimiter = {other:?} would fit")).unwrap_or_default();
+            return Err(format!("has {found} of the {wanted} values listed in fields{advice}"));
         }
         match (self.is_header(&line)?, self.header) {
-            (true, Header::Skip) => Ok(None),
-            (true, Header::Error) if !skips => Err(IS_HEADER.to_owned()),
+            (true, CsvHeaderPolicy::Skip) => Ok(None),
+            (true, CsvHeaderPolicy::Error) if !skips => Err(IS_HEADER.to_owned()),
             _ => Ok(Some(line)),
         }
     }
 
-    /// Columns of text would take a header for a row, and behind one in another order take each other's values.
-    fn is_header(&self, line: &Line<'_>) -> Result<bool, String> {
+    /// Returns whether a line is a header. Text columns would otherwise store it as a row. A header in
+    /// another order is an error, because the columns would receive each other's values.
+    fn is_header(&self, line: &CsvLine<'_>) -> Result<bool, String> {
         let is = |value: &Option<Cow<'_, str>>, name: &String| {
             value.as_ref().is_some_and(|value| name.eq_ignore_ascii_case(value.trim()))
         };
         // A single value may be equal to the name of its field by chance.
-        if (line.len() == 1 && self.header != Header::Skip)
+        if (line.len() == 1 && self.header != CsvHeaderPolicy::Skip)
             || !self.fields.iter().all(|name| line.iter().any(|value| is(value, name)))
         {
             return Ok(false);
@@ -189,7 +193,7 @@ impl Csv {
         Err("is a header whose order differs from fields; list the fields in the header's order".to_owned())
     }
 
-    fn object(&self, line: &Line<'_>, out: &mut Output) {
+    fn object(&self, line: &CsvLine<'_>, out: &mut JsonWriter<'_>) {
         out.raw("{");
         for (name, value) in self.fields.iter().zip(line) {
             out.value(Value::Text(name));
@@ -207,12 +211,14 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::decode::arena::RecordArena;
 
     fn read(text: &str, delimiter: &str) -> Result<serde_json::Value, String> {
+        let arena = RecordArena::default();
         let (csv, mut out) =
-            (Csv::new(vec!["id".into(), "note".into()], Some(delimiter))?, Output::default());
-        csv.json(text, false, &mut out).map_err(|(_, message)| message)?;
-        Ok(serde_json::from_str(out.between(0, out.len()).unwrap()).unwrap())
+            (CsvFormat::new(vec!["id".into(), "note".into()], Some(delimiter))?, JsonWriter::new(&arena));
+        csv.json(text, false, &mut out).map_err(|error| error.to_string())?;
+        Ok(serde_json::from_str(out.since(0).unwrap()).unwrap())
     }
 
     #[test]

@@ -1,87 +1,101 @@
-//! Change events of Debezium, whole or flattened by the source.
+//! Reads Debezium's change events, whole or flattened, from a document of any format.
 //!
-//! Invariant: a record is passed over only when it has the very shape of one that Debezium writes about something else than a row.
+//! Invariant: a record is only skipped if it has exactly the form of a record that Debezium writes about
+//! something other than a row.
 
 use oncesink_engine::Reason;
 
-use super::document::{Document, Node};
-use super::json::{self, Members, Refusal};
-use super::key::Key;
+use super::document::{Document, RowLocation};
+use super::error::RecordError;
+use super::json;
+use super::key::RecordKey;
+use super::object::Object;
+use crate::value::Value;
 
-/// What a record of a Debezium topic says.
+/// The field that says whether a flattened event is a delete.
+pub(crate) const DELETED: &str = "__deleted";
+
+/// The placeholder for a large value that an update did not change.
+const PLACEHOLDER: &str = "__debezium_unavailable_value";
+
+/// What a record of a Debezium topic says about its source table.
 #[derive(Debug)]
-pub(crate) enum Event<'b> {
-    /// A row as it is now.
-    Row(Node<'b>),
-    /// The same from a source that flattens its events and tells deletes by tombstones alone, if at all.
-    Bare(Node<'b>),
-    /// A row is gone; what the source still knew of it.
-    Delete(Option<Node<'b>>),
-    /// All rows are gone.
+pub(crate) enum ChangeEvent<'b> {
+    /// The current state of a row.
+    Row(RowLocation<'b>),
+    /// The current state of a row, from a source that flattens its events without marking deletes. Such a
+    /// source signals a delete only with a tombstone, if at all.
+    Bare(RowLocation<'b>),
+    /// A row was deleted. The event may contain what the source still knew about it.
+    Delete(Option<RowLocation<'b>>),
+    /// All rows were deleted.
     Truncate,
-    /// A message, a boundary of a transaction, a heartbeat, a change of a schema.
+    /// A logical message, a transaction boundary, a heartbeat or a schema change.
     Other,
 }
 
-impl<'b> Event<'b> {
-    pub(crate) fn read(value: &Document<'b>, key: Option<&Key<'b>>) -> Result<Self, Refusal> {
+impl<'b> ChangeEvent<'b> {
+    pub(crate) fn read(value: &Document<'b>, key: Option<&RecordKey<'b>>) -> Result<Self, RecordError> {
         Self::read_for_table(value, key, &|_| false)
     }
 
     /// `is_column` returns whether the target table has a column for a field.
     pub(crate) fn read_for_table(
         value: &Document<'b>,
-        key: Option<&Key<'b>>,
+        key: Option<&RecordKey<'b>>,
         is_column: &dyn Fn(&str) -> bool,
-    ) -> Result<Self, Refusal> {
-        let members = value.members()?;
-        let field = |name| json::member(members, name);
-        let is_object = |name| field(name).is_some_and(|raw| raw.starts_with('{'));
-        let has_rows = field("before").is_some() && field("after").is_some();
+    ) -> Result<Self, RecordError> {
+        let object = value.object()?;
+        let field = |name| Ok::<_, RecordError>(value.field(name)?.map(|node| node.raw));
+        let has_rows = object.has("before") && object.has("after");
+        let op = field("op")?;
         // A flattened row may have a column called op.
-        let is_whole = match field("op") {
-            Some(_) => has_rows || ["source", "after", "before"].into_iter().any(is_object),
-            None => has_rows && is_object("source"),
+        let is_whole = match op {
+            Some(_) => has_rows || has_event_objects(object),
+            None => has_rows && object.get("source").is_some_and(|source| source.value.is_object()),
         };
-        if is_whole && !is_audit_row(members, is_column) {
-            let row = |name| Ok(value.field(name)?.filter(|row| row.raw != "null"));
-            return Self::of(field("op").unwrap_or_default(), row);
+        if is_whole && !is_audit_row(object, is_column) {
+            let row = |name| Ok(value.field(name)?.filter(|row| row.raw != "null").map(RowLocation::Nested));
+            return Self::from_op(op.unwrap_or_default(), row);
         }
-        if field("iodebeziumop").is_some() && field("specversion").is_some() {
+        if object.has("iodebeziumop") && object.has("specversion") {
             let message = "a change event from Debezium's CloudEvents converter, which is not supported; configure \
                  another converter on the source connector. To read only its inserts, remove format and set \
                  rows = \"value.data.after\"";
-            return Err((Reason::Rejected, message.to_owned()));
+            return Err(RecordError::new(Reason::Rejected, message));
         }
-        let row = || value.node.clone();
-        match (field("__deleted"), field("__op")) {
-            (Some("true" | "\"true\""), _) => Ok(Self::Delete(Some(row()))),
-            (Some("false" | "\"false\""), None) => Ok(Self::Row(row())),
-            (Some("false" | "\"false\""), Some(op)) => Self::of(op, |_| Ok(Some(row()))),
-            (None | Some("null"), Some(op)) => Self::of(op, |_| Ok(Some(row()))).map(|event| match event {
-                Self::Row(row) => Self::Bare(row),
-                event => event,
-            }),
-            (None, None) if is_other(members, key) => Ok(Self::Other),
-            (None | Some("null"), None) => Ok(Self::Bare(row())),
-            (Some(_), _) => {
-                Err((Reason::WrongType, "field \"__deleted\" is neither true nor false".to_owned()))
+        let row = RowLocation::TopLevel;
+        match (field(DELETED)?, field("__op")?) {
+            (Some("true" | "\"true\""), _) => Ok(Self::Delete(Some(row))),
+            (Some("false" | "\"false\""), None) => Ok(Self::Row(row)),
+            (Some("false" | "\"false\""), Some(op)) => Self::from_op(op, |_| Ok(Some(row))),
+            (None | Some("null"), Some(op)) => {
+                Self::from_op(op, |_| Ok(Some(row))).map(|event| match event {
+                    Self::Row(row) => Self::Bare(row),
+                    event => event,
+                })
             }
+            (None, None) if is_about_no_row(object, key) => Ok(Self::Other),
+            (None | Some("null"), None) => Ok(Self::Bare(row)),
+            (Some(_), _) => Err(invalid_delete_mark()),
         }
     }
 
-    fn of(
+    /// `row` returns the row for the field `before` or `after`.
+    fn from_op(
         op: &str,
-        row: impl Fn(&'static str) -> Result<Option<Node<'b>>, Refusal>,
-    ) -> Result<Self, Refusal> {
-        let malformed = |what: &str| Err((Reason::InvalidJson, format!("a change event {what}")));
+        row: impl Fn(&'static str) -> Result<Option<RowLocation<'b>>, RecordError>,
+    ) -> Result<Self, RecordError> {
+        let malformed =
+            |what: &str| Err(RecordError::new(Reason::InvalidJson, format!("a change event {what}")));
         match op {
             "\"c\"" | "\"r\"" | "\"u\"" => match row("after")? {
-                Some(after) if after.raw.starts_with('{') => Ok(Self::Row(after)),
-                Some(after) if after.raw.starts_with('"') => malformed(
+                Some(RowLocation::Nested(after)) if after.raw.starts_with('"') => malformed(
                     "whose after field is a string, as with MongoDB; flatten the events in the source \
                      connector (ExtractNewDocumentState)",
                 ),
+                Some(RowLocation::TopLevel) => Ok(Self::Row(RowLocation::TopLevel)),
+                Some(row @ RowLocation::Nested(after)) if after.raw.starts_with('{') => Ok(Self::Row(row)),
                 _ => malformed("without a row in its after field"),
             },
             "\"d\"" => Ok(Self::Delete(row("before")?)),
@@ -92,34 +106,43 @@ impl<'b> Event<'b> {
     }
 }
 
+/// Returns the error for a field `__deleted` that is not a boolean.
+pub(crate) fn invalid_delete_mark() -> RecordError {
+    RecordError::new(Reason::WrongType, "field \"__deleted\" is neither true nor false")
+}
+
+/// Returns whether `source`, `after` or `before` is an object. A row can have columns with these names, but
+/// only an event has objects in them.
+pub(crate) fn has_event_objects(object: &Object<'_>) -> bool {
+    ["source", "after", "before"]
+        .into_iter()
+        .filter_map(|name| object.get(name))
+        .any(|field| field.value.is_object())
+}
+
 /// Returns whether a value with the fields of a whole event is really a flattened row of a table that has
 /// columns such as `op`, `before` and `after`.
-fn is_audit_row(members: &Members<'_>, is_column: &dyn Fn(&str) -> bool) -> bool {
-    const ENVELOPE: [&str; 8] = ["op", "before", "after", "source", "transaction", "ts_ms", "ts_us", "ts_ns"];
-    let is_of_row = |name: &str| {
-        matches!(name, "__deleted" | "__op")
-            || (!ENVELOPE.contains(&name) && is_column("op") && is_column(name))
+fn is_audit_row(object: &Object<'_>, is_column: &dyn Fn(&str) -> bool) -> bool {
+    let is_of_row = |name: &str| match name {
+        "op" | "before" | "after" | "source" | "transaction" | "ts_ms" | "ts_us" | "ts_ns" => false,
+        DELETED | "__op" => true,
+        _ => is_column("op") && is_column(name),
     };
-    let names_connector = || {
-        json::member(members, "source")
-            .and_then(|source| json::below(source, &["connector".to_owned()]))
-            .is_some()
-    };
-    members.iter().any(|(name, _)| is_of_row(name)) && !names_connector()
+    let names_connector = || object.get("source").and_then(|source| source.below(&["connector"])).is_some();
+    object.names().iter().any(|name| is_of_row(name)) && !names_connector()
 }
 
-fn is_other(members: &Members<'_>, key: Option<&Key<'_>>) -> bool {
-    let has = |names: &[&str]| names.iter().all(|name| json::member(members, name).is_some());
-    let of_server =
-        || key.and_then(Key::members).is_some_and(|key| json::member(key, "serverName").is_some());
+/// Returns whether a value is a transaction boundary, a schema change or a heartbeat.
+fn is_about_no_row(object: &Object<'_>, key: Option<&RecordKey<'_>>) -> bool {
+    let has = |names: &[&str]| names.iter().all(|name| object.has(name));
     has(&["status", "id", "event_count", "data_collections"])
         || has(&["ddl", "databaseName", "tableChanges"])
-        || (members.len() == 1 && has(&["ts_ms"]) && of_server())
+        || (object.values.len() == 1 && has(&["ts_ms"]) && key.is_some_and(|key| key.has_field("serverName")))
 }
 
-/// The database that an event comes from.
+/// The kind of database that a change event comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Connector {
+pub(crate) enum SourceDatabase {
     Postgres,
     /// MySQL or MariaDB.
     Mysql,
@@ -127,35 +150,52 @@ pub(crate) enum Connector {
     Other,
 }
 
-/// Returns the connector that an event names. A flattened event names it only if `add.fields` says so.
-pub(crate) fn connector(value: &Document<'_>) -> Option<Connector> {
-    let at = |path: &[&str]| value.at(&Vec::from_iter(path.iter().map(|name| (*name).to_owned()))).ok()?;
+/// Returns the database that an event names. A flattened event names it only if `add.fields` says so.
+pub(crate) fn source_database(value: &Document<'_>) -> Option<SourceDatabase> {
+    let at = |path: &[&str]| value.at(path).ok()?;
     let name = at(&["source", "connector"])
         .or_else(|| at(&["__source_connector"]))
         .or_else(|| at(&["__connector"]))?;
     Some(match name.raw {
-        "\"postgresql\"" => Connector::Postgres,
-        "\"mysql\"" | "\"mariadb\"" => Connector::Mysql,
-        "\"sqlserver\"" => Connector::SqlServer,
-        _ => Connector::Other,
+        "\"postgresql\"" => SourceDatabase::Postgres,
+        "\"mysql\"" | "\"mariadb\"" => SourceDatabase::Mysql,
+        "\"sqlserver\"" => SourceDatabase::SqlServer,
+        _ => SourceDatabase::Other,
     })
 }
 
-/// Whether this stands for a large value that an update did not change, in any of the forms that the column's type gives it.
+/// Returns whether a value begins like one of the usual forms of the placeholder for an unchanged large
+/// value. This is cheap enough to call for every field.
+#[inline]
+pub(crate) fn may_be_unavailable(value: &Value<'_>) -> bool {
+    const PREFIXES: [&[u8]; 5] = [b"__debezi", b"X19kZWJl", b"5f5f6465", b"b68a35a7", b"95,95,10"];
+    let bytes = match *value {
+        Value::Text(text) | Value::Quoted(text) | Value::Json(text) => text.as_bytes(),
+        Value::Bytes(bytes) => bytes,
+        _ => return false,
+    };
+    if bytes.len() < PLACEHOLDER.len() {
+        return false;
+    }
+    let start = bytes.iter().take(4).take_while(|byte| matches!(byte, b'"' | b'[' | b'{' | b'\\')).count();
+    PREFIXES.contains(&&bytes[start..start + 8])
+}
+
+/// Returns whether JSON text is the placeholder for a large value that an update did not change. The
+/// placeholder has several forms, depending on the type of the source's column.
 pub(crate) fn is_unavailable(raw: &str) -> bool {
-    const WORD: &str = "__debezium_unavailable_value";
     const STRINGS: [&str; 5] = [
-        WORD,
-        // Its bytes in base64 and in hexadecimal digits.
+        PLACEHOLDER,
+        // A binary column has its bytes in base64 or in hexadecimal digits.
         "X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ==",
         "5f5f646562657a69756d5f756e617661696c61626c655f76616c7565",
-        // The version 3 UUID of them.
+        // A UUID array has the version 3 UUID of its bytes.
         "b68a35a7-17ad-35b3-af2a-ae46edb4545a",
-        // An hstore as the text of a document.
+        // An hstore column has it in the text of a JSON document.
         r#"{\"__debezium_unavailable_value\":\"__debezium_unavailable_value\"}"#,
     ];
     const LONGEST: usize = 1024;
-    if !(WORD.len()..LONGEST).contains(&raw.len()) {
+    if !(PLACEHOLDER.len()..LONGEST).contains(&raw.len()) {
         return false;
     }
     let is_string = |raw: &str| {
@@ -169,10 +209,11 @@ pub(crate) fn is_unavailable(raw: &str) -> bool {
             codes => codes
                 .iter()
                 .map(|code| code.parse::<f64>().ok())
-                .eq(WORD.bytes().map(|code| Some(f64::from(code)))),
+                .eq(PLACEHOLDER.bytes().map(|code| Some(f64::from(code)))),
         },
         Some(b'{') => {
-            matches!(json::fields(raw).unwrap_or_default().as_slice(), [(name, value)] if name == WORD && is_string(value))
+            let fields = json::fields(raw).unwrap_or_default();
+            matches!(fields.as_slice(), [(name, value)] if name == PLACEHOLDER && is_string(value))
         }
         _ => is_string(raw),
     }
@@ -181,11 +222,14 @@ pub(crate) fn is_unavailable(raw: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::decode::arena::RecordArena;
+    use crate::decode::document::{DocumentDecoder, JsonNode};
 
     #[test]
     fn a_cloud_event_is_not_taken_for_a_flattened_row() {
         let raw = r#"{"id":"1","specversion":"1.0","iodebeziumop":"d","data":{"before":{"id":1}}}"#;
-        let refusal = Event::read(&Document::new(Node { raw, schema: None }), None).unwrap_err();
-        assert!(refusal.1.contains("CloudEvents converter"));
+        let arena = RecordArena::default();
+        let value = DocumentDecoder::new(true, &arena).document(JsonNode { raw, schema: None });
+        assert!(ChangeEvent::read(&value, None).unwrap_err().message.contains("CloudEvents converter"));
     }
 }

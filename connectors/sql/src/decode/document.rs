@@ -1,230 +1,287 @@
-//! A record's value or key as JSON, out of Kafka Connect's envelope where it stands in one.
-//!
-//! Invariant: a schema is read once for the records that share it. It is most of their bytes, which are only compared.
+//! [`Document`], a decoded key or value, and the decoder that recognizes its format.
 
-use std::cell::OnceCell;
-use std::sync::Arc;
+use std::borrow::Cow;
+use std::cell::{OnceCell, RefCell};
+use std::fmt;
+use std::rc::Rc;
 
-use oncesink_engine::schemas::invalid;
-use oncesink_engine::{Reason, Record};
+use oncesink_engine::Record;
+use oncesink_engine::schemas::Framed;
 
-use super::arena::Arena;
-use super::foreign;
-use super::json::{self, Members, Refusal};
-use super::registered::{Decoders, Side};
+use super::arena::RecordArena;
+use super::connect::{EnvelopeReader, may_be_envelope};
+use super::error::RecordError;
+use super::json::{self, Members};
+use super::json_writer::JsonWriter;
+use super::object::{FieldValue, Object, ObjectReader};
+use super::registry::{RecordPart, RegistryDecoder};
 use super::schema::Schema;
+use super::unsupported;
+use crate::value::Value;
 
-/// Schemas that are remembered: a topic may carry the events of several tables in turn.
-const KNOWN_MAX: usize = 64;
-
-/// A JSON value, with its type where a schema tells it.
-#[derive(Clone, Debug)]
-pub(crate) struct Node<'b> {
+/// The JSON text of a value, together with its schema if it has one.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct JsonNode<'b> {
     pub(crate) raw: &'b str,
-    pub(crate) schema: Option<Arc<Schema>>,
+    pub(crate) schema: Option<&'b Schema>,
 }
 
-impl Node<'_> {
-    /// The value at a path below this one.
-    pub(crate) fn below(&self, path: &[String]) -> Option<Self> {
-        let schema = self
-            .schema
-            .as_ref()
-            .and_then(|top| path.iter().try_fold(top, |schema, name| schema.kind.field(name)));
-        Some(Self { raw: json::below(self.raw, path)?, schema: schema.cloned() })
+impl JsonNode<'_> {
+    /// Returns the value at a path below this one.
+    pub(crate) fn below(&self, path: &[impl AsRef<str>]) -> Option<Self> {
+        let schema =
+            self.schema.and_then(|top| path.iter().try_fold(top, |of, name| of.field(name.as_ref())));
+        Some(Self { raw: json::below(self.raw, path)?, schema })
     }
 
-    /// The elements of an array.
-    pub(crate) fn elements(&self) -> Result<Vec<Self>, Refusal> {
-        let schema = self.schema.as_ref().and_then(|schema| schema.element());
-        Ok(json::elements(self.raw)?.into_iter().map(|raw| Self { raw, schema: schema.cloned() }).collect())
+    /// Returns the elements of an array.
+    pub(crate) fn elements(&self) -> Result<Vec<Self>, RecordError> {
+        let schema = self.schema.and_then(Schema::element).map(|element| &**element);
+        Ok(json::elements(self.raw)?.into_iter().map(|raw| Self { raw, schema }).collect())
     }
 }
 
-/// A whole value. Its syntax is checked by whoever looks into it first, so that a plain row is read only once.
-#[derive(Debug)]
+/// Where in a record's value a row is.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum RowLocation<'b> {
+    /// The value itself is the row.
+    TopLevel,
+    /// The row is this part of the value.
+    Nested(JsonNode<'b>),
+}
+
+/// What the documents of one [`DocumentDecoder`] share.
+pub(super) struct DocumentContext<'b> {
+    pub(super) arena: &'b RecordArena,
+    pub(super) objects: RefCell<ObjectReader<'b>>,
+}
+
+/// The whole decoded key or value of a record.
+///
+/// It has two forms, and makes each from the other only on demand. A JSON record begins as text, whose syntax
+/// is checked when a field is first needed. A record of another format begins as typed fields, which are
+/// printed only if something needs the whole value as JSON.
 pub(crate) struct Document<'b> {
-    pub(crate) node: Node<'b>,
-    members: OnceCell<Members<'b>>,
+    pub(crate) schema: Option<&'b Schema>,
+    json: OnceCell<&'b str>,
+    object: OnceCell<Object<'b>>,
+    context: Rc<DocumentContext<'b>>,
 }
 
 impl<'b> Document<'b> {
     #[inline]
-    pub(crate) fn new(node: Node<'b>) -> Self {
-        Self { node, members: OnceCell::new() }
-    }
-
-    /// The fields of an object.
-    pub(crate) fn members(&self) -> Result<&Members<'b>, Refusal> {
-        if let Some(members) = self.members.get() {
-            return Ok(members);
+    pub(super) fn from_json(node: JsonNode<'b>, context: &Rc<DocumentContext<'b>>) -> Self {
+        Self {
+            schema: node.schema,
+            json: node.raw.into(),
+            object: OnceCell::new(),
+            context: Rc::clone(context),
         }
-        let members = json::members(self.node.raw)?;
-        Ok(self.members.get_or_init(|| members))
     }
 
-    /// One of them.
-    pub(crate) fn field(&self, name: &str) -> Result<Option<Node<'b>>, Refusal> {
-        let schema = self.node.schema.as_ref().and_then(|schema| schema.kind.field(name));
-        Ok(json::member(self.members()?, name).map(|raw| Node { raw, schema: schema.cloned() }))
+    #[inline]
+    pub(super) fn from_object(
+        object: Object<'b>,
+        schema: Option<&'b Schema>,
+        context: &Rc<DocumentContext<'b>>,
+    ) -> Self {
+        Self { schema, json: OnceCell::new(), object: object.into(), context: Rc::clone(context) }
     }
 
-    /// The value at a path.
-    pub(crate) fn at(&self, path: &[String]) -> Result<Option<Node<'b>>, Refusal> {
-        let Some((name, rest)) = path.split_first() else { return Ok(Some(self.node.clone())) };
-        Ok(self.field(name)?.and_then(|field| field.below(rest)))
+    /// Returns whether the JSON form begins with this character, without printing it.
+    #[inline]
+    pub(crate) fn starts_with(&self, first: u8) -> bool {
+        self.json.get().map_or(first == b'{', |json| json.as_bytes().first() == Some(&first))
+    }
+
+    #[inline]
+    pub(crate) fn is_null(&self) -> bool {
+        self.json.get() == Some(&"null")
+    }
+
+    /// Returns the whole document as JSON.
+    #[inline]
+    pub(crate) fn node(&self) -> JsonNode<'b> {
+        JsonNode { raw: self.json.get_or_init(|| self.print()), schema: self.schema }
+    }
+
+    fn print(&self) -> &'b str {
+        let mut out = JsonWriter::new(self.context.arena);
+        out.raw("{");
+        for (name, value) in
+            self.object.get().into_iter().flat_map(|object| object.names().iter().zip(&object.values))
+        {
+            out.value(Value::Text(name));
+            out.raw(":");
+            out.value(*value);
+            out.raw(",");
+        }
+        out.close("}");
+        // The writer has only received UTF-8.
+        out.keep_since(0).unwrap_or_default()
+    }
+
+    /// Returns the top-level fields. Fails if the document is not a valid object.
+    #[inline]
+    pub(crate) fn object(&self) -> Result<&Object<'b>, RecordError> {
+        if let Some(object) = self.object.get() {
+            return Ok(object);
+        }
+        let object = self.context.objects.borrow_mut().read(self.node())?;
+        Ok(self.object.get_or_init(|| object))
+    }
+
+    /// Returns the names of the top-level fields.
+    pub(crate) fn names(&self) -> Result<&[Cow<'b, str>], RecordError> {
+        Ok(self.object()?.names())
+    }
+
+    /// Returns the top-level fields with their values as JSON.
+    pub(crate) fn members(&self) -> Result<Members<'b>, RecordError> {
+        let object = self.object()?;
+        let values = object.values.iter().map(|value| self.context.arena.json(*value));
+        Ok(object.names().iter().cloned().zip(values).collect())
+    }
+
+    /// Returns the typed value at a path. An empty path is the whole document.
+    #[inline]
+    pub(crate) fn value_at(&self, path: &[impl AsRef<str>]) -> Result<Option<FieldValue<'b>>, RecordError> {
+        let Some((name, rest)) = path.split_first() else { return Ok(Some(self.node().into())) };
+        Ok(self.object()?.get(name.as_ref()).and_then(|field| field.below(rest)))
+    }
+
+    /// Like [`Document::value_at`], but returns JSON.
+    #[inline]
+    pub(crate) fn at(&self, path: &[impl AsRef<str>]) -> Result<Option<JsonNode<'b>>, RecordError> {
+        let as_json = |field: FieldValue<'b>| JsonNode {
+            raw: self.context.arena.json(field.value),
+            schema: field.schema,
+        };
+        Ok(self.value_at(path)?.map(as_json))
+    }
+
+    /// Returns a top-level field as JSON.
+    pub(crate) fn field(&self, name: &str) -> Result<Option<JsonNode<'b>>, RecordError> {
+        self.at(&[name])
+    }
+
+    /// Returns a row of this document as JSON.
+    pub(crate) fn row(&self, location: RowLocation<'b>) -> JsonNode<'b> {
+        match location {
+            RowLocation::TopLevel => self.node(),
+            RowLocation::Nested(node) => node,
+        }
     }
 }
 
-/// Opens the values, or the keys, of one record after the other.
-pub(crate) struct Envelopes<'b> {
-    opens: bool,
-    known: Vec<Known<'b>>,
-    pub(crate) decoders: Decoders<'b>,
+impl Drop for Document<'_> {
+    #[inline]
+    fn drop(&mut self) {
+        if let Some(object) = self.object.take() {
+            self.context.objects.borrow_mut().recycle(object);
+        }
+    }
 }
 
-/// The bytes around a payload, and the schema in them.
-struct Known<'b> {
-    before: &'b [u8],
-    behind: &'b [u8],
-    schema: Option<Arc<Schema>>,
+impl fmt::Debug for Document<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Document").field("schema", &self.schema).finish_non_exhaustive()
+    }
 }
 
-impl<'b> Envelopes<'b> {
-    /// Unless it `opens`, an envelope is an object like any other.
-    pub(crate) fn new(opens: bool, arena: &'b Arena) -> Self {
-        Self { opens, known: Vec::new(), decoders: Decoders::new(arena) }
+/// Decodes the values, or the keys, of successive records in any format that a record reveals by itself.
+pub(crate) struct DocumentDecoder<'b> {
+    pub(super) context: Rc<DocumentContext<'b>>,
+    /// This is `None` if a Kafka Connect envelope is to be read like any other object.
+    envelopes: Option<EnvelopeReader<'b>>,
+    pub(super) registry: RegistryDecoder<'b>,
+}
+
+impl<'b> DocumentDecoder<'b> {
+    pub(crate) fn new(opens_envelopes: bool, arena: &'b RecordArena) -> Self {
+        Self {
+            context: Rc::new(DocumentContext { arena, objects: RefCell::new(ObjectReader::new()) }),
+            envelopes: opens_envelopes.then(EnvelopeReader::default),
+            registry: RegistryDecoder::new(JsonWriter::new(arena)),
+        }
+    }
+
+    /// Makes a document of JSON text.
+    #[inline]
+    pub(crate) fn document(&self, node: JsonNode<'b>) -> Document<'b> {
+        Document::from_json(node, &self.context)
     }
 
     /// Returns a record's value, or `None` for a tombstone. A string that contains a JSON object is read as
     /// that object, because this is how Debezium's outbox router sends a payload.
     #[inline]
-    pub(crate) fn value_of(&mut self, record: &Record<'b>) -> Option<Result<Document<'b>, Refusal>> {
-        match self.decoded_value_of(record)? {
-            Ok(value) if value.node.raw.starts_with('"') => {
-                Some(Ok(self.object_in(value.node.raw).unwrap_or(value)))
-            }
-            other => Some(other),
+    pub(crate) fn value_of(&mut self, record: &Record<'b>) -> Option<Result<Document<'b>, RecordError>> {
+        let mut value = self.decoded_value_of(record);
+        if let Some(Ok(value)) = &mut value
+            && value.starts_with(b'"')
+        {
+            self.unwrap_object_in_string(value);
+        }
+        value
+    }
+
+    #[cold]
+    fn unwrap_object_in_string(&self, string: &mut Document<'b>) {
+        let text: String = serde_json::from_str(string.node().raw).unwrap_or_default();
+        if text.trim_ascii().starts_with('{') {
+            *string =
+                self.document(JsonNode { raw: self.context.arena.keep(text.trim_ascii()), schema: None });
         }
     }
 
-    fn object_in(&self, string: &str) -> Option<Document<'b>> {
-        let text: String = serde_json::from_str(string).ok()?;
-        let object = Some(text.trim_ascii()).filter(|text| text.starts_with('{'))?;
-        Some(Document::new(Node { raw: self.decoders.arena.keep(object), schema: None }))
-    }
-
-    /// Like [`Envelopes::value_of`], but a string stays a string.
+    /// Like [`DocumentDecoder::value_of`], but a string stays a string.
     #[inline]
-    pub(crate) fn decoded_value_of(&mut self, record: &Record<'b>) -> Option<Result<Document<'b>, Refusal>> {
-        if let Err(refusal) = foreign::refuse_apicurio_header(record, Side::Value) {
-            return Some(Err(refusal));
+    pub(crate) fn decoded_value_of(
+        &mut self,
+        record: &Record<'b>,
+    ) -> Option<Result<Document<'b>, RecordError>> {
+        if let Err(error) = unsupported::refuse_apicurio_header(record, RecordPart::Value) {
+            return Some(Err(error));
         }
         Some(match record.framed_value() {
-            Ok(None) => self.value(record.value()?),
-            _ if !self.decoders.has_registry(record) => self.value(record.value()?),
-            Ok(Some(framed)) => self.decoders.node(record, framed, Side::Value).map(Document::new),
-            Err(why) => Err(invalid(why)),
+            Ok(Some(framed)) if self.registry.has_registry(record) => {
+                self.framed(record, framed, RecordPart::Value)
+            }
+            Err(why) if self.registry.has_registry(record) => Err(RecordError::invalid_record(why)),
+            _ => self.json(record.value()?),
         })
     }
 
-    /// The payload of an envelope, or else the value as it stands.
+    /// Decodes a key or a value that names a schema of the registry.
+    pub(super) fn framed(
+        &mut self,
+        record: &Record<'b>,
+        framed: Framed<'b>,
+        part: RecordPart,
+    ) -> Result<Document<'b>, RecordError> {
+        self.registry.decode(record, framed, part, &self.context)
+    }
+
+    /// Decodes a value that should be JSON, with or without a Kafka Connect envelope.
     #[inline]
-    fn value(&mut self, bytes: &'b [u8]) -> Result<Document<'b>, Refusal> {
-        if let [0, a, b, c, d, ..] = bytes
-            && let id @ 1.. = i32::from_be_bytes([*a, *b, *c, *d])
-        {
-            return Err(of_registry(bytes, id.unsigned_abs()));
-        }
+    fn json(&mut self, bytes: &'b [u8]) -> Result<Document<'b>, RecordError> {
         if !matches!(bytes, [b'{' | b'[', ..])
-            && let Some(refusal) = foreign::refusal(bytes)
+            && let Some(error) = unsupported::explain_binary(bytes)
         {
-            return Err(refusal);
+            return Err(error);
         }
         match self.payload(bytes)? {
             Some(payload) => Ok(payload),
-            None => Ok(Document::new(Node { raw: json::utf8(bytes)?.trim_ascii(), schema: None })),
+            None => Ok(self.document(JsonNode { raw: json::utf8(bytes)?.trim_ascii(), schema: None })),
         }
     }
 
-    /// The payload of an envelope; none for anything else.
+    /// Returns the payload of a Kafka Connect envelope, or `None` if the bytes are not an envelope.
     #[inline]
-    pub(crate) fn payload(&mut self, bytes: &'b [u8]) -> Result<Option<Document<'b>>, Refusal> {
-        if self.opens && may_be_envelope(bytes) {
-            return self.open(bytes);
+    pub(crate) fn payload(&mut self, bytes: &'b [u8]) -> Result<Option<Document<'b>>, RecordError> {
+        match &mut self.envelopes {
+            Some(envelopes) if may_be_envelope(bytes) => envelopes.open(bytes, &self.context),
+            _ => Ok(None),
         }
-        Ok(None)
-    }
-
-    fn open(&mut self, bytes: &'b [u8]) -> Result<Option<Document<'b>>, Refusal> {
-        if let Some(payload) = self.known.iter().rev().find_map(|known| known.payload(bytes)) {
-            return Ok(Some(payload));
-        }
-        let members = json::fields(json::utf8(bytes)?).unwrap_or_default();
-        let (2, Some(schema), Some(raw)) =
-            (members.len(), json::member(&members, "schema"), json::member(&members, "payload"))
-        else {
-            return Ok(None);
-        };
-        let schema = match Schema::read(schema)? {
-            None if schema != "null" => return Ok(None),
-            schema => schema,
-        };
-        let (before, rest) = bytes.split_at(raw.as_ptr().addr() - bytes.as_ptr().addr());
-        if self.known.len() == KNOWN_MAX {
-            self.known.remove(0);
-        }
-        self.known.push(Known { before, behind: &rest[raw.len()..], schema: schema.clone() });
-        Ok(Some(Document::new(Node { raw, schema })))
-    }
-}
-
-impl<'b> Known<'b> {
-    fn payload(&self, bytes: &'b [u8]) -> Option<Document<'b>> {
-        let raw = json::utf8(bytes.strip_prefix(self.before)?.strip_suffix(self.behind)?).ok()?.trim_ascii();
-        let payload = Document::new(Node { raw, schema: self.schema.clone() });
-        // More than one value there would be a third member, and no envelope.
-        let is_one = if raw.starts_with('{') { payload.members().is_ok() } else { json::is_value(raw) };
-        is_one.then_some(payload)
-    }
-}
-
-/// By its first name.
-#[inline]
-pub(crate) fn may_be_envelope(bytes: &[u8]) -> bool {
-    let first = bytes.trim_ascii_start().strip_prefix(b"{").unwrap_or_default().trim_ascii_start();
-    first.starts_with(b"\"schema\"") || first.starts_with(b"\"payload\"")
-}
-
-/// A value that begins as those of a schema registry do: a zero, and the four bytes of a schema's id.
-fn of_registry(bytes: &[u8], id: u32) -> Refusal {
-    let message = format!(
-        "not plain JSON: it begins with a schema id ({id}), as Avro, Protobuf and JSON Schema records do, \
-         but no schema registry is configured; set url in [schema_registry]"
-    );
-    (json::utf8(bytes).map_or(Reason::InvalidUtf8, |_| Reason::InvalidJson), message)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_schema_is_read_once_and_another_one_is_not_taken_for_it() {
-        let record =
-            |kind: &str, payload: &str| format!(r#"{{"schema":{{"type":"{kind}"}},"payload":{payload}}}"#);
-        let records = [
-            record("int32", "1"),
-            record("bytes", "\"\""),
-            record("int32", "2"),
-            record("int32", "2,\"x\":3"),
-        ];
-        let arena = Arena::default();
-        let mut envelopes = Envelopes::new(true, &arena);
-        let [one, other, again, longer] =
-            records.each_ref().map(|record| envelopes.value(record.as_bytes()).unwrap().node);
-        assert!(Arc::ptr_eq(one.schema.as_ref().unwrap(), again.schema.as_ref().unwrap()));
-        assert!(!Arc::ptr_eq(one.schema.as_ref().unwrap(), other.schema.as_ref().unwrap()));
-        assert_eq!((one.raw, again.raw, longer.raw), ("1", "2", &*records[3]));
     }
 }

@@ -1,6 +1,8 @@
-//! JSON taken apart one level at a time, into slices of the record.
+//! Splits JSON into slices of the record, one level at a time.
 //!
-//! Invariant: nothing recurses by the depth of a record, and no value is converted.
+//! Each function tries the fast scanner first. If that gives up, serde_json decides and describes the error.
+//!
+//! Invariant: nothing recurses as deeply as a record is nested, and no digit of a number is lost.
 
 use std::borrow::Cow;
 use std::collections::HashSet;
@@ -10,51 +12,130 @@ use oncesink_engine::{Reason, names};
 use serde::de::{self, DeserializeSeed, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
-/// The fields of an object, in order.
+use super::error::RecordError;
+use super::scan;
+use crate::value::Value;
+
+/// The names of an object's fields with the JSON text of their values, in order.
 pub(crate) type Members<'b> = Vec<(Cow<'b, str>, &'b str)>;
 
-/// A reason and a message without the value.
-pub(crate) type Refusal = (Reason, String);
-
-/// The value of a path below a raw JSON value; none where an object does not have it.
-pub(crate) fn below<'b>(raw: &'b str, path: &[String]) -> Option<&'b str> {
-    let Some((name, rest)) = path.split_first() else { return Some(raw) };
-    if !raw.starts_with('{') {
-        return None;
-    }
-    // The value was checked as a whole; a name that stands twice below the top is the last one.
-    let fields = fields(raw).ok()?;
-    let (_, found) = fields.into_iter().rev().find(|(field, _)| field == name)?;
-    below(found, rest)
+/// Returns the typed form of a JSON value. This does not check the syntax.
+#[inline]
+pub(crate) fn parse_value(raw: &str) -> Value<'_> {
+    let mut value = Value::Null;
+    let is_scalar = !raw.starts_with(['{', '[']) && scan::value(raw, 0, &mut value) == Some(raw.len());
+    if is_scalar { value } else { Value::Json(raw) }
 }
 
-/// The fields of an object.
-pub(crate) fn fields(text: &str) -> Result<Vec<(Cow<'_, str>, &str)>, serde_json::Error> {
+/// Returns the value at a path below a JSON value whose syntax has been checked. If a name occurs twice in an
+/// object, its last value counts.
+pub(crate) fn below<'b>(raw: &'b str, path: &[impl AsRef<str>]) -> Option<&'b str> {
+    path.iter().map(AsRef::as_ref).try_fold(raw, |object, name| {
+        let mut found = None;
+        let scanned =
+            scan::members(object, |field, raw| found = if field == name { Some(raw) } else { found });
+        if scanned.is_some() || !object.starts_with('{') {
+            return found;
+        }
+        parse_fields(object).ok()?.into_iter().rev().find(|(field, _)| field == name).map(|(_, raw)| raw)
+    })
+}
+
+/// Returns the fields of an object. A name may occur twice.
+pub(crate) fn fields(text: &str) -> Result<Members<'_>, serde_json::Error> {
+    let mut fields = Vec::with_capacity(8);
+    match scan::members(text, |name, raw| fields.push((Cow::Borrowed(name), raw))) {
+        Some(()) => Ok(fields),
+        None => parse_fields(text),
+    }
+}
+
+fn parse_fields(text: &str) -> Result<Members<'_>, serde_json::Error> {
     let mut json = serde_json::Deserializer::from_str(text);
-    let fields = json.deserialize_map(Fields)?;
+    let fields = json.deserialize_map(MembersVisitor)?;
     json.end()?;
     Ok(fields)
 }
 
-pub(crate) fn utf8(bytes: &[u8]) -> Result<&str, Refusal> {
-    std::str::from_utf8(bytes)
-        .map_err(|error| (Reason::InvalidUtf8, format!("not UTF-8 at byte {}", error.valid_up_to())))
+/// Returns the fields of an object, and fails if a name occurs twice.
+pub(crate) fn members(text: &str) -> Result<Members<'_>, RecordError> {
+    let members = fields(text).map_err(|error| syntax_error(&error))?;
+    check_unique(&members)?;
+    Ok(members)
 }
 
-pub(crate) fn describe(error: &serde_json::Error) -> String {
+/// Returns the value of the field with this name.
+pub(crate) fn member<'b>(members: &Members<'b>, name: &str) -> Option<&'b str> {
+    members.iter().find(|(field, _)| field == name).map(|(_, raw)| *raw)
+}
+
+/// Returns the elements of an array.
+pub(crate) fn elements(text: &str) -> Result<Vec<&str>, RecordError> {
+    let elements: Vec<&RawValue> = serde_json::from_str(text).map_err(|error| syntax_error(&error))?;
+    Ok(elements.into_iter().map(RawValue::get).collect())
+}
+
+/// Splits a text that consists of two or more complete JSON values. Returns `None` for any other text.
+pub(crate) fn split_concatenated(text: &str) -> Option<Vec<&str>> {
+    let values = serde_json::Deserializer::from_str(text).into_iter::<&RawValue>();
+    let values: Vec<&str> = values.map(|value| value.ok().map(RawValue::get)).collect::<Option<_>>()?;
+    (values.len() > 1).then_some(values)
+}
+
+/// Returns whether a text is exactly one JSON value.
+pub(crate) fn is_value(text: &str) -> bool {
+    // The scanner only gives up on a valid value if it is deeply nested or has whitespace around it.
+    let needs_serde = || text.starts_with(['{', '[']) || text.trim_ascii().len() < text.len();
+    scan::value(text, 0, &mut Value::Null) == Some(text.len())
+        || (needs_serde() && serde_json::from_str::<&RawValue>(text).is_ok())
+}
+
+/// Returns a text as a JSON string.
+pub(crate) fn string(text: &str) -> String {
+    // Serializing a string cannot fail.
+    serde_json::to_string(text).unwrap_or_default()
+}
+
+#[inline]
+pub(crate) fn utf8(bytes: &[u8]) -> Result<&str, RecordError> {
+    str::from_utf8(bytes).map_err(|error| {
+        RecordError::new(Reason::InvalidUtf8, format!("not UTF-8 at byte {}", error.valid_up_to()))
+    })
+}
+
+/// Describes an error of serde_json without quoting the input.
+pub(crate) fn syntax_error(error: &serde_json::Error) -> RecordError {
     let what = match error.classify() {
         serde_json::error::Category::Data => "not a JSON object",
         serde_json::error::Category::Eof => "JSON that ends too early",
         _ => "not JSON",
     };
-    format!("{what} (line {} column {})", error.line(), error.column())
+    RecordError::new(Reason::InvalidJson, format!("{what} (line {} column {})", error.line(), error.column()))
 }
 
-/// All fields of an object.
-struct Fields;
+/// Fails if a name occurs twice, because choosing one of the two values would be a guess.
+pub(crate) fn check_unique<V>(fields: &[(Cow<'_, str>, V)]) -> Result<(), RecordError> {
+    // More names than this go through a set, so that the time does not grow with the square of their number.
+    const FEW: usize = 16;
+    let mut names = fields.iter().map(|(name, _)| name.as_ref()).enumerate();
+    let repeated = if fields.len() <= FEW {
+        names.find(|(nth, name)| fields.iter().take(*nth).any(|(before, _)| before == name))
+    } else {
+        let mut seen = HashSet::with_capacity(fields.len());
+        names.find(|(_, name)| !seen.insert(*name))
+    };
+    let Some((_, name)) = repeated else { return Ok(()) };
+    Err(RecordError::new(
+        Reason::InvalidJson,
+        format!("field {} occurs twice in the object", names::field(name)),
+    ))
+}
 
-impl<'b> Visitor<'b> for Fields {
-    type Value = Vec<(Cow<'b, str>, &'b str)>;
+/// The serde visitor that collects the fields of an object.
+struct MembersVisitor;
+
+impl<'b> Visitor<'b> for MembersVisitor {
+    type Value = Members<'b>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("an object")
@@ -62,39 +143,17 @@ impl<'b> Visitor<'b> for Fields {
 
     fn visit_map<A: MapAccess<'b>>(self, mut map: A) -> Result<Self::Value, A::Error> {
         let mut fields = Vec::new();
-        while let Some(name) = map.next_key_seed(Name)? {
+        while let Some(name) = map.next_key_seed(FieldNameVisitor)? {
             fields.push((name, map.next_value::<&RawValue>()?.get()));
         }
         Ok(fields)
     }
 }
 
-pub(crate) fn twice(name: &str) -> Refusal {
-    (Reason::InvalidJson, format!("field {} occurs twice in the object", names::field(name)))
-}
+/// The serde visitor for the name of a field. It borrows the name unless that has escapes.
+struct FieldNameVisitor;
 
-/// Refuses a name that stands there twice: which of the two values counts would be a guess.
-pub(crate) fn unique<V>(fields: &[(Cow<'_, str>, V)]) -> Result<(), Refusal> {
-    repeated(fields).map_or(Ok(()), |name| Err(twice(&name)))
-}
-
-/// A name that occurs twice. Few names are compared with each other; many go through a set, so that a hostile object costs no more than it weighs.
-fn repeated<V>(fields: &[(Cow<'_, str>, V)]) -> Option<String> {
-    const FEW: usize = 16;
-    let names = fields.iter().map(|(name, _)| name.as_ref());
-    let found = if fields.len() <= FEW {
-        names.enumerate().find(|(nth, name)| fields.iter().take(*nth).any(|(before, _)| before == name))
-    } else {
-        let mut seen = HashSet::with_capacity(fields.len());
-        names.enumerate().find(|(_, name)| !seen.insert(*name))
-    };
-    found.map(|(_, name)| name.to_owned())
-}
-
-/// A field's name, borrowed unless it holds escapes.
-pub(crate) struct Name;
-
-impl<'b> DeserializeSeed<'b> for Name {
+impl<'b> DeserializeSeed<'b> for FieldNameVisitor {
     type Value = Cow<'b, str>;
 
     fn deserialize<D: Deserializer<'b>>(self, deserializer: D) -> Result<Cow<'b, str>, D::Error> {
@@ -102,7 +161,7 @@ impl<'b> DeserializeSeed<'b> for Name {
     }
 }
 
-impl<'b> Visitor<'b> for Name {
+impl<'b> Visitor<'b> for FieldNameVisitor {
     type Value = Cow<'b, str>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -118,39 +177,66 @@ impl<'b> Visitor<'b> for Name {
     }
 }
 
-/// The fields of an object, each name once.
-pub(crate) fn members(text: &str) -> Result<Members<'_>, Refusal> {
-    let members = fields(text).map_err(|error| (Reason::InvalidJson, describe(&error)))?;
-    unique(&members)?;
-    Ok(members)
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-/// One of them.
-pub(crate) fn member<'b>(members: &Members<'b>, name: &str) -> Option<&'b str> {
-    members.iter().find(|(field, _)| field == name).map(|(_, raw)| *raw)
-}
+    const VALUES: [&str; 11] = [
+        r#"{"a": [1, -0.5e+3, {}, [ ], null], "b\n":{"c":[[true],false]}}"#,
+        r#" { "a" : 1 , "é":"b","a":{"c":2} } "#,
+        "{}",
+        r#""a longer text, é and \u00e9 \" \\ at its end""#,
+        r#""plain, and grüße of more than eight bytes""#,
+        "-10.050",
+        "-0.0",
+        "999999999999999999",
+        "0.0000000000000001",
+        "[0]",
+        "true",
+    ];
 
-/// The elements of an array.
-pub(crate) fn elements(text: &str) -> Result<Vec<&str>, Refusal> {
-    let elements: Vec<&RawValue> =
-        serde_json::from_str(text).map_err(|error| (Reason::InvalidJson, describe(&error)))?;
-    Ok(elements.into_iter().map(RawValue::get).collect())
-}
+    fn assert_agrees_with_serde(text: &str) {
+        let is_valid = serde_json::from_str::<&RawValue>(text).is_ok();
+        assert_eq!(is_value(text), is_valid, "{text}");
+        assert_eq!(fields(text).ok(), parse_fields(text).ok(), "{text}");
+        if !is_valid || text != text.trim_ascii() {
+            return;
+        }
+        let value = parse_value(text);
+        assert_eq!(value.existing_json(), Some(text));
+        let typed = match value {
+            Value::Number(_, unscaled, scale) => Value::Decimal(unscaled, scale.into()),
+            Value::Quoted(_) => Value::Text(value.as_text().unwrap()),
+            other => other,
+        };
+        let mut printed = Vec::new();
+        typed.write_json(&mut printed);
+        assert_eq!(str::from_utf8(&printed), Ok(text));
+    }
 
-/// Values one behind the other; none unless there are several, and all are whole.
-pub(crate) fn several(text: &str) -> Option<Vec<&str>> {
-    let values = serde_json::Deserializer::from_str(text).into_iter::<&RawValue>();
-    let values: Vec<&str> = values.map(|value| value.ok().map(RawValue::get)).collect::<Option<_>>()?;
-    (values.len() > 1).then_some(values)
-}
+    #[test]
+    fn the_scanner_agrees_with_serde_on_values_with_any_character_changed_added_or_removed() {
+        for text in VALUES {
+            for (at, removed) in text.char_indices().chain([(text.len(), ' ')]) {
+                let (front, back) = text.split_at(at);
+                let rest = back.strip_prefix(removed).unwrap_or_default();
+                assert_agrees_with_serde(front);
+                assert_agrees_with_serde(&format!("{front}{rest}"));
+                for new in ('\0'..='\u{80}').chain(['¢', 'ܜ']) {
+                    assert_agrees_with_serde(&format!("{front}{new}{rest}"));
+                    assert_agrees_with_serde(&format!("{front}{new}{back}"));
+                }
+            }
+        }
+    }
 
-/// Whether this is one whole value.
-pub(crate) fn is_value(text: &str) -> bool {
-    serde_json::from_str::<&RawValue>(text).is_ok()
-}
-
-/// A text as a JSON string.
-pub(crate) fn string(text: &str) -> String {
-    // Writing a text cannot fail.
-    serde_json::to_string(text).unwrap_or_default()
+    #[test]
+    fn what_is_too_deep_for_the_scanner_is_left_to_serde() {
+        let nested = |depth| "[".repeat(depth) + &"]".repeat(depth);
+        let end = |depth| scan::value(&nested(depth), 0, &mut Value::Null);
+        assert_eq!((end(63), end(64)), (Some(126), None));
+        let object = format!(r#"{{"a":1,"deep":{},"a":2}}"#, nested(64));
+        assert!(is_value(&object));
+        assert_eq!(below(&object, &["a"]), Some("2"));
+    }
 }

@@ -1,77 +1,94 @@
-//! A record's key: an object, a bare JSON value, or text.
+//! Decodes the key of a record, which can be an object, another JSON value or plain text.
 
 use oncesink_engine::Record;
-use oncesink_engine::schemas::invalid;
 
-use super::document::{Document, Envelopes, Node};
-use super::foreign;
-use super::json::{self, Members, Refusal};
-use super::registered::Side;
+use super::document::{Document, DocumentDecoder, JsonNode};
+use super::error::RecordError;
+use super::json::{self, Members};
+use super::registry::RecordPart;
+use super::unsupported;
 
-/// A record's key.
+/// The decoded key of a record.
 #[derive(Debug)]
-pub(crate) enum Key<'b> {
-    /// None, or not asked for.
+pub(crate) enum RecordKey<'b> {
+    /// The record has no key, or no table mapping needs it.
     None,
-    /// A JSON object, whose fields were read.
+    /// An object whose fields have been read.
     Object(Document<'b>),
     /// Any other JSON value.
-    Scalar(Node<'b>),
-    /// Text that is no JSON.
+    Scalar(JsonNode<'b>),
+    /// Text that is not JSON.
     Text(&'b str),
 }
 
-impl<'b> Key<'b> {
-    /// A record's key, whatever it is written in.
-    pub(crate) fn of(record: &Record<'b>, envelopes: &mut Envelopes<'b>) -> Result<Self, Refusal> {
-        // The code of a message stays in front.
-        let refused = |(reason, message): Refusal| (reason, format!("{message} (in the key)"));
-        foreign::refuse_apicurio_header(record, Side::Key).map_err(refused)?;
-        let Some(framed) =
-            record.framed_key().transpose().filter(|_| envelopes.decoders.has_registry(record))
+impl<'b> RecordKey<'b> {
+    /// Decodes the key of a record in any format.
+    pub(crate) fn decode(
+        record: &Record<'b>,
+        decoder: &mut DocumentDecoder<'b>,
+    ) -> Result<Self, RecordError> {
+        let in_key = |error: RecordError| error.with_suffix(" (in the key)");
+        unsupported::refuse_apicurio_header(record, RecordPart::Key).map_err(in_key)?;
+        let Some(framed) = record.framed_key().transpose().filter(|_| decoder.registry.has_registry(record))
         else {
-            return record.key().map_or(Ok(Self::None), |bytes| Self::read(bytes, envelopes));
+            return record.key().map_or(Ok(Self::None), |bytes| Self::parse(bytes, decoder));
         };
-        let node = envelopes.decoders.node(record, framed.map_err(invalid)?, Side::Key).map_err(refused)?;
-        if !node.raw.starts_with('{') {
-            return Ok(Self::Scalar(node));
-        }
-        let object = Document::new(node);
-        object.members().map_err(refused)?;
-        Ok(Self::Object(object))
+        let framed = framed.map_err(RecordError::invalid_record)?;
+        Self::from_document(decoder.framed(record, framed, RecordPart::Key).map_err(in_key)?).map_err(in_key)
     }
 
-    /// Reads the bytes of a key that names no schema of a registry.
-    pub(crate) fn read(bytes: &'b [u8], envelopes: &mut Envelopes<'b>) -> Result<Self, Refusal> {
-        let refused = |(reason, message): Refusal| (reason, format!("the key cannot be read: {message}"));
-        let object = match envelopes.payload(bytes).map_err(refused)? {
-            Some(payload) if payload.node.raw.starts_with('{') => payload,
-            Some(payload) => return Ok(Self::Scalar(payload.node)),
-            None => match json::utf8(bytes).map_err(refused)? {
+    /// Decodes the bytes of a key that names no schema of a registry.
+    pub(crate) fn parse(bytes: &'b [u8], decoder: &mut DocumentDecoder<'b>) -> Result<Self, RecordError> {
+        let unreadable = |error: RecordError| error.with_prefix("the key cannot be read: ");
+        let document = match decoder.payload(bytes).map_err(unreadable)? {
+            Some(payload) => payload,
+            None => match json::utf8(bytes).map_err(unreadable)? {
                 text if text.trim_start().starts_with('{') => {
-                    Document::new(Node { raw: text.trim_ascii(), schema: None })
+                    let object = decoder.document(JsonNode { raw: text.trim_ascii(), schema: None });
+                    object.object().map_err(unreadable)?;
+                    object
                 }
-                // Blanks around a number would be lost: such a key is text.
-                raw if raw.trim() == raw && json::is_value(raw) => {
-                    return Ok(Self::Scalar(Node { raw, schema: None }));
+                // A number with whitespace around it is text, because that whitespace would be lost
+                // otherwise.
+                raw if json::is_value(raw) && raw.trim() == raw => {
+                    return Ok(Self::Scalar(JsonNode { raw, schema: None }));
                 }
                 text => return Ok(Self::Text(text)),
             },
         };
-        object.members().map_err(refused)?;
-        Ok(Self::Object(object))
+        Self::from_document(document).map_err(unreadable)
     }
 
-    /// The fields of an object.
-    pub(crate) fn members(&self) -> Option<&Members<'b>> {
+    #[inline]
+    fn from_document(document: Document<'b>) -> Result<Self, RecordError> {
+        if !document.starts_with(b'{') {
+            return Ok(Self::Scalar(document.node()));
+        }
+        document.object()?;
+        Ok(Self::Object(document))
+    }
+
+    /// Returns the key if it is an object.
+    #[inline]
+    pub(crate) fn as_object(&self) -> Option<&Document<'b>> {
         match self {
-            Self::Object(object) => object.members().ok(),
+            Self::Object(object) => Some(object),
             _ => None,
         }
     }
 
-    /// The JSON at a path; all of it without names.
-    pub(crate) fn at(&self, path: &[String]) -> Option<Node<'b>> {
+    /// Returns the fields of an object key, with their values as JSON.
+    pub(crate) fn members(&self) -> Option<Members<'b>> {
+        self.as_object()?.members().ok()
+    }
+
+    /// Returns whether the key is an object with a field of this name.
+    pub(crate) fn has_field(&self, name: &str) -> bool {
+        self.as_object().and_then(|key| key.object().ok()).is_some_and(|object| object.has(name))
+    }
+
+    /// Returns the JSON at a path. An empty path is the whole key.
+    pub(crate) fn at(&self, path: &[String]) -> Option<JsonNode<'b>> {
         match self {
             Self::Object(object) => object.at(path).ok()?,
             Self::Scalar(node) => node.below(path),
@@ -85,23 +102,31 @@ mod tests {
     use oncesink_engine::Reason;
 
     use super::*;
+    use crate::decode::error::ErrorCode;
 
-    fn read(bytes: &[u8]) -> Result<Key<'_>, Refusal> {
-        Key::read(bytes, &mut Envelopes::new(true, Box::leak(Box::default())))
+    fn read(bytes: &[u8]) -> Result<RecordKey<'_>, RecordError> {
+        RecordKey::parse(bytes, &mut DocumentDecoder::new(true, Box::leak(Box::default())))
     }
 
     #[test]
     fn keys_are_objects_scalars_or_text() {
         for json in ["42", "\"a\"", "null", "[1]"] {
-            assert!(matches!(read(json.as_bytes()), Ok(Key::Scalar(node)) if node.raw == json), "{json}");
+            assert!(
+                matches!(read(json.as_bytes()), Ok(RecordKey::Scalar(node)) if node.raw == json),
+                "{json}"
+            );
         }
         for text in ["abc-1", "007", "42 ", ""] {
-            assert!(matches!(read(text.as_bytes()), Ok(Key::Text(found)) if found == text), "{text}");
+            assert!(matches!(read(text.as_bytes()), Ok(RecordKey::Text(found)) if found == text), "{text}");
         }
         for bytes in [r#"{"id":1"#, r#"{"id":1,"id":2}"#] {
-            assert_eq!(read(bytes.as_bytes()).unwrap_err().0, Reason::InvalidJson, "{bytes}");
+            assert_eq!(
+                read(bytes.as_bytes()).unwrap_err().code,
+                ErrorCode::Reason(Reason::InvalidJson),
+                "{bytes}"
+            );
         }
-        assert_eq!(read(b"\xff").unwrap_err().0, Reason::InvalidUtf8);
+        assert_eq!(read(b"\xff").unwrap_err().code, ErrorCode::Reason(Reason::InvalidUtf8));
     }
 
     #[test]

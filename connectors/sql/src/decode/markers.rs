@@ -6,7 +6,7 @@
 use crate::plan::NonFinite::{self, Infinity, MinusInfinity};
 use crate::value::{DAY, Unit};
 
-/// The driver's constants.
+/// The constants of the Postgres JDBC driver for `infinity` and `-infinity`.
 const LATEST: i64 = 9_223_372_036_825_200_000;
 const EARLIEST: i64 = -9_223_372_036_832_400_000;
 

@@ -1,23 +1,31 @@
-//! What a record is, by its own bytes: JSON, Kafka Connect's envelope with its schema, a change event.
+//! Decodes the key and the value of a record into [`Value`](crate::value::Value)s, with their schemas.
 //!
-//! Must not: know a table, or guess. What only the reader can know stands in the file.
+//! [`document::DocumentDecoder`] is the entry point. It recognizes the format, and calls the module for it. A
+//! decoder provides the top-level fields as typed values, and anything nested as JSON text.
+//!
+//! Decoders know nothing about tables, and they do not guess. What a record does not reveal, such as the
+//! names of CSV fields, comes from the configuration.
 
 pub(crate) mod arena;
 mod avro;
+mod connect;
 pub(crate) mod csv;
 pub(crate) mod debezium;
 pub(crate) mod decoder;
 pub(crate) mod document;
-pub(crate) mod foreign;
+pub(crate) mod error;
 pub(crate) mod json;
 mod json_schema;
+mod json_writer;
 pub(crate) mod key;
 pub(crate) mod markers;
-pub(crate) mod output;
+pub(crate) mod object;
 mod protobuf;
-pub(crate) mod registered;
+mod registry;
 mod scan;
 pub(crate) mod schema;
-pub(crate) mod shape;
 pub(crate) mod structured;
 pub(crate) mod text;
+mod unsupported;
+
+pub(crate) use connect::may_be_envelope;

@@ -1,70 +1,101 @@
-//! One JSON value, found, checked and, where it is plain, converted in one pass.
+//! A fast scanner that finds, checks and converts a JSON value in one pass, without allocation or recursion.
 //!
-//! Invariant: what passes here passes serde_json as the same slice. None is no verdict: serde_json has the last word. Must not: allocate, or recurse.
+//! Invariant: serde_json accepts everything that the scanner accepts, and finds the same slices. `None` means
+//! that the scanner gave up, not that the input is invalid.
 
-use super::decoder::Value;
+use crate::value::Value;
 
-/// Digits that 64 bits hold, whatever they are.
+/// Any number of this many digits fits 64 bits.
 const DIGITS_MAX: usize = 18;
-/// A value of which only its text tells what it is.
-const AS_WRITTEN: Value<'static> = Value::Json(0, 0);
 
-/// Reads the value at `at`, and gives its end. In place: one that is returned goes through memory twice.
+/// Reads the value that begins at `at`, and returns the index of its end. The value is written in place,
+/// because a returned one would be copied through memory twice.
 #[inline(always)]
 pub(super) fn value<'b>(text: &'b str, at: usize, value: &mut Value<'b>) -> Option<usize> {
     let bytes = text.as_bytes();
-    *value = AS_WRITTEN;
-    match bytes.get(at)? {
-        b'"' => {
+    let end = match bytes.get(at..)? {
+        [b'"', ..] => {
             let end = plain_end(bytes, at + 1);
-            if bytes.get(end) != Some(&b'"') {
-                return string_end(bytes, end);
+            if bytes.get(end) == Some(&b'"') {
+                *value = Value::Quoted(text.get(at..=end)?);
+                return Some(end + 1);
             }
-            *value = Value::Text(text.get(at + 1..end)?);
-            Some(end + 1)
+            string_end(bytes, end)?
         }
-        b'{' | b'[' => nested_end(bytes, at),
-        _ => bare(bytes, at, value),
+        [b'{' | b'[', ..] => nested_end(bytes, at)?,
+        [b'n', b'u', b'l', b'l', ..] => return set(value, Value::Null, at + 4),
+        [b't', b'r', b'u', b'e', ..] => return set(value, Value::Bool(true), at + 4),
+        [b'f', b'a', b'l', b's', b'e', ..] => return set(value, Value::Bool(false), at + 5),
+        _ => match number(bytes, at)? {
+            (end, Some((unscaled, scale))) => {
+                return set(value, Value::Number(text.get(at..end)?, unscaled, scale), end);
+            }
+            (end, None) => end,
+        },
+    };
+    set(value, Value::Json(text.get(at..end)?), end)
+}
+
+#[inline(always)]
+fn set<'b>(place: &mut Value<'b>, value: Value<'b>, end: usize) -> Option<usize> {
+    *place = value;
+    Some(end)
+}
+
+/// Calls `visit` with the name and the value of each field of an object. Gives up on a name with escapes.
+#[inline]
+pub(super) fn members<'b>(text: &'b str, mut visit: impl FnMut(&'b str, &'b str)) -> Option<()> {
+    let (bytes, mut at) = (text.as_bytes(), 0);
+    expect(bytes, &mut at, b'{')?;
+    let mut token = next(bytes, &mut at)?;
+    let mut has_more = token != b'}';
+    while has_more {
+        let name_end = plain_end(bytes, at);
+        let name = text.get(at..name_end).filter(|_| token == b'"' && bytes.get(name_end) == Some(&b'"'))?;
+        at = name_end + 1;
+        expect(bytes, &mut at, b':')?;
+        let (first, start) = (next(bytes, &mut at)?, at - 1);
+        at = if matches!(first, b'{' | b'[') { nested_end(bytes, start)? } else { scalar_end(bytes, start)? };
+        visit(name, text.get(start..at)?);
+        match next(bytes, &mut at)? {
+            b',' => token = next(bytes, &mut at)?,
+            b'}' => has_more = false,
+            _ => return None,
+        }
+    }
+    next(bytes, &mut at).is_none().then_some(())
+}
+
+/// Returns the end of the string, number or keyword that begins at `at`.
+#[inline(always)]
+fn scalar_end(bytes: &[u8], at: usize) -> Option<usize> {
+    match bytes.get(at..)? {
+        [b'"', ..] => string_end(bytes, at + 1),
+        [b'n', b'u', b'l', b'l', ..] | [b't', b'r', b'u', b'e', ..] => Some(at + 4),
+        [b'f', b'a', b'l', b's', b'e', ..] => Some(at + 5),
+        _ => number(bytes, at).map(|(end, _)| end),
     }
 }
 
-/// A number or a word.
+/// Returns the end of a number, and its unscaled value and scale if these represent it exactly.
 #[inline(always)]
-fn bare(bytes: &[u8], at: usize, value: &mut Value<'_>) -> Option<usize> {
-    let (word, length) = match bytes.get(at..)? {
-        [b'n', b'u', b'l', b'l', ..] => (Value::Null, 4),
-        [b't', b'r', b'u', b'e', ..] => (Value::Bool(true), 4),
-        [b'f', b'a', b'l', b's', b'e', ..] => (Value::Bool(false), 5),
-        _ => return number(bytes, at, value),
-    };
-    *value = word;
-    Some(at + length)
-}
-
-#[inline(always)]
-fn number(bytes: &[u8], at: usize, value: &mut Value<'_>) -> Option<usize> {
+fn number(bytes: &[u8], at: usize) -> Option<(usize, Option<(i64, u8)>)> {
     let is_negative = bytes.get(at) == Some(&b'-');
     let (first, mut size) = (at + usize::from(is_negative), 0);
     let point =
         digits(bytes, first, &mut size).filter(|point| *point == first + 1 || bytes[first] != b'0')?;
     let end = if bytes.get(point) == Some(&b'.') { digits(bytes, point + 1, &mut size)? } else { point };
     if let Some(b'e' | b'E') = bytes.get(end) {
-        return digits(
-            bytes,
-            end + 1 + usize::from(matches!(bytes.get(end + 1), Some(b'+' | b'-'))),
-            &mut size,
-        );
+        let sign = usize::from(matches!(bytes.get(end + 1), Some(b'+' | b'-')));
+        return Some((digits(bytes, end + 1 + sign, &mut size)?, None));
     }
-    // A zero may have a sign, which no integer keeps.
-    if end - first <= DIGITS_MAX && (size != 0 || !is_negative) {
-        let whole = if is_negative { -size } else { size };
-        *value =
-            if end == point { Value::Int(whole) } else { Value::Decimal(whole, (end - point - 1) as i32) };
-    }
-    Some(end)
+    // An integer cannot keep the sign of a negative zero.
+    let is_exact = end - first <= DIGITS_MAX && (size != 0 || !is_negative);
+    let unscaled = if is_negative { size.wrapping_neg() } else { size };
+    Some((end, is_exact.then_some((unscaled, (end - point).saturating_sub(1) as u8))))
 }
 
-/// Appends one digit or more to a number, and gives their end.
+/// Appends one or more digits to the number `size`, and returns their end.
 #[inline(always)]
 fn digits(bytes: &[u8], first: usize, size: &mut i64) -> Option<usize> {
     let mut at = first;
@@ -75,13 +106,14 @@ fn digits(bytes: &[u8], first: usize, size: &mut i64) -> Option<usize> {
     (at > first).then_some(at)
 }
 
-/// The place of the next quote, backslash or control character, looked for in eight bytes at a time.
+/// Returns the index of the next quote, backslash or control character. It tests eight bytes at a time.
 #[inline(always)]
 fn plain_end(bytes: &[u8], mut at: usize) -> usize {
     const EACH: u64 = u64::MAX / 255;
     while let Some(eight) = bytes.get(at..).and_then(<[u8]>::first_chunk) {
         let word = u64::from_le_bytes(*eight);
-        // A subtraction sets the high bit of a byte that was smaller. What it borrows spoils only the bytes behind that one.
+        // Subtracting sets the high bit of each byte that was smaller. A borrow can only falsify the bytes
+        // after the first such byte, and those are ignored.
         let equal = |byte: u8| (word ^ (EACH * u64::from(byte))).wrapping_sub(EACH);
         let found = (equal(b'"') | equal(b'\\') | word.wrapping_sub(EACH * 0x20)) & !word & (EACH << 7);
         if found != 0 {
@@ -95,8 +127,8 @@ fn plain_end(bytes: &[u8], mut at: usize) -> usize {
     at
 }
 
-/// From within a string to behind its quote.
-#[inline]
+/// Returns the index after the closing quote of the string that contains `at`.
+#[inline(always)]
 fn string_end(bytes: &[u8], mut at: usize) -> Option<usize> {
     loop {
         at = plain_end(bytes, at);
@@ -109,104 +141,50 @@ fn string_end(bytes: &[u8], mut at: usize) -> Option<usize> {
     }
 }
 
-/// Takes the next byte that is no blank.
+/// Consumes the next byte that is not whitespace.
 #[inline(always)]
 fn next(bytes: &[u8], at: &mut usize) -> Option<u8> {
     loop {
+        let byte = *bytes.get(*at)?;
         *at += 1;
-        match *bytes.get(*at - 1)? {
-            b' ' | b'\n' | b'\r' | b'\t' => {}
-            byte => return Some(byte),
+        if byte > b' ' || !matches!(byte, b' ' | b'\n' | b'\r' | b'\t') {
+            return Some(byte);
         }
     }
 }
 
-/// Behind an object or an array.
+/// Like [`next`], but gives up unless the byte is the expected one.
+#[inline(always)]
+fn expect(bytes: &[u8], at: &mut usize, expected: u8) -> Option<()> {
+    (next(bytes, at)? == expected).then_some(())
+}
+
+/// Returns the end of the object or array that begins at `at`. Gives up at a depth of 64.
 fn nested_end(bytes: &[u8], mut at: usize) -> Option<usize> {
-    // Behind a leading one, a bit for each level that is open: set for an object.
+    // After a leading one, this has a bit for each open level. The bit is set for an object.
     let mut open = 1_u64;
     let closer = |open: u64| if open & 1 == 1 { b'}' } else { b']' };
     loop {
-        let mut is_whole = true;
+        let mut is_complete = true;
         match next(bytes, &mut at)? {
-            b'"' => at = string_end(bytes, at)?,
             opener @ (b'{' | b'[') => {
                 open = open.checked_mul(2)? | u64::from(opener == b'{');
-                is_whole = next(bytes, &mut { at })? == closer(open);
+                is_complete = next(bytes, &mut { at })? == closer(open);
             }
-            _ => at = bare(bytes, at - 1, &mut Value::Null)?,
+            _ => at = scalar_end(bytes, at - 1)?,
         }
-        while is_whole {
+        while is_complete {
             match next(bytes, &mut at)? {
-                b',' => is_whole = false,
+                b',' => is_complete = false,
                 byte if byte != closer(open) => return None,
                 _ if open < 4 => return Some(at),
                 _ => open /= 2,
             }
         }
         if closer(open) == b'}' {
-            next(bytes, &mut at).filter(|byte| *byte == b'"')?;
+            expect(bytes, &mut at, b'"')?;
             at = string_end(bytes, at)?;
-            next(bytes, &mut at).filter(|byte| *byte == b':')?;
+            expect(bytes, &mut at, b':')?;
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::decode::json;
-    use crate::decode::output::Output;
-    use crate::value::Decimal;
-
-    const VALUES: [&str; 9] = [
-        r#"{"a": [1, -0.5e+3, {}, [ ], null], "b\n":{"c":[[true],false]}}"#,
-        r#""a longer text, é and \u00e9 \" \\ at its end""#,
-        r#""plain, and grüße of more than eight bytes""#,
-        "-10.050",
-        "-0.0",
-        "999999999999999999",
-        "0.0000000000000001",
-        "[0]",
-        "true",
-    ];
-
-    fn assert_agrees(text: &str) {
-        let mut found = Value::Null;
-        let is_whole = value(text, 0, &mut found) == Some(text.len());
-        assert_eq!(is_whole, json::is_value(text) && text == text.trim_ascii(), "{text}");
-        if is_whole && found != AS_WRITTEN {
-            let mut out = Output::default();
-            out.value(found);
-            let again = out.between(0, out.len()).unwrap();
-            let number =
-                |text| Decimal::parse(text).map(|number| (number, number.negative, number.written_scale()));
-            assert!(
-                again == text || number(text).is_some_and(|one| number(again) == Some(one)),
-                "{text}: {again}"
-            );
-        }
-    }
-
-    #[test]
-    fn it_agrees_with_serde_on_values_with_any_character_changed_added_or_gone() {
-        for text in VALUES {
-            for (at, gone) in text.char_indices().chain([(text.len(), ' ')]) {
-                let (front, back) = text.split_at(at);
-                let behind = back.strip_prefix(gone).unwrap_or_default();
-                assert_agrees(front);
-                assert_agrees(&format!("{front}{behind}"));
-                for new in ('\0'..='\u{80}').chain(['¢', 'ܜ']) {
-                    assert_agrees(&format!("{front}{new}{behind}"));
-                    assert_agrees(&format!("{front}{new}{back}"));
-                }
-            }
-        }
-    }
-
-    #[test]
-    fn what_is_too_deep_is_left_to_serde() {
-        let end = |depth| nested_end(("[".repeat(depth) + &"]".repeat(depth)).as_bytes(), 0);
-        assert_eq!((end(63), end(64)), (Some(126), None));
     }
 }

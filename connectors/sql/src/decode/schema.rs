@@ -1,4 +1,4 @@
-//! The type of a value, in whichever language its schema was written; read here from what Kafka Connect writes in front of a value.
+//! [`Schema`], the type of a value in any schema language, and the parser for Kafka Connect's schemas.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -6,24 +6,25 @@ use std::sync::Arc;
 use oncesink_engine::Reason;
 use serde_json::Value;
 
-use super::json::Refusal;
+use super::error::RecordError;
 use super::structured;
 use crate::value::Unit;
 
-/// Values are read by recursion along their schema, so this bounds stack and time.
+/// The deepest nesting of a schema. Values are converted by recursion along their schema, so this bounds the
+/// stack and the time.
 pub(crate) const DEPTH_MAX: usize = 32;
 
-/// The type of a value.
+/// The type of a value: what it means, and how it is encoded.
 #[derive(Debug)]
 pub(crate) struct Schema {
     pub(crate) name: Option<String>,
-    pub(crate) kind: Kind,
-    pub(crate) of: Type,
+    pub(crate) encoding: Encoding,
+    pub(crate) logical_type: LogicalType,
 }
 
-/// What a value is, however it is written: what a column for it must hold.
+/// What a value means, whatever its encoding is. It determines the type of a new column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Type {
+pub(crate) enum LogicalType {
     Int16,
     Int32,
     Int64,
@@ -38,70 +39,75 @@ pub(crate) enum Type {
         precision: Option<u32>,
         scale: i32,
     },
-    /// Each value has its own scale.
+    /// A decimal in which each value has its own scale.
     VariableDecimal,
     Day,
     TimeOfDay,
-    Wall,
+    LocalTimestamp,
     Instant,
     TimeWithOffset,
     Year,
-    /// ISO 8601 where its kind is plain, else a count.
-    Span,
+    /// A length of time. It is ISO 8601 text if its encoding is plain, and a count otherwise.
+    Interval,
     Uuid,
     Bits(usize),
     Document,
-    /// Of [`Schema::element`].
+    /// An array, whose element type is [`Schema::element`].
     Array,
 }
 
 /// The fields of a struct.
 #[derive(Debug)]
-pub(crate) struct Fields {
+pub(crate) struct StructFields {
     list: Vec<(String, Arc<Schema>)>,
     by_name: HashMap<String, usize>,
 }
 
-/// How a value is written.
+/// How a value is represented in its JSON form.
 #[derive(Debug)]
-pub(crate) enum Kind {
-    /// As JSON says.
+pub(crate) enum Encoding {
+    /// The JSON value means what it says.
     Plain,
-    /// A float of 32 bits, in however many digits Java printed it.
+    /// A 32-bit float, with however many digits Java printed.
     Float32,
-    /// Base64.
+    /// Binary data in base64.
     Bytes,
-    /// Base64 of an unscaled number with this scale, or a number.
+    /// The unscaled value of a decimal with this scale, in base64. It may also be a JSON number.
     Decimal(i32),
     /// An object of `scale` and `value`.
     VariableDecimal,
     /// Days since 1970.
     Day,
-    /// Since midnight.
+    /// A count of this unit since midnight.
     TimeOfDay(Unit),
-    /// Since 1970 on a clock without a zone.
-    Wall(Unit),
-    /// Since 1970 in UTC.
+    /// A count of this unit since 1970, on a clock without a time zone.
+    LocalTimestamp(Unit),
+    /// A count of this unit since 1970 in UTC.
     Instant(Unit),
-    /// ISO 8601 with a `Z` that is no zone.
+    /// ISO 8601 with a trailing `Z`, although the time has no zone.
     Unzoned,
-    /// A span of time. Seconds may have a fraction.
+    /// A length of time as a count of this unit. Seconds may have a fraction.
     Duration(Unit),
-    /// Base64 of so many bits, lowest byte first.
+    /// This many bits in base64, with the least significant byte first.
     Bits(usize),
-    /// A string that holds a document.
+    /// A string that contains a JSON document.
     Json,
-    /// Any JSON, as it is to stand in a document.
+    /// Any JSON, already in the form that a JSON column stores.
     Document,
-    Struct(Fields),
+    Struct(StructFields),
     Array(Arc<Schema>),
-    /// Keys and values: an object, or a list of pairs.
+    /// A map with these types of keys and values. It is an object, or a list of pairs.
     Map(Arc<Schema>, Arc<Schema>),
 }
 
-impl Kind {
-    /// The type of a field.
-    pub(crate) fn field(&self, name: &str) -> Option<&Arc<Schema>> {
+impl Encoding {
+    /// Returns the type of a struct's field, or of a map's values.
+    pub(crate) fn field(&self, name: &str) -> Option<&Schema> {
+        self.shared_field(name).map(|schema| &**schema)
+    }
+
+    /// Like [`Encoding::field`], for a caller that builds another schema from the result.
+    pub(super) fn shared_field(&self, name: &str) -> Option<&Arc<Schema>> {
         match self {
             Self::Struct(fields) => fields.by_name.get(name).map(|nth| &fields.list[*nth].1),
             Self::Map(_, values) => Some(values),
@@ -111,24 +117,26 @@ impl Kind {
 }
 
 impl Schema {
-    /// Reads the member `schema`; none where it has none of Connect's types, and so is somebody's own field.
-    pub(crate) fn read(raw: &str) -> Result<Option<Arc<Self>>, Refusal> {
-        let refused = |what: &str| (Reason::InvalidJson, format!("the schema in the envelope {what}"));
+    /// Parses the member `schema` of an envelope. Returns `None` if it has none of Kafka Connect's types,
+    /// because it is then an ordinary field.
+    pub(crate) fn from_connect_json(raw: &str) -> Result<Option<Arc<Self>>, RecordError> {
+        let refused =
+            |what: &str| RecordError::new(Reason::InvalidJson, format!("the schema in the envelope {what}"));
         let tree: Value = serde_json::from_str(raw).map_err(|_| refused("cannot be read"))?;
         if type_of(&tree).is_none() {
             return Ok(None);
         }
-        Self::of(&tree, 0).map(Some).map_err(refused)
+        Self::from_connect_tree(&tree, 0).map(Some).map_err(refused)
     }
 
-    fn of(tree: &Value, depth: usize) -> Result<Arc<Self>, &'static str> {
+    fn from_connect_tree(tree: &Value, depth: usize) -> Result<Arc<Self>, &'static str> {
         if depth > DEPTH_MAX {
             return Err("is nested more than 32 levels deep");
         }
         let name = tree["name"].as_str();
-        let below = |tree: &Value| Self::of(tree, depth + 1);
+        let below = |tree: &Value| Self::from_connect_tree(tree, depth + 1);
         let base = type_of(tree).ok_or("has an unknown type")?;
-        let schema = match (Self::logical(name.unwrap_or_default(), &tree["parameters"])?, base) {
+        let schema = match (Self::from_logical_name(name.unwrap_or_default(), &tree["parameters"])?, base) {
             (Some(schema), _) => schema,
             (_, "struct") => {
                 let field = |tree: &Value| {
@@ -144,56 +152,60 @@ impl Schema {
         Ok(Arc::new(schema.named(name)))
     }
 
-    pub(crate) fn new(kind: Kind, of: Type) -> Self {
-        Self { name: None, kind, of }
+    pub(crate) fn new(encoding: Encoding, logical_type: LogicalType) -> Self {
+        Self { name: None, encoding, logical_type }
     }
 
     pub(crate) fn named(self, name: Option<&str>) -> Self {
         // A structured time stays a struct, so that field paths and JSON columns can use its fields.
-        let of = name.filter(|_| self.fields().is_some()).and_then(structured::type_of).unwrap_or(self.of);
-        Self { name: name.map(ToOwned::to_owned), of, ..self }
+        let logical_type = name
+            .filter(|_| self.fields().is_some())
+            .and_then(structured::type_of)
+            .unwrap_or(self.logical_type);
+        Self { name: name.map(ToOwned::to_owned), logical_type, ..self }
     }
 
     pub(crate) fn structure(fields: Vec<(String, Arc<Self>)>) -> Self {
         let by_name = fields.iter().enumerate().map(|(nth, (name, _))| (name.clone(), nth)).collect();
-        Self::new(Kind::Struct(Fields { list: fields, by_name }), Type::Document)
+        Self::new(Encoding::Struct(StructFields { list: fields, by_name }), LogicalType::Document)
     }
 
     pub(crate) fn array(element: Arc<Self>) -> Self {
-        Self::new(Kind::Array(element), Type::Array)
+        Self::new(Encoding::Array(element), LogicalType::Array)
     }
 
     pub(crate) fn map(keys: Arc<Self>, values: Arc<Self>) -> Self {
-        Self::new(Kind::Map(keys, values), Type::Document)
+        Self::new(Encoding::Map(keys, values), LogicalType::Document)
     }
 
-    /// Of a value that has no one type: a union, or a type within itself.
+    /// Returns the schema for a value that has no single type, such as a union or a recursive type.
     pub(crate) fn document() -> Self {
-        Self::new(Kind::Document, Type::Document)
+        Self::new(Encoding::Document, LogicalType::Document)
     }
 
-    /// By Connect's word for it, such as `int32`.
+    /// Returns the schema for one of Kafka Connect's primitive types, such as `int32`.
     pub(crate) fn primitive(word: &str) -> Option<Self> {
-        let (kind, of) = match word {
-            "string" => (Kind::Plain, Type::Text),
-            "bytes" => (Kind::Bytes, Type::Bytes),
-            "boolean" => (Kind::Plain, Type::Boolean),
-            "int8" | "int16" => (Kind::Plain, Type::Int16),
-            "int32" => (Kind::Plain, Type::Int32),
-            "int64" => (Kind::Plain, Type::Int64),
-            "float" | "float32" => (Kind::Float32, Type::Float32),
-            "double" | "float64" => (Kind::Plain, Type::Float64),
+        let (encoding, logical_type) = match word {
+            "string" => (Encoding::Plain, LogicalType::Text),
+            "bytes" => (Encoding::Bytes, LogicalType::Bytes),
+            "boolean" => (Encoding::Plain, LogicalType::Boolean),
+            "int8" | "int16" => (Encoding::Plain, LogicalType::Int16),
+            "int32" => (Encoding::Plain, LogicalType::Int32),
+            "int64" => (Encoding::Plain, LogicalType::Int64),
+            "float" | "float32" => (Encoding::Float32, LogicalType::Float32),
+            "double" | "float64" => (Encoding::Plain, LogicalType::Float64),
             _ => return None,
         };
-        Some(Self::new(kind, of))
+        Some(Self::new(encoding, logical_type))
     }
 
     pub(crate) fn decimal(precision: Option<u32>, scale: i32) -> Self {
-        Self::new(Kind::Decimal(scale), Type::Decimal { precision, scale })
+        Self::new(Encoding::Decimal(scale), LogicalType::Decimal { precision, scale })
     }
 
-    /// What a name of Connect or Debezium stands for; none for one that adds nothing to the type that bears it.
-    pub(crate) fn logical(name: &str, parameters: &Value) -> Result<Option<Self>, &'static str> {
+    /// Returns the schema for a logical type of Kafka Connect or Debezium. Returns `None` for a name that
+    /// adds nothing to the underlying type.
+    pub(crate) fn from_logical_name(name: &str, parameters: &Value) -> Result<Option<Self>, &'static str> {
         use Unit::{Microseconds, Milliseconds, Nanoseconds};
         let parameter = |name: &str| parameters[name].to_string().trim_matches('"').to_owned();
         let Some(short) =
@@ -201,55 +213,63 @@ impl Schema {
         else {
             return Ok(None);
         };
-        let (kind, of) = match short {
+        let (encoding, logical_type) = match short {
             "connect.data.Decimal" => {
                 let scale = parameter("scale").parse().map_err(|_| "has a decimal without a scale")?;
                 (
-                    Kind::Decimal(scale),
-                    Type::Decimal { precision: parameter("connect.decimal.precision").parse().ok(), scale },
+                    Encoding::Decimal(scale),
+                    LogicalType::Decimal {
+                        precision: parameter("connect.decimal.precision").parse().ok(),
+                        scale,
+                    },
                 )
             }
-            "data.VariableScaleDecimal" => (Kind::VariableDecimal, Type::VariableDecimal),
-            "connect.data.Date" | "time.Date" => (Kind::Day, Type::Day),
-            "connect.data.Time" | "time.Time" => (Kind::TimeOfDay(Milliseconds), Type::TimeOfDay),
-            "time.MicroTime" => (Kind::TimeOfDay(Microseconds), Type::TimeOfDay),
-            "time.NanoTime" => (Kind::TimeOfDay(Nanoseconds), Type::TimeOfDay),
-            "connect.data.Timestamp" => (Kind::Instant(Milliseconds), Type::Instant),
-            "time.Timestamp" => (Kind::Wall(Milliseconds), Type::Wall),
-            "time.MicroTimestamp" => (Kind::Wall(Microseconds), Type::Wall),
-            "time.NanoTimestamp" => (Kind::Wall(Nanoseconds), Type::Wall),
-            "time.IsoDate" => (Kind::Unzoned, Type::Day),
-            "time.IsoTime" => (Kind::Unzoned, Type::TimeOfDay),
-            "time.IsoTimestamp" => (Kind::Unzoned, Type::Wall),
-            "time.ZonedTimestamp" => (Kind::Plain, Type::Instant),
-            "time.ZonedTime" => (Kind::Plain, Type::TimeWithOffset),
-            "time.Year" => (Kind::Plain, Type::Year),
-            "time.Interval" => (Kind::Plain, Type::Span),
-            "time.MicroDuration" => (Kind::Duration(Microseconds), Type::Span),
-            "time.NanoDuration" => (Kind::Duration(Nanoseconds), Type::Span),
+            "data.VariableScaleDecimal" => (Encoding::VariableDecimal, LogicalType::VariableDecimal),
+            "connect.data.Date" | "time.Date" => (Encoding::Day, LogicalType::Day),
+            "connect.data.Time" | "time.Time" => (Encoding::TimeOfDay(Milliseconds), LogicalType::TimeOfDay),
+            "time.MicroTime" => (Encoding::TimeOfDay(Microseconds), LogicalType::TimeOfDay),
+            "time.NanoTime" => (Encoding::TimeOfDay(Nanoseconds), LogicalType::TimeOfDay),
+            "connect.data.Timestamp" => (Encoding::Instant(Milliseconds), LogicalType::Instant),
+            "time.Timestamp" => (Encoding::LocalTimestamp(Milliseconds), LogicalType::LocalTimestamp),
+            "time.MicroTimestamp" => (Encoding::LocalTimestamp(Microseconds), LogicalType::LocalTimestamp),
+            "time.NanoTimestamp" => (Encoding::LocalTimestamp(Nanoseconds), LogicalType::LocalTimestamp),
+            "time.IsoDate" => (Encoding::Unzoned, LogicalType::Day),
+            "time.IsoTime" => (Encoding::Unzoned, LogicalType::TimeOfDay),
+            "time.IsoTimestamp" => (Encoding::Unzoned, LogicalType::LocalTimestamp),
+            "time.ZonedTimestamp" => (Encoding::Plain, LogicalType::Instant),
+            "time.ZonedTime" => (Encoding::Plain, LogicalType::TimeWithOffset),
+            "time.Year" => (Encoding::Plain, LogicalType::Year),
+            "time.Interval" => (Encoding::Plain, LogicalType::Interval),
+            "time.MicroDuration" => (Encoding::Duration(Microseconds), LogicalType::Interval),
+            "time.NanoDuration" => (Encoding::Duration(Nanoseconds), LogicalType::Interval),
             "data.Bits" => {
                 let length = parameter("length").parse().map_err(|_| "has a Bits type without a length")?;
-                (Kind::Bits(length), Type::Bits(length))
+                (Encoding::Bits(length), LogicalType::Bits(length))
             }
-            "data.Json" => (Kind::Json, Type::Document),
-            "data.Uuid" => (Kind::Plain, Type::Uuid),
+            "data.Json" => (Encoding::Json, LogicalType::Document),
+            "data.Uuid" => (Encoding::Plain, LogicalType::Uuid),
             _ => return Ok(None),
         };
-        Ok(Some(Self::new(kind, of).named(Some(name))))
+        Ok(Some(Self::new(encoding, logical_type).named(Some(name))))
     }
 
-    /// The fields of a struct, in their order.
+    /// Returns the fields of a struct in their order.
     pub(crate) fn fields(&self) -> Option<&[(String, Arc<Self>)]> {
-        match &self.kind {
-            Kind::Struct(fields) => Some(&fields.list),
+        match &self.encoding {
+            Encoding::Struct(fields) => Some(&fields.list),
             _ => None,
         }
     }
 
-    /// The type of an element.
+    /// Returns the type of a struct's field, or of a map's values.
+    pub(crate) fn field(&self, name: &str) -> Option<&Self> {
+        self.encoding.field(name)
+    }
+
+    /// Returns the type of an array's elements.
     pub(crate) fn element(&self) -> Option<&Arc<Self>> {
-        match &self.kind {
-            Kind::Array(element) => Some(element),
+        match &self.encoding {
+            Encoding::Array(element) => Some(element),
             _ => None,
         }
     }

@@ -3,7 +3,7 @@
 //! The fields of an object identify its type, so no schema is needed. Fields that are null may be absent.
 
 use super::json;
-use super::schema::Type;
+use super::schema::LogicalType;
 use crate::plan::NonFinite;
 use crate::value::{iso, unscaled};
 
@@ -12,20 +12,20 @@ const TIME: [&str; 4] = ["hour", "minute", "second", "nanos"];
 const DURATION: [&str; 7] = ["years", "months", "days", "hours", "minutes", "seconds", "nanos"];
 const OTHER: [&str; 4] = ["offsetSeconds", "zoneId", "specialValue", "precision"];
 
-/// A structured value.
+/// A date, a time or a duration that Debezium has sent as an object.
 #[derive(Debug, PartialEq)]
-pub(crate) enum Structured {
+pub(crate) enum StructuredTime {
     Infinite(NonFinite),
     /// A date, a time or both in ISO 8601, with the offset if there is one.
     Time(String),
-    /// The same for a MySQL date whose month or day is zero.
+    /// A MySQL date whose month or day is zero, in the same notation as `Time`.
     ZeroDate(String),
-    Duration(Duration),
+    Duration(StructuredDuration),
 }
 
 /// An interval, or a MySQL `time`.
 #[derive(Debug, PartialEq)]
-pub(crate) struct Duration {
+pub(crate) struct StructuredDuration {
     /// Years, months and days, whose lengths vary.
     calendar: [i64; 3],
     hours: i64,
@@ -34,7 +34,7 @@ pub(crate) struct Duration {
     nanos: i128,
 }
 
-impl Duration {
+impl StructuredDuration {
     /// Returns the length in microseconds, unless the duration has years, months or days.
     pub(crate) fn micros(&self) -> Option<i64> {
         let minutes = i128::from(self.hours) * 60 + i128::from(self.minutes);
@@ -53,20 +53,20 @@ impl Duration {
 }
 
 /// Returns the type of the struct with this name, if it is one of the structured types.
-pub(crate) fn type_of(name: &str) -> Option<Type> {
+pub(crate) fn type_of(name: &str) -> Option<LogicalType> {
     Some(match name.strip_prefix("io.debezium.time.Structured")? {
-        "Date" => Type::Day,
-        "Time" => Type::TimeOfDay,
-        "ZonedTime" => Type::TimeWithOffset,
-        "Timestamp" => Type::Wall,
-        "ZonedTimestamp" => Type::Instant,
-        "Duration" => Type::Span,
+        "Date" => LogicalType::Day,
+        "Time" => LogicalType::TimeOfDay,
+        "ZonedTime" => LogicalType::TimeWithOffset,
+        "Timestamp" => LogicalType::LocalTimestamp,
+        "ZonedTimestamp" => LogicalType::Instant,
+        "Duration" => LogicalType::Interval,
         _ => return None,
     })
 }
 
 /// Reads an object. Returns `None` unless it has exactly the fields of one of the structured types.
-pub(crate) fn read(raw: &str) -> Option<Structured> {
+pub(crate) fn read(raw: &str) -> Option<StructuredTime> {
     let members = json::members(raw).ok()?;
     let field = |name: &str| json::member(&members, name).filter(|raw| !matches!(*raw, "null" | "\"\""));
     let number = |name: &str| field(name)?.parse::<i64>().ok();
@@ -77,14 +77,19 @@ pub(crate) fn read(raw: &str) -> Option<Structured> {
         let [years, months, days, hours, minutes, seconds, nanos] = DURATION.map(number);
         let nanos = i128::from(seconds?) * 1_000_000_000 + i128::from(nanos?);
         let calendar = [years?, months?, days?];
-        return Some(Structured::Duration(Duration { calendar, hours: hours?, minutes: minutes?, nanos }));
+        return Some(StructuredTime::Duration(StructuredDuration {
+            calendar,
+            hours: hours?,
+            minutes: minutes?,
+            nanos,
+        }));
     }
     if !has_only(&[&DATE, &TIME, &OTHER]) {
         return None;
     }
     match field("specialValue") {
-        Some("\"POSITIVE_INFINITY\"") => return Some(Structured::Infinite(NonFinite::Infinity)),
-        Some("\"NEGATIVE_INFINITY\"") => return Some(Structured::Infinite(NonFinite::MinusInfinity)),
+        Some("\"POSITIVE_INFINITY\"") => return Some(StructuredTime::Infinite(NonFinite::Infinity)),
+        Some("\"NEGATIVE_INFINITY\"") => return Some(StructuredTime::Infinite(NonFinite::MinusInfinity)),
         Some(_) => return None,
         None => {}
     }
@@ -106,5 +111,5 @@ pub(crate) fn read(raw: &str) -> Option<Structured> {
         parts.push(format!("{hour:02}:{minute:02}:{second:02}{fraction}{offset}"));
     }
     let text = Some(parts.join("T")).filter(|text| !text.is_empty())?;
-    Some(if is_zero { Structured::ZeroDate(text) } else { Structured::Time(text) })
+    Some(if is_zero { StructuredTime::ZeroDate(text) } else { StructuredTime::Time(text) })
 }

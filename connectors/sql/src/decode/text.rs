@@ -1,63 +1,64 @@
-//! Values of which only the file can say what they are: `format = "text"` and `"csv"`.
+//! Decodes the formats that only the configuration can name: `format = "text"` and `format = "csv"`.
 
 use oncesink_engine::Record;
 
-use super::csv::Csv;
-use super::decoder::Value;
-use super::document::{Document, Envelopes, Node};
-use super::json::{self, Refusal};
+use super::csv::CsvFormat;
+use super::document::{Document, DocumentDecoder, JsonNode};
+use super::error::RecordError;
+use super::json;
+use crate::value::Value;
 
+/// The configured format of record values that are text.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Text {
-    /// One string.
+pub(crate) enum TextFormat {
+    /// The whole value is one string.
     Whole,
-    Csv(Csv),
+    Csv(CsvFormat),
 }
 
-/// How the values of a topic are read.
-pub(crate) struct Texts<'t> {
-    pub(crate) text: &'t Text,
-    /// Only columns of bytes take them, so that they may be anything.
-    pub(crate) are_bytes: bool,
-    /// A section passes over records by their value.
-    pub(crate) skips: bool,
+/// Decodes the record values of a topic as text or CSV.
+pub(crate) struct TextDecoder<'t> {
+    pub(crate) format: &'t TextFormat,
+    /// The values only go to binary columns, so they need not be valid text.
+    pub(crate) is_binary: bool,
+    /// A table mapping skips records by their value, which may be how a CSV header is skipped.
+    pub(crate) skips_by_value: bool,
 }
 
-impl Texts<'_> {
-    /// A record's value as JSON; none for a tombstone. One that names a schema is no text, and is read by that.
+impl TextDecoder<'_> {
+    /// Returns a record's value, or `None` for a tombstone. A value that names a schema is not text, and is
+    /// decoded with that schema.
     pub(crate) fn value_of<'b>(
         &self,
         record: &Record<'b>,
-        values: &mut Envelopes<'b>,
-    ) -> Option<Result<Document<'b>, Refusal>> {
+        decoder: &mut DocumentDecoder<'b>,
+    ) -> Option<Result<Document<'b>, RecordError>> {
         let bytes = record.value()?;
         let raw = match record.framed_value() {
-            _ if self.are_bytes => Ok("\"\""),
-            Ok(None) => self.json(bytes, values),
-            _ => return values.decoded_value_of(record),
+            _ if self.is_binary => Ok("\"\""),
+            Ok(None) => self.json(bytes, decoder),
+            _ => return decoder.decoded_value_of(record),
         };
-        Some(raw.map(|raw| Document::new(Node { raw, schema: None })))
+        Some(raw.map(|raw| decoder.document(JsonNode { raw, schema: None })))
     }
 
     /// Rejects a CSV header that was left for a `skip` mapping, and that no such mapping has matched.
-    pub(crate) fn refuse_header(&self, line: &Document<'_>) -> Result<(), Refusal> {
-        match self.text {
-            Text::Csv(csv) if self.skips && line.node.schema.is_none() => csv.refuse_header(line.members()?),
+    pub(crate) fn refuse_header(&self, line: &Document<'_>) -> Result<(), RecordError> {
+        match self.format {
+            TextFormat::Csv(csv) if self.skips_by_value && line.schema.is_none() => {
+                csv.refuse_header(&line.members()?)
+            }
             _ => Ok(()),
         }
     }
 
-    fn json<'b>(&self, bytes: &[u8], values: &mut Envelopes<'b>) -> Result<&'b str, Refusal> {
+    fn json<'b>(&self, bytes: &'b [u8], decoder: &mut DocumentDecoder<'b>) -> Result<&'b str, RecordError> {
         let text = json::utf8(bytes)
-            .map_err(|(reason, why)| (reason, format!("{why}; configure the producer to write UTF-8")))?;
-        let out = &mut values.decoders.out;
-        match self.text {
-            Text::Csv(csv) => csv.json(text, self.skips, out)?,
-            Text::Whole => {
-                out.begin(text.len(), 0);
-                out.value(Value::Text(text));
-            }
+            .map_err(|error| error.with_suffix("; configure the producer to write UTF-8"))?;
+        let out = &mut decoder.registry.out;
+        match self.format {
+            TextFormat::Csv(csv) => csv.json(text, self.skips_by_value, out).and_then(|()| out.keep_since(0)),
+            TextFormat::Whole => Ok(out.arena.json(Value::Text(text))),
         }
-        Ok(values.decoders.arena.keep(out.between(0, out.len())?))
     }
 }

@@ -13,13 +13,14 @@ use super::ambiguous::{self, Readings};
 use crate::batch::encode::Mappings;
 use crate::compat::column::Table;
 use crate::config::Place;
-use crate::decode::arena::Arena;
+use crate::decode::arena::RecordArena;
 use crate::decode::json::{below, fields};
-use crate::decode::key::Key;
-use crate::map::mapping::{Mapping, Unknown};
-use crate::map::source::Source;
-use crate::map::used::places;
-use crate::route::topic::{Action, Step, Walker};
+use crate::decode::key::RecordKey;
+use crate::map::mapping::{Mapping, UnknownFieldPolicy};
+use crate::map::projection::paths;
+use crate::map::source::ColumnSource;
+use crate::route::step::{RowAction, RowStep};
+use crate::route::topic::RecordRouter;
 use crate::value;
 use oncesink_engine::path::Path;
 
@@ -44,22 +45,23 @@ impl<T: Table> Mappings<T> {
     /// has no mapping.
     pub fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
         let topic = self.topic(topic).ok()?;
-        let arena = Arena::default();
+        let arena = RecordArena::default();
         let mut seen: Vec<Seen<'_>> = topic.sections.iter().map(|_| Seen::default()).collect();
-        let (mut left, mut known, mut walker) = (Vec::new(), BTreeMap::new(), Walker::new(topic, &arena));
+        let (mut left, mut known, mut router) =
+            (Vec::new(), BTreeMap::new(), RecordRouter::new(topic, &arena));
         let names_places =
             topic.mappings().any(|mapping| !mapping.places.is_empty() || !mapping.section.is_plain());
         for record in records.iter().take(if names_places { usize::MAX } else { RECORDS_FOR_FIELDS }) {
             // Errors are ignored here, because a bad record is reported when it is written.
-            let _ = walker.walk(record, &mut |step| {
+            let _ = router.route(record, &mut |step| {
                 if step.element.max(step.input.nth) >= Some(ROWS_MAX) {
                     return Ok(());
                 }
                 let members = step
-                    .row
+                    .row()
                     .filter(|row| {
                         let may_be_whole = step.mapping.section.text.is_some()
-                            || step.mapping.has(&Source::Value(Vec::new()));
+                            || step.mapping.has(&ColumnSource::Value(Vec::new()));
                         (step.is_at_top() && !may_be_whole) || row.raw.starts_with('{')
                     })
                     .map(|row| fields(row.raw))
@@ -68,7 +70,7 @@ impl<T: Table> Mappings<T> {
                     members.map_err(|_| record.bad_record(Reason::InvalidJson, ""))?.unwrap_or_default()
                 {
                     let mapping = step.mapping;
-                    let is_known = matches!(mapping.unknown, Unknown::Column(_))
+                    let is_known = matches!(mapping.unknown, UnknownFieldPolicy::Column(_))
                         || mapping.slot_for(&name).is_some()
                         || mapping.flattens(&name)
                         || step.is_taken(&name);
@@ -115,16 +117,17 @@ impl<T: Table> Mappings<T> {
 }
 
 impl<'r> Seen<'r> {
-    fn note<T: Table>(&mut self, step: &Step<'_, 'r, T>) {
+    fn note<T: Table>(&mut self, step: &RowStep<'_, 'r, T>) {
         let input = step.input;
         self.readings.note(step);
-        self.rows.extend(step.row.filter(|_| step.action == Action::Write).map(|row| Root::Json(row.raw)));
-        if step.element > Some(0) || matches!(step.action, Action::Clear | Action::Truncate) {
+        self.rows
+            .extend(step.row().filter(|_| step.action == RowAction::Write).map(|row| Root::Json(row.raw)));
+        if step.element > Some(0) || matches!(step.action, RowAction::Clear | RowAction::Truncate) {
             return;
         }
-        self.values.extend(input.value.map(|value| Root::Json(value.node.raw)));
+        self.values.extend(input.value.map(|value| Root::Json(value.node().raw)));
         self.keys.extend(match input.key {
-            Ok(Key::Text(_)) => Some(Root::Json("\"\"")),
+            Ok(RecordKey::Text(_)) => Some(Root::Json("\"\"")),
             key => key.as_ref().ok().and_then(|key| key.at(&[])).map(|key| Root::Json(key.raw)),
         });
         self.headers
@@ -225,31 +228,34 @@ fn has(place: &str, there: &[String], wanted: Option<&String>) -> String {
 
 /// Collects the nested fields that are silently dropped: those next to a mapped field path, if the
 /// configuration does not say what to do with them.
-fn left_out<T: Table>(step: &Step<'_, '_, T>, out: &mut Vec<String>) {
+fn left_out<T: Table>(step: &RowStep<'_, '_, T>, out: &mut Vec<String>) {
     let mapping = step.mapping;
-    if mapping.deep || mapping.absent.is_some() || mapping.unknown == Unknown::Ignore {
+    if mapping.checks_nested_fields
+        || mapping.absent.is_some()
+        || mapping.unknown == UnknownFieldPolicy::Ignore
+    {
         return;
     }
-    for (slot, used) in &mapping.parts_used {
+    for (slot, used) in &mapping.projections {
         let name = &mapping.slots[*slot];
         let raw = step
-            .row
+            .row()
             .filter(|_| !step.is_taken(name) && !mapping.flattens(name))
             .and_then(|row| below(row.raw, std::slice::from_ref(name)));
-        if let Some(Ok(Some(left))) = raw.map(|raw| used.left(raw)) {
-            places(&[(Cow::Borrowed(name.as_str()), left)]).iter().for_each(|place| add(out, place));
+        if let Some(Ok(Some(left))) = raw.map(|raw| used.unmapped(raw)) {
+            paths(&[(Cow::Borrowed(name.as_str()), left)]).iter().for_each(|place| add(out, place));
         }
     }
     if let (Some(used), Some(Ok(members))) =
-        (step.input.outer(), step.input.value.map(|value| value.members()))
+        (step.input.outer_projection(), step.input.value.map(|value| value.members()))
     {
-        places(&used.left_of(members.clone()).unwrap_or_default())
+        paths(&used.unmapped_of(members).unwrap_or_default())
             .iter()
             .for_each(|place| add(out, &format!("value.{place}")));
     }
-    if let Some(fields) = step.input.key.as_ref().ok().and_then(Key::members) {
-        let mut left = mapping.key_used.left_of(fields.clone()).unwrap_or_default();
-        left.retain(|(name, _)| mapping.key_used.asks(name));
-        places(&left).iter().for_each(|place| add(out, &format!("key.{place}")));
+    if let Some(fields) = step.input.key.as_ref().ok().and_then(RecordKey::members) {
+        let mut left = mapping.key_projection.unmapped_of(fields).unwrap_or_default();
+        left.retain(|(name, _)| mapping.key_projection.reads(name));
+        paths(&left).iter().for_each(|place| add(out, &format!("key.{place}")));
     }
 }

@@ -10,16 +10,16 @@ use std::collections::BTreeMap;
 use crate::compat::capability::Class;
 use crate::compat::column::Table;
 use crate::config::Times;
-use crate::decode::debezium::{Connector, is_unavailable};
-use crate::decode::document::Node;
+use crate::decode::debezium::{SourceDatabase, is_unavailable};
+use crate::decode::document::JsonNode;
 use crate::decode::json;
-use crate::decode::key::Key;
+use crate::decode::key::RecordKey;
 use crate::decode::markers::{self, UNITS, YEAR, YEAR_1, YEAR_10000};
-use crate::decode::schema::{Kind, Type};
-use crate::map::convert::{Converter, Writer, is_hex};
+use crate::decode::schema::{Encoding, LogicalType};
+use crate::map::convert::{ColumnConverter, SourceKind, is_hex};
 use crate::map::mapping::Mapping;
-use crate::map::source::Source;
-use crate::route::topic::{Action, Step};
+use crate::map::source::ColumnSource;
+use crate::route::step::{RowAction, RowStep};
 use crate::value::{self, DAY, Reading, Unit, Zone};
 
 /// Another way to read a value.
@@ -36,7 +36,7 @@ enum Suspicion {
 pub(crate) struct Readings(BTreeMap<usize, Vec<Option<Suspicion>>>);
 
 /// Returns the columns of a table mapping whose values can have a second reading.
-pub(crate) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (usize, &Converter)> {
+pub(crate) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (usize, &ColumnConverter)> {
     mapping.converters.iter().enumerate().filter(|(_, converter)| {
         mapping.section.is_debezium
             && converter.form.reading.is_none()
@@ -72,22 +72,22 @@ pub(super) fn zone_warning<T: Table>(mapping: &Mapping<T>) -> Option<String> {
 
 impl Readings {
     /// Adds the values of one row.
-    pub(crate) fn note<T: Table>(&mut self, step: &Step<'_, '_, T>) {
-        if step.action != Action::Write || columns(step.mapping).next().is_none() {
+    pub(crate) fn note<T: Table>(&mut self, step: &RowStep<'_, '_, T>) {
+        if step.action != RowAction::Write || columns(step.mapping).next().is_none() {
             return;
         }
-        let (mapping, writer) = (step.mapping, Writer::Debezium(step.input.value));
+        let (mapping, writer) = (step.mapping, SourceKind::Debezium(step.input.value));
         let mut slots = vec![None; mapping.slots.len()];
-        if let Some(row) = step.row {
+        if let Some(row) = step.row() {
             for (name, raw) in json::fields(row.raw).unwrap_or_default() {
-                let schema = row.schema.as_ref().and_then(|schema| schema.kind.field(&name)).cloned();
+                let schema = row.schema.and_then(|schema| schema.field(&name));
                 if let Some(slot) = mapping.slot_for(&name).and_then(|slot| slots.get_mut(slot)) {
-                    *slot = Some(Node { raw, schema });
+                    *slot = Some(JsonNode { raw, schema });
                 }
             }
         }
         for (column, converter) in columns(mapping) {
-            let mut sources = mapping.sources[column].iter().flat_map(Source::each);
+            let mut sources = mapping.sources[column].iter().flat_map(ColumnSource::each);
             let Some(node) = sources.find_map(|source| find(step, &slots, column, source)) else { continue };
             if is_unavailable(node.raw) {
                 continue;
@@ -150,22 +150,22 @@ impl Readings {
 
 /// Returns the value of a column of the source's table. Metadata of the record or the event is left out.
 fn find<'b, T: Table>(
-    step: &Step<'_, 'b, T>,
-    slots: &[Option<Node<'b>>],
+    step: &RowStep<'_, 'b, T>,
+    slots: &[Option<JsonNode<'b>>],
     column: usize,
-    source: &Source,
-) -> Option<Node<'b>> {
+    source: &ColumnSource,
+) -> Option<JsonNode<'b>> {
     let key = step.input.key.as_ref().ok();
     match source {
-        Source::Field(slot) => slots.get(*slot)?.clone(),
-        Source::Below(slot, path) => slots.get(*slot)?.as_ref()?.below(path),
-        Source::Value(path) if matches!(path.first()?.as_str(), "before" | "after") => {
+        ColumnSource::Field(slot) => *slots.get(*slot)?,
+        ColumnSource::Below(slot, path) => slots.get(*slot)?.as_ref()?.below(path),
+        ColumnSource::Value(path) if matches!(path.first()?.as_str(), "before" | "after") => {
             step.input.value?.at(path).ok()?
         }
-        Source::Key(path) if !path.is_empty() => key?.at(path),
-        Source::KeyColumn { .. } => match key? {
-            Key::Object(object) => {
-                object.field(step.mapping.member_for_key(column, object.members().ok()?).ok()??).ok()?
+        ColumnSource::Key(path) if !path.is_empty() => key?.at(path),
+        ColumnSource::KeyColumn { .. } => match key? {
+            RecordKey::Object(object) => {
+                object.field(step.mapping.member_for_key(column, object.names().ok()?).ok()??).ok()?
             }
             key => key.at(&[]),
         },
@@ -174,8 +174,12 @@ fn find<'b, T: Table>(
 }
 
 /// Returns `None` if a value is no evidence, and `Some(None)` if it supports the reading in use.
-fn judge(converter: &Converter, node: &Node<'_>, writer: Writer<'_, '_>) -> Option<Option<Suspicion>> {
-    let (raw, schema) = (node.raw, node.schema.as_deref());
+fn judge(
+    converter: &ColumnConverter,
+    node: &JsonNode<'_>,
+    writer: SourceKind<'_, '_>,
+) -> Option<Option<Suspicion>> {
+    let (raw, schema) = (node.raw, node.schema);
     if converter.class == Class::Bytes {
         return (schema.is_none() && raw.starts_with('"') && raw != "\"\"")
             .then(|| is_hex(raw).then_some(Suspicion::Hex));
@@ -183,11 +187,11 @@ fn judge(converter: &Converter, node: &Node<'_>, writer: Writer<'_, '_>) -> Opti
     let count = raw.parse::<i64>().ok().filter(|count| *count != 0)?;
     if converter.class == Class::Decimal {
         let is_overflow = count < 0
-            && schema.is_none_or(|schema| schema.of == Type::Int64)
-            && writer.connector() == Some(Connector::Mysql);
+            && schema.is_none_or(|schema| schema.logical_type == LogicalType::Int64)
+            && writer.database() == Some(SourceDatabase::Mysql);
         return is_overflow.then_some(Some(Suspicion::Unsigned));
     }
-    if schema.is_some_and(|schema| !matches!(schema.kind, Kind::Plain)) {
+    if schema.is_some_and(|schema| !matches!(schema.encoding, Encoding::Plain)) {
         return None;
     }
     let used = converter.unit(raw, writer).ok()?.filter(|unit| *unit != Unit::Days)?;

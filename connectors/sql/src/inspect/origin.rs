@@ -4,7 +4,7 @@ use oncesink_engine::Origin;
 
 use crate::batch::encode::Mappings;
 use crate::compat::column::{Table, Takes};
-use crate::map::source::Source;
+use crate::map::source::ColumnSource;
 use crate::offsets::undo::TracedTable;
 use crate::plan::{Mapping, Mode};
 
@@ -49,7 +49,7 @@ impl<T: Table> Mappings<T> {
 
 impl<T: Table> Mapping<T> {
     fn origin(&self) -> Option<Origin> {
-        let column = |wanted: Source, number: bool| {
+        let column = |wanted: ColumnSource, number: bool| {
             let sources = self.sources.iter().zip(self.table.columns());
             let found =
                 sources.filter(|(source, _)| source.as_ref() == Some(&wanted)).map(|(_, column)| column);
@@ -58,9 +58,9 @@ impl<T: Table> Mapping<T> {
         };
         Some(Origin {
             table: self.table.sql(),
-            topic: column(Source::Topic, false),
-            partition: column(Source::Partition, true)?,
-            offset: column(Source::Offset, true)?,
+            topic: column(ColumnSource::Topic, false),
+            partition: column(ColumnSource::Partition, true)?,
+            offset: column(ColumnSource::Offset, true)?,
         })
     }
 }

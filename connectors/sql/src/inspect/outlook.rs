@@ -4,7 +4,7 @@ use oncesink_engine::Outlook;
 
 use crate::batch::encode::Mappings;
 use crate::compat::column::Table;
-use crate::map::mapping::{Mapping, Unknown};
+use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 
 impl<T: Table> Mappings<T> {
     /// Returns how many of these top-level fields are written, and a description of the write mode. Returns
@@ -12,7 +12,7 @@ impl<T: Table> Mappings<T> {
     pub fn outlook(&self, topic: &str, fields: &[&str]) -> Option<Outlook> {
         let mappings = self.all_of(topic)?;
         let takes = |mapping: &Mapping<T>, field| {
-            matches!(mapping.unknown, Unknown::Column(_))
+            matches!(mapping.unknown, UnknownFieldPolicy::Column(_))
                 || mapping.slot_for(field).is_some()
                 || mapping.flattens(field)
         };

@@ -5,13 +5,12 @@ use oncesink_engine::{Preview, Record, SinkError, Touches};
 use crate::batch::encode::Mappings;
 use crate::compat::capability::Class;
 use crate::compat::column::Table;
-use crate::decode::arena::Arena;
-use crate::map::cell::RowCell;
-use crate::map::convert::Converter;
-use crate::map::mapping::Tombstones;
-use crate::route::records::Records;
-use crate::route::topic::Action;
-use crate::value::{self, iso};
+use crate::decode::arena::RecordArena;
+use crate::map::convert::ColumnConverter;
+use crate::map::mapping::TombstonePolicy;
+use crate::route::records::RecordReader;
+use crate::route::step::RowAction;
+use crate::value::{self, Value, iso};
 
 impl<T: Table> Mappings<T> {
     /// Returns the row or delete that a record would produce, with each value as JSON. Returns the first one
@@ -29,18 +28,16 @@ impl<T: Table> Mappings<T> {
     /// Returns the record as a bad record if it cannot be mapped.
     pub fn previews(&self, record: &Record<'_>) -> Result<Vec<(String, Preview)>, SinkError> {
         let mut previews = Vec::new();
-        let arena = Arena::default();
-        let outcome = Records::new(self.topic(record.topic())?, &arena).read(record, |step, row| {
+        let arena = RecordArena::default();
+        let outcome = RecordReader::new(self.topic(record.topic())?, &arena).read(record, |step, row| {
             let mut cells = Vec::new();
             for (index, column) in step.mapping.table.columns().iter().enumerate() {
                 row.encoded(step, index)?;
-                cells.extend(
-                    row.cells[index]
-                        .as_ref()
-                        .map(|cell| (column.name.clone(), shown(cell, &step.mapping.converters[index]))),
-                );
+                cells.extend(row.untyped_cell(step.mapping, index).map(|cell| {
+                    (column.name.clone(), shown(cell, &step.mapping.converters[index], row.arena))
+                }));
             }
-            let stays = step.action == Action::Write || step.mapping.section.soft.is_some();
+            let stays = step.action == RowAction::Write || step.mapping.section.soft.is_some();
             previews.push((
                 step.mapping.table.display(),
                 if stays { Preview::Row(cells) } else { Preview::Delete(cells) },
@@ -54,8 +51,8 @@ impl<T: Table> Mappings<T> {
     pub(crate) fn sums(&self, record: &Record<'_>) -> Vec<Vec<String>> {
         let Ok(topic) = self.topic(record.topic()) else { return Vec::new() };
         let mut sums = Vec::new();
-        let arena = Arena::default();
-        let outcome = Records::new(topic, &arena).read(record, |step, row| {
+        let arena = RecordArena::default();
+        let outcome = RecordReader::new(topic, &arena).read(record, |step, row| {
             let added = step.mapping.merge.sums.iter().filter(|index| row.carries(**index));
             sums.push(added.map(|index| step.mapping.table.columns()[*index].name.clone()).collect());
             Ok(())
@@ -67,15 +64,15 @@ impl<T: Table> Mappings<T> {
     pub fn touches(&self, record: &Record<'_>) -> Touches {
         let Ok(topic) = self.topic(record.topic()) else { return Touches::Unknown };
         let (mut keys, mut only_adds, mut whole) = (Vec::new(), true, None);
-        let arena = Arena::default();
-        let outcome = Records::new(topic, &arena).read(record, |step, row| {
+        let arena = RecordArena::default();
+        let outcome = RecordReader::new(topic, &arena).read(record, |step, row| {
             let mapping = step.mapping;
-            if step.action == Action::Truncate {
+            if step.action == RowAction::Truncate {
                 whole = Some(Touches::Everything);
             } else if mapping.is_statement() {
                 whole.get_or_insert(Touches::Unknown);
             } else if row.version.is_some()
-                && mapping.tombstones != Tombstones::Delete
+                && mapping.tombstones != TombstonePolicy::Delete
                 && topic.sections.len() == 1
             {
                 // The order does not matter, because the stored version decides and no delete can remove that
@@ -87,7 +84,7 @@ impl<T: Table> Mappings<T> {
                         && !mapping.key.contains(&column)
                         && !mapping.merge.sums.contains(&column)
                 };
-                only_adds &= step.action == Action::Write
+                only_adds &= step.action == RowAction::Write
                     && !mapping.merge.sums.is_empty()
                     && !(0..row.cells.len()).any(sets);
             }
@@ -105,14 +102,14 @@ impl<T: Table> Mappings<T> {
 
 /// Formats a cell as JSON. A time whose unit comes from a schema or from `times` is shown as the resulting
 /// time.
-fn shown(cell: &RowCell<'_>, converter: &Converter) -> String {
-    match cell {
-        RowCell::Null | RowCell::Unfit(_) => "null".to_owned(),
-        RowCell::Json(raw) => raw.to_string(),
-        RowCell::Bytes(bytes) => format!("\\x{}", hex::encode(bytes)),
-        RowCell::NonFinite(value) => format!("\"{value:?}\""),
-        RowCell::Read(read) => {
-            let (raw, form) = &**read;
+fn shown<'b>(cell: Value<'b>, converter: &ColumnConverter, arena: &'b RecordArena) -> String {
+    match (cell, converter.json_and_form(cell, arena)) {
+        (Value::RawBytes(bytes), _) => format!("\\x{}", hex::encode(bytes)),
+        (Value::NonFinite(value), _) => format!("\"{value:?}\""),
+        (_, None) => "null".to_owned(),
+        (Value::Json(raw), _) => raw.to_owned(),
+        (_, Some((raw, form))) => {
+            let form = &*form;
             let time = match converter.class {
                 Class::Instant => {
                     value::instant(raw, 6, form).ok().map(|micros| iso::timestamp(micros) + "Z")

@@ -11,10 +11,10 @@ use oncesink_engine::config::Located;
 use super::dry::{Declared, DeclaredColumn, Declarer};
 use crate::compat::capability::Target;
 use crate::config::{ColumnKeys, Place};
-use crate::map::mapping::Tombstones;
-use crate::map::source::Source;
+use crate::map::mapping::TombstonePolicy;
+use crate::map::source::ColumnSource;
 use crate::plan::{Changes, Mapping, Mappings, Mode, Path, Planned, Table, TableName};
-use crate::route::topic::Taker;
+use crate::route::topic::TableRoute;
 
 /// The columns that a scratch table has after those of its real table. They identify the record that last
 /// wrote a row. The topic is stored as a number.
@@ -56,7 +56,7 @@ impl<T: Table> Destination<T> {
             let keyed = each().filter(|mapping| mapping.replaces() == replaces && !mapping.key.is_empty());
             keyed.map(|mapping| mapping.key.clone()).collect()
         };
-        let column_of = |source: Source| {
+        let column_of = |source: ColumnSource| {
             (0..table.columns().len())
                 .find(|column| each().all(|mapping| mapping.sources[*column].as_ref() == Some(&source)))
         };
@@ -76,10 +76,12 @@ impl<T: Table> Destination<T> {
             has_version: each().any(|mapping| mapping.merge.version.is_some()),
             last_record_wins: each().all(last_record_wins),
             may_delete: each()
-                .any(|mapping| mapping.section.deletes() || mapping.tombstones == Tombstones::Delete),
-            always_deletes: each()
-                .all(|mapping| mapping.tombstones == Tombstones::Delete && mapping.section.soft.is_none()),
-            record_columns: [Source::Topic, Source::Partition, Source::Offset].map(column_of),
+                .any(|mapping| mapping.section.deletes() || mapping.tombstones == TombstonePolicy::Delete),
+            always_deletes: each().all(|mapping| {
+                mapping.tombstones == TombstonePolicy::Delete && mapping.section.soft.is_none()
+            }),
+            record_columns: [ColumnSource::Topic, ColumnSource::Partition, ColumnSource::Offset]
+                .map(column_of),
             table,
         }
     }
@@ -87,7 +89,10 @@ impl<T: Table> Destination<T> {
 
 fn last_record_wins<T: Table>(mapping: &Mapping<T>) -> bool {
     let is_from_key = |column: &usize| {
-        matches!(mapping.sources[*column], Some(Source::KeyColumn { .. } | Source::Key(_) | Source::KeyBytes))
+        matches!(
+            mapping.sources[*column],
+            Some(ColumnSource::KeyColumn { .. } | ColumnSource::Key(_) | ColumnSource::KeyBytes)
+        )
     };
     (mapping.mode == Mode::Upsert || mapping.replaces())
         && mapping.merge.sums.is_empty()
@@ -170,9 +175,9 @@ impl<T: Table> Mappings<T> {
         let mut redirected = Self::default();
         for (number, name) in topics {
             let topic = self.topic(name).map_err(|failure| failure.message)?;
-            let redirect = |section: &Taker<T>| match section {
-                Taker::Skip(when) => Ok(Taker::Skip(when.clone())),
-                Taker::Write(mapping) => redirect(mapping, declarer, *number, scratch),
+            let redirect = |section: &TableRoute<T>| match section {
+                TableRoute::Skip(when) => Ok(TableRoute::Skip(when.clone())),
+                TableRoute::Write(mapping) => redirect(mapping, declarer, *number, scratch),
             };
             redirected.add_sections(name, topic.sections.iter().map(redirect).collect::<Result<_, _>>()?);
         }
@@ -206,7 +211,7 @@ fn redirect<T: Table>(
     declarer: Declarer<T>,
     topic: usize,
     scratch: &[(&Destination<T>, Arc<T>)],
-) -> Result<Taker<T>, String> {
+) -> Result<TableRoute<T>, String> {
     let mut section = mapping.section.clone();
     if let Some(name) = &mapping.absent {
         return declarer.before(section, name.clone());
@@ -222,7 +227,7 @@ fn redirect<T: Table>(
     }
     let mut taker = declarer.onto(section, Arc::clone(table))?;
     // The scratch table starts without the rows that these records update, so they have to create them.
-    if let (Taker::Write(mapping), true) = (&mut taker, destination.only_updates) {
+    if let (TableRoute::Write(mapping), true) = (&mut taker, destination.only_updates) {
         mapping.mode = Mode::Upsert;
     }
     Ok(taker)

@@ -1,282 +1,353 @@
-//! A value that its schema, its format or the file explains, as its column takes it: base64 as digits, a count of microseconds as a time.
+//! The conversion rules: what a value means for a column, given its schema, its source and the options.
 //!
-//! Invariant: connectors see JSON and a [`Form`], as for any record, so that every check of theirs holds here too. What can be read in two ways is a fault.
+//! For example, base64 becomes the digits of a decimal, and a count of microseconds becomes a timestamp.
+//! [`ColumnConverter::convert`] is the only entry point for a field, whatever format it came from.
+//!
+//! Invariant: a conversion does not check whether the result fits the column, since the connector does that
+//! for every value. A value that can be read in two ways is an error.
 
+mod csv;
+mod debezium;
+mod document;
+mod parsed;
 mod times;
-
-use std::borrow::Cow;
 
 use oncesink_engine::Reason;
 
-use super::cell::{RowCell, no_non_finite};
+pub(crate) use self::debezium::is_hex;
+pub(crate) use self::document::convert_for_document;
 use crate::compat::capability::{Class, Target};
 use crate::compat::column::{Detail, NonFinite, Table, Takes};
 use crate::config::{Conversion, Times};
-use crate::decode::debezium::{self, Connector};
-use crate::decode::document::{Document, Node};
+use crate::decode::arena::RecordArena;
+use crate::decode::debezium::{SourceDatabase, source_database};
+use crate::decode::document::Document;
+use crate::decode::error::RecordError;
 use crate::decode::json;
-use crate::decode::schema::{Kind, Schema, Type};
-use crate::value::{self, Decimal, Fault, Form, Reading, Unit, iso, unscaled};
+use crate::decode::object::FieldValue;
+use crate::decode::schema::{Encoding, LogicalType, Schema};
+use crate::value::{self, Fault, Form, Reading, TimeKind, Value, unscaled};
 
-/// A string of this many lowercase hexadecimal digits is base64 of random bytes with a probability of 2^-64.
-const HEX_DIGITS_CERTAIN: usize = 32;
-
-/// How the values of one column are read.
+/// Converts values for one column. It holds the type of the column and the options that apply to it.
 #[derive(Clone, Debug)]
-pub(crate) struct Converter {
-    /// Of the column, or of its elements.
+pub(crate) struct ColumnConverter {
+    /// The class of the column's type, or of its elements if it is an array.
     pub(crate) class: Class,
     pub(crate) detail: Detail,
     pub(crate) form: Form,
     pub(crate) conversion: Option<Conversion>,
     pub(crate) times: Option<Times>,
-    /// What stands behind an instant that is written as text. MySQL reads no `Z`, and our sessions there are in UTC.
-    utc: &'static str,
+    /// The option `non_finite = "null"`.
+    pub(crate) nulls_non_finite: bool,
+    /// The suffix of an instant that is written as text. MySQL rejects `Z`, and our sessions there use UTC.
+    utc_suffix: &'static str,
     /// Whether a time column takes MySQL's range of -838:59:59 to 838:59:59.
     has_long_times: bool,
     /// For a column of times with an offset, the statement that changes it to take times without one.
     without_offset: Option<String>,
-    /// `non_finite = "null"`.
-    pub(crate) nulls_non_finite: bool,
+    /// Whether the options leave a value without a schema as it is.
+    is_idle: bool,
+    /// Whether the connector may be offered a typed value instead of JSON.
+    pub(crate) takes_typed: bool,
 }
 
-/// Who wrote a value.
+/// What kind of program wrote a value.
 #[derive(Clone, Copy)]
-pub(crate) enum Writer<'w, 'b> {
-    Anybody,
-    /// Debezium, for a column of its source; with the event, where there is one.
-    Debezium(Option<&'w Document<'b>>),
+pub(crate) enum SourceKind<'e, 'b> {
+    Generic,
+    /// Debezium wrote it for a column of its source table. This holds the change event, if there is one.
+    Debezium(Option<&'e Document<'b>>),
 }
 
-impl Writer<'_, '_> {
+impl SourceKind<'_, '_> {
+    #[inline]
     fn is_debezium(self) -> bool {
         matches!(self, Self::Debezium(_))
     }
 
-    /// The database that the change event comes from, if it names one.
-    pub(crate) fn connector(self) -> Option<Connector> {
+    /// Returns the database that the change event comes from, if it names one.
+    pub(crate) fn database(self) -> Option<SourceDatabase> {
         match self {
-            Self::Debezium(event) => event.and_then(debezium::connector),
-            Self::Anybody => None,
+            Self::Debezium(event) => event.and_then(source_database),
+            Self::Generic => None,
         }
     }
 }
 
-type Converted<'b> = Result<RowCell<'b>, Fault>;
+/// What a conversion needs besides the value and its column.
+#[derive(Clone, Copy)]
+pub(crate) struct ConversionContext<'e, 'b> {
+    pub(crate) source: SourceKind<'e, 'b>,
+    /// Owns the text of converted values.
+    pub(crate) arena: &'b RecordArena,
+}
 
-impl Converter {
+impl<'b> ConversionContext<'_, 'b> {
+    pub(crate) fn generic(arena: &'b RecordArena) -> Self {
+        Self { source: SourceKind::Generic, arena }
+    }
+}
+
+type Converted<'b> = Result<Value<'b>, Fault>;
+
+impl ColumnConverter {
     pub(crate) fn new<T: Table>(table: &T, column: usize, form: Form, times: Option<Times>) -> Self {
-        let detail = table.detail(column);
+        let (detail, takes) = (table.detail(column), table.columns()[column].takes);
         let class = detail.element.or(table.target().and_then(|_| table.class(column)));
-        let class = class.unwrap_or(match table.columns()[column].takes {
+        let class = class.unwrap_or(match takes {
             Takes::Json => Class::Json,
             Takes::Bytes => Class::Bytes,
             _ => Class::Untyped,
         });
-        let utc = if class == Class::Untyped && table.target() == Some(Target::Mysql) { "" } else { "Z" };
-        let has_long_times = table.target() == Some(Target::Mysql);
+        let is_mysql = table.target() == Some(Target::Mysql);
         let without_offset = (class == Class::TimeWithOffset).then(|| {
             let name = table.quoted(&table.columns()[column].name);
             let brackets = if detail.element.is_some() { "[]" } else { "" };
             format!("ALTER TABLE {} ALTER COLUMN {name} TYPE time{brackets}", table.sql())
         });
-        Self { class, detail, form, times, utc, has_long_times, without_offset, ..Self::of_documents(false) }
+        Self {
+            utc_suffix: if class == Class::Untyped && is_mysql { "" } else { "Z" },
+            has_long_times: is_mysql,
+            is_idle: times.is_none() && without_offset.is_none(),
+            takes_typed: takes != Takes::Unsupported && detail.element.is_none() && form.reading.is_none(),
+            class,
+            detail,
+            form,
+            times,
+            without_offset,
+            ..Self::for_documents(false)
+        }
     }
 
-    /// For the parts of a document.
-    fn of_documents(nulls_non_finite: bool) -> Self {
+    /// Returns the converter for the values inside a JSON document.
+    fn for_documents(nulls_non_finite: bool) -> Self {
         Self {
             class: Class::Json,
             detail: Detail::default(),
             form: Form::default(),
             conversion: None,
             times: None,
-            utc: "Z",
+            nulls_non_finite,
+            utc_suffix: "Z",
             has_long_times: false,
             without_offset: None,
-            nulls_non_finite,
+            is_idle: true,
+            takes_typed: false,
         }
     }
 
+    /// Applies the column's option `as`.
+    pub(crate) fn read_as(&mut self, reading: Option<Reading>, conversion: Option<Conversion>) {
+        (self.form.reading, self.conversion) = (reading, conversion);
+        self.is_idle &= conversion.is_none();
+        self.takes_typed &= reading.is_none() && conversion.is_none();
+    }
+
+    #[inline]
     pub(crate) fn is_number(&self) -> bool {
         matches!(self.class, Class::Integer | Class::Unsigned | Class::Decimal | Class::Float)
     }
 
+    /// Returns whether the column holds dates or timestamps.
+    #[inline]
     pub(crate) fn is_moment(&self) -> bool {
         matches!(self.class, Class::WallTime | Class::Instant | Class::Date)
     }
 
+    /// Returns whether the column holds dates, timestamps or times of day.
+    #[inline]
     pub(crate) fn is_time(&self) -> bool {
         self.is_moment() || self.class == Class::TimeOfDay
     }
 
-    /// Whether the file leaves plain JSON as it is.
+    /// Returns whether the options leave a value without a schema as it is.
     pub(crate) fn is_idle(&self) -> bool {
-        self.conversion.is_none() && self.times.is_none() && self.without_offset.is_none()
+        self.is_idle
     }
 
-    pub(crate) fn cell<'b>(&self, node: &Node<'b>, writer: Writer<'_, '_>) -> RowCell<'b> {
-        self.cell_of(node.raw, node.schema.as_deref(), writer)
+    /// Converts a decoded value for this column. A failure is returned as [`Value::Invalid`].
+    #[inline(always)]
+    pub(crate) fn convert<'b>(
+        &self,
+        field: &FieldValue<'b>,
+        context: ConversionContext<'_, 'b>,
+    ) -> Value<'b> {
+        if field.schema.is_none() && self.is_idle && !context.source.is_debezium() {
+            return field.value;
+        }
+        self.apply_rules(field, context)
     }
 
-    pub(crate) fn cell_of<'b>(
+    #[inline(never)]
+    fn apply_rules<'b>(&self, field: &FieldValue<'b>, context: ConversionContext<'_, 'b>) -> Value<'b> {
+        let (FieldValue { value, schema }, arena) = (*field, context.arena);
+        let converted = match value {
+            Value::Null => return Value::Null,
+            _ if self.form.reading == Some(Reading::JsonText) => self.as_document(value, schema, arena),
+            _ if self.detail.is_parsed => self.parsed(arena.json(value), schema, context),
+            Value::Json(raw) if self.detail.element.is_some() && value.is_array() => {
+                self.array(raw, schema, context)
+            }
+            _ => self.scalar(value, schema, context),
+        };
+        converted.unwrap_or_else(|fault| arena.invalid(fault))
+    }
+
+    /// Converts each element of an array as a column of the element's type would.
+    fn array<'b>(
         &self,
         raw: &'b str,
         schema: Option<&Schema>,
-        writer: Writer<'_, '_>,
-    ) -> RowCell<'b> {
-        if schema.is_none() && self.is_idle() && matches!(writer, Writer::Anybody) {
-            return RowCell::json(raw);
-        }
-        let converted = match self.form.reading {
-            Some(Reading::JsonText) => self.part(raw, schema).map(RowCell::json),
-            _ if self.detail.is_parsed => self.parsed(raw, schema, writer),
-            _ if self.detail.element.is_some() && raw.starts_with('[') => self.array(raw, schema, writer),
-            _ => self.one(raw, schema, writer),
-        };
-        converted.unwrap_or_else(RowCell::unfit)
-    }
-
-    /// Each element as a column of its type would take it.
-    fn array<'b>(&self, raw: &'b str, schema: Option<&Schema>, writer: Writer<'_, '_>) -> Converted<'b> {
+        context: ConversionContext<'_, 'b>,
+    ) -> Converted<'b> {
         let schema = schema.and_then(Schema::element).map(|element| &**element);
-        let (mut texts, mut form) = (Vec::new(), self.form.clone());
-        for raw in json::elements(raw).map_err(malformed)? {
+        let (mut texts, mut format) = (Vec::new(), (self.form.reading, true));
+        for raw in json::elements(raw).map_err(schema_mismatch)? {
             let is_dimension = self.class != Class::Json
                 && raw.starts_with('[')
                 && schema.and_then(Schema::element).is_some();
-            let cell =
-                if is_dimension { self.array(raw, schema, writer) } else { self.one(raw, schema, writer) };
-            texts.push(match cell? {
-                RowCell::Json(text) => text,
-                RowCell::Read(read) => {
-                    form = read.1;
-                    read.0
+            let element = match is_dimension {
+                true => self.array(raw, schema, context)?,
+                false => self.scalar(json::parse_value(raw), schema, context)?,
+            };
+            texts.push(match self.untyped(element, context.arena) {
+                Value::Formatted { json, reading, uses_zone } => {
+                    format = (reading, uses_zone);
+                    json
                 }
-                RowCell::Null => "null".into(),
-                RowCell::NonFinite(value) => value.as_element().into(),
-                RowCell::Unfit(fault) => return Err(*fault),
-                RowCell::Bytes(_) => return Err(value::wrong_type(raw)),
+                Value::Invalid(fault) => return Err(fault.clone()),
+                element => context.arena.json(element),
             });
         }
-        Ok(RowCell::read(format!("[{}]", texts.join(",")), form))
+        let json = context.arena.keep(&format!("[{}]", texts.join(",")));
+        Ok(Value::Formatted { json, reading: format.0, uses_zone: format.1 })
     }
 
-    fn one<'b>(&self, raw: &'b str, schema: Option<&Schema>, writer: Writer<'_, '_>) -> Converted<'b> {
-        let is_no_number = raw.starts_with('"') && schema.is_some_and(|schema| is_no_number(raw, schema));
-        let cell = match self.non_finite(raw, schema).filter(|_| writer.is_debezium() || schema.is_some()) {
-            _ if value::is_null(raw) => RowCell::Null,
-            _ if is_no_number && self.nulls_non_finite => RowCell::Null,
-            Some(value) => self.not_finite(value),
-            None if is_no_number => return Err(no_non_finite()),
-            None => match self.special_time(raw, schema, writer) {
-                Some(cell) => cell?,
-                None => self.ordinary(raw, schema, writer)?,
-            },
+    /// Converts a value for a column, or an element of a column, that is not an array.
+    #[inline(always)]
+    fn scalar<'b>(
+        &self,
+        value: Value<'b>,
+        schema: Option<&Schema>,
+        context: ConversionContext<'_, 'b>,
+    ) -> Converted<'b> {
+        if value.is_null() {
+            return Ok(Value::Null);
+        }
+        let special = if value.is_string() {
+            self.non_finite(value, schema, context)
+                .or_else(|| self.special_time_string(value, schema, context))
+        } else {
+            self.special_time(value, schema, context)
         };
-        self.day_only(cell)
-    }
-
-    fn ordinary<'b>(&self, raw: &'b str, schema: Option<&Schema>, writer: Writer<'_, '_>) -> Converted<'b> {
-        let is_debezium = writer.is_debezium();
-        let is_string = raw.starts_with('"');
-        match (self.conversion, schema.map(|schema| &schema.kind)) {
-            (Some(Conversion::Decimal(scale)), None | Some(Kind::Plain | Kind::Bytes)) => {
-                self.typed(raw, &Kind::Decimal(scale))
-            }
-            (Some(Conversion::Number), None | Some(Kind::Plain)) => digits(raw),
-            (Some(Conversion::Unsigned), None | Some(Kind::Plain)) => match raw.parse::<i64>() {
-                Ok(signed) => Ok(RowCell::json(signed.cast_unsigned().to_string())),
-                Err(_) => digits(raw),
-            },
-            _ if self.form.reading.is_some() => Ok(RowCell::json(raw)),
-            // With time.precision.mode=connect a wall time is written as if it were UTC.
-            (_, Some(Kind::Instant(unit))) if is_debezium => self.typed(raw, &Kind::Wall(*unit)),
-            (_, None | Some(Kind::Plain)) => match (self.class, raw) {
-                _ if self.is_time() && is_count(raw) => self.counted(raw, writer),
-                _ if !is_debezium => Ok(RowCell::json(raw)),
-                (Class::Boolean, "0" | "1") => Ok(RowCell::json(if raw == "1" { "true" } else { "false" })),
-                (Class::Bits, "true" | "false") => {
-                    Ok(RowCell::json(if raw == "true" { "\"1\"" } else { "\"0\"" }))
-                }
-                // The binary log stores a year as an offset from 1900, and the year 0000 as 0.
-                (_, "1900") if self.class == Class::Year || schema.is_some_and(|of| of.of == Type::Year) => {
-                    Ok(RowCell::json("0"))
-                }
-                (Class::Unsigned, _) if raw.starts_with('-') => Err(Fault::new(
-                    Reason::OutOfRange,
-                    "a negative number (set as = \"unsigned\" if the source's column is a bigint unsigned)",
-                )),
-                (Class::Json, _) if is_string => self.typed(raw, &Kind::Json),
-                (Class::Float, _) if self.detail.is_single && is_single(raw) => {
-                    self.typed(raw, &Kind::Float32)
-                }
-                _ if schema.is_some() => Ok(RowCell::json(raw)),
-                (Class::Bytes, _) if is_certainly_hex(raw) => Err(Fault::new(
-                    Reason::WrongType,
-                    "a string of hexadecimal digits (set as = \"hex\" if the source has \
-                     binary.handling.mode=hex, and as = \"base64\" otherwise)",
-                )),
-                (Class::Bytes, _) => self.typed(raw, &Kind::Bytes),
-                (Class::Bits, _) if is_string && !self.is_bit_string(raw) => {
-                    self.typed(raw, &Kind::Bits(self.detail.bits as usize))
-                }
-                (Class::Interval, _) if is_count(raw) => self.interval(raw, writer),
-                _ if self.is_number() && raw.starts_with('{') => self.typed(raw, &Kind::VariableDecimal),
-                (Class::Text, _) if raw.starts_with('{') => {
-                    Ok(variable(raw).map_or(RowCell::json(raw), RowCell::json))
-                }
-                _ if self.is_number() && is_string => no_base64(raw),
-                _ => Ok(RowCell::json(raw)),
-            },
-            (_, Some(kind)) => self.typed(raw, kind),
+        let converted = match special {
+            Some(converted) => converted?,
+            None => self.ordinary(value, schema, context)?,
+        };
+        if self.conversion == Some(Conversion::Date) {
+            self.day_only(converted, context.arena)
+        } else {
+            Ok(converted)
         }
     }
 
-    /// Whether a string consists of the digits 0 and 1, and has a length that the column accepts.
-    fn is_bit_string(&self, raw: &str) -> bool {
-        let digits = raw.trim_matches('"');
-        digits.bytes().all(|digit| matches!(digit, b'0' | b'1'))
-            && (self.detail.is_varying || digits.len() == self.detail.bits as usize)
-    }
-
-    /// Recognizes the words for infinity and NaN in a numeric column.
-    fn non_finite(&self, raw: &str, schema: Option<&Schema>) -> Option<NonFinite> {
-        let is_word = || {
-            self.conversion == Some(Conversion::Number)
-                || schema.is_some_and(|schema| matches!(schema.kind, Kind::Plain | Kind::Float32))
-        };
-        match raw {
-            _ if !matches!(self.class, Class::Float | Class::Decimal) => None,
-            // For a decimal it is base64 as well.
-            "\"Infinity\"" if self.class == Class::Float || is_word() => Some(NonFinite::Infinity),
-            "\"POSITIVE_INFINITY\"" => Some(NonFinite::Infinity),
-            "\"-Infinity\"" | "\"NEGATIVE_INFINITY\"" => Some(NonFinite::MinusInfinity),
-            "\"NaN\"" | "\"NAN\"" => Some(NonFinite::NaN),
-            _ => None,
+    /// Converts a value that is not a marker for infinity or another special case. The option `as` comes
+    /// first, then the schema, and then what the source is known to send without a schema.
+    #[inline(always)]
+    fn ordinary<'b>(
+        &self,
+        value: Value<'b>,
+        schema: Option<&Schema>,
+        context: ConversionContext<'_, 'b>,
+    ) -> Converted<'b> {
+        let (arena, is_debezium) = (context.arena, context.source.is_debezium());
+        match (self.conversion, schema.map_or(&Encoding::Plain, |schema| &schema.encoding)) {
+            (Some(Conversion::Decimal(scale)), Encoding::Plain | Encoding::Bytes) => {
+                self.decode(value, &Encoding::Decimal(scale), arena)
+            }
+            (Some(Conversion::Number), Encoding::Plain) => number_from_text(arena.json(value), arena),
+            (Some(Conversion::Unsigned), Encoding::Plain) => match value.as_i64() {
+                Some(signed) => Ok(Value::Uint(signed.cast_unsigned())),
+                None => number_from_text(arena.json(value), arena),
+            },
+            _ if self.form.reading.is_some() => Ok(unchanged(value, arena)),
+            // With time.precision.mode=connect, Debezium writes a local timestamp as if it were in UTC.
+            (_, Encoding::Instant(unit)) if is_debezium => {
+                self.decode(value, &Encoding::LocalTimestamp(*unit), arena)
+            }
+            (_, Encoding::Plain) if self.is_time() && value.is_number() => {
+                self.number_as_time(value, context)
+            }
+            (_, Encoding::Plain) if is_debezium => self.guess_for_debezium(value, schema, context),
+            (_, Encoding::Plain) => Ok(unchanged(value, arena)),
+            (_, encoding) => self.decode(value, encoding, arena),
         }
     }
 
-    fn not_finite(&self, value: NonFinite) -> RowCell<'static> {
-        if self.nulls_non_finite { RowCell::Null } else { RowCell::NonFinite(value) }
+    /// Converts the strings that stand for infinity and NaN. Returns `None` for all other strings.
+    #[inline(always)]
+    fn non_finite<'b>(
+        &self,
+        value: Value<'b>,
+        schema: Option<&Schema>,
+        context: ConversionContext<'_, 'b>,
+    ) -> Option<Converted<'b>> {
+        let is_float_field = schema
+            .is_some_and(|schema| matches!(schema.logical_type, LogicalType::Float32 | LogicalType::Float64));
+        let has_words = matches!(self.class, Class::Float | Class::Decimal)
+            && (context.source.is_debezium() || schema.is_some());
+        // The bytes of a decimal are never a word, so they need not be printed for a comparison.
+        let is_decimal =
+            matches!(value, Value::Bytes(_)) && self.class == Class::Decimal && self.conversion.is_none();
+        if !is_float_field && (!has_words || is_decimal) {
+            return None;
+        }
+        let raw = context.arena.json(value);
+        let is_float_word = is_float_field && matches!(raw, "\"NaN\"" | "\"Infinity\"" | "\"-Infinity\"");
+        // For a decimal, `Infinity` is also valid base64.
+        let is_not_base64 = || {
+            self.class == Class::Float
+                || self.conversion == Some(Conversion::Number)
+                || schema.is_some_and(|schema| matches!(schema.encoding, Encoding::Plain | Encoding::Float32))
+        };
+        let found = match raw {
+            _ if is_float_word && self.nulls_non_finite => return Some(Ok(Value::Null)),
+            // A text or JSON column would take the word for a string.
+            _ if !has_words => return is_float_word.then(|| Err(no_non_finite())),
+            "\"Infinity\"" if is_not_base64() => NonFinite::Infinity,
+            "\"POSITIVE_INFINITY\"" => NonFinite::Infinity,
+            "\"-Infinity\"" | "\"NEGATIVE_INFINITY\"" => NonFinite::MinusInfinity,
+            "\"NaN\"" | "\"NAN\"" => NonFinite::NaN,
+            _ => return is_float_word.then(|| Err(no_non_finite())),
+        };
+        Some(Ok(self.non_finite_or_null(found)))
     }
 
-    fn typed<'b>(&self, raw: &'b str, kind: &Kind) -> Converted<'b> {
-        let read = |reading, zone| RowCell::read(raw, Form { reading: Some(reading), zone });
-        let text = |text: &str| RowCell::json(json::string(text));
-        Ok(match (kind, self.class) {
-            (Kind::Decimal(scale), _) if raw.starts_with('"') => {
-                RowCell::json(unscaled::decimal(raw, *scale)?)
-            }
-            (Kind::VariableDecimal, _) => RowCell::json(variable(raw)?),
-            (Kind::Float32, _) if self.detail.is_single => {
-                raw.parse().ok().and_then(value::shortest).map_or(RowCell::json(raw), RowCell::json)
-            }
-            (Kind::Bytes | Kind::Bits(_), Class::Bytes) => read(Reading::Base64, None),
-            (Kind::Bytes, class) if class != Class::Json => {
+    fn non_finite_or_null(&self, value: NonFinite) -> Value<'static> {
+        if self.nulls_non_finite { Value::Null } else { Value::NonFinite(value) }
+    }
+
+    /// Converts a value whose encoding is known.
+    fn decode<'b>(&self, value: Value<'b>, encoding: &Encoding, arena: &'b RecordArena) -> Converted<'b> {
+        let (raw, json) = (|| arena.json(value), |text: String| Value::Json(arena.keep(&text)));
+        Ok(match (encoding, self.class) {
+            (Encoding::Decimal(scale), _) if value.is_string() => match unscaled::small(value) {
+                Some(unscaled) => Value::Decimal(unscaled, *scale),
+                None => json(unscaled::decimal(raw(), *scale)?),
+            },
+            (Encoding::VariableDecimal, _) => json(variable_decimal(raw())?),
+            (Encoding::Float32, _) if self.detail.is_single => match value {
+                Value::Float(_) => value,
+                _ => raw().parse().ok().and_then(value::shortest).map_or(unchanged(value, arena), json),
+            },
+            (Encoding::Bytes | Encoding::Bits(_), Class::Bytes) => match value {
+                Value::Bytes(_) => value,
+                _ => Value::Formatted { json: raw(), reading: Some(Reading::Base64), uses_zone: false },
+            },
+            (Encoding::Bytes, class) if class != Class::Json => {
                 return Err(Fault::new(Reason::WrongType, "a binary value"));
             }
-            (Kind::Bits(length), Class::Bits) => {
+            (Encoding::Bits(length), Class::Bits) => {
                 const LENGTH_MAX: usize = 4096;
                 if self.detail.is_varying || *length > LENGTH_MAX {
                     return Err(Fault::new(
@@ -285,179 +356,68 @@ impl Converter {
                          which stores it as a number)",
                     ));
                 }
-                text(&format!("{:0length$b}", unscaled::bits(raw)?))
+                arena.string(&format!("{:0length$b}", unscaled::bits(raw())?))
             }
-            (Kind::Bits(_), _) => RowCell::json(unscaled::bits(raw)?.to_string()),
-            // A column of numbers keeps what a time counts.
-            _ if self.is_number() => RowCell::json(raw),
-            (Kind::Day, Class::Date) => read(Reading::Epoch(Unit::Days), None),
-            (Kind::Day, _) => {
-                let date = iso::date(value::integer(&value::number(raw)?)?);
-                text(&if self.is_moment() { date + "T00:00:00" } else { date })
+            (Encoding::Bits(_), _) => json(unscaled::bits(raw())?.to_string()),
+            // A numeric column stores the count of a time as it is.
+            _ if self.is_number() => unchanged(value, arena),
+            (Encoding::TimeOfDay(unit) | Encoding::Duration(unit), Class::Interval) => {
+                let micros = value::micros(raw(), *unit)?;
+                arena.string(&format!("PT{}S", unscaled::scaled(&micros.to_string(), 6)))
             }
-            (Kind::TimeOfDay(unit), Class::TimeOfDay) | (Kind::Wall(unit), Class::WallTime | Class::Date) => {
-                read(Reading::Epoch(*unit), None)
+            (Encoding::Day, _) => self.time(value, TimeKind::Day, arena)?,
+            (Encoding::TimeOfDay(unit), _) => self.time(value, TimeKind::TimeOfDay(*unit), arena)?,
+            (Encoding::LocalTimestamp(unit), _) => {
+                self.time(value, TimeKind::LocalTimestamp(*unit), arena)?
             }
-            (Kind::TimeOfDay(unit) | Kind::Duration(unit), Class::Interval) => {
-                text(&format!("PT{}S", unscaled::scaled(&value::micros(raw, *unit)?.to_string(), 6)))
-            }
-            (Kind::TimeOfDay(unit), _) => {
-                let form = Form { reading: Some(Reading::Epoch(*unit)), zone: None };
-                text(&iso::time(value::time_of_day(raw, 6, &form)?))
-            }
-            (Kind::Wall(unit), _) => text(&iso::timestamp(value::micros(raw, *unit)?)),
-            (Kind::Instant(unit), _) if self.is_moment() => {
-                read(Reading::Epoch(*unit), self.form.zone.clone())
-            }
-            (Kind::Instant(unit), _) => text(&(iso::timestamp(value::micros(raw, *unit)?) + self.utc)),
-            (Kind::Unzoned, _) => text(value::text(raw)?.trim_end_matches('Z')),
-            (Kind::Json, Class::Json) => match value::text(raw)? {
-                // The document `null` is no NULL.
-                inner if json::is_value(&inner) => RowCell::Json(inner.trim_ascii().to_owned().into()),
+            (Encoding::Instant(unit), _) => self.time(value, TimeKind::Instant(*unit), arena)?,
+            (Encoding::Unzoned, _) => arena.string(value::text(raw())?.trim_end_matches('Z')),
+            (Encoding::Json, Class::Json) => match value::text(raw())? {
+                // The JSON document `null` is not SQL's NULL.
+                inner if json::is_value(&inner) => Value::Json(arena.keep(inner.trim_ascii())),
                 _ => return Err(Fault::new(Reason::InvalidJson, "a string that is not a JSON document")),
             },
-            (Kind::Struct(_) | Kind::Array(_) | Kind::Map(..), Class::Json) => {
-                RowCell::json(compound(self, raw, kind)?)
+            (Encoding::Struct(_) | Encoding::Array(_) | Encoding::Map(..), Class::Json) => {
+                json(self.compound(raw(), encoding, arena)?)
             }
-            _ => RowCell::json(raw),
+            _ => unchanged(value, arena),
         })
     }
-
-    /// Converts a value that becomes a part of a JSON document in this column.
-    fn part<'b>(&self, raw: &'b str, schema: Option<&Schema>) -> Result<Cow<'b, str>, Fault> {
-        match Self::of_documents(self.nulls_non_finite).one(raw, schema, Writer::Anybody)? {
-            RowCell::Json(text) => Ok(text),
-            RowCell::Null => Ok("null".into()),
-            _ => Ok(raw.into()),
-        }
-    }
 }
 
-/// Whether a string consists of pairs of hexadecimal digits.
-pub(crate) fn is_hex(raw: &str) -> bool {
-    let digits = raw.strip_prefix('"').and_then(|raw| raw.strip_suffix('"'));
-    digits.is_some_and(|digits| digits.len() % 2 == 0 && digits.bytes().all(|byte| byte.is_ascii_hexdigit()))
+/// Passes a value on as its JSON form stands. Bytes become base64 text, because a converted [`Value::Bytes`]
+/// is always meant for a binary column.
+#[inline]
+fn unchanged<'b>(value: Value<'b>, arena: &'b RecordArena) -> Value<'b> {
+    if matches!(value, Value::Bytes(_)) { Value::Json(arena.json(value)) } else { value }
 }
 
-/// Debezium writes hexadecimal digits in lower case, and pads base64 to a multiple of four characters.
-fn is_certainly_hex(raw: &str) -> bool {
-    let digits = raw.len().saturating_sub(2);
-    (digits >= HEX_DIGITS_CERTAIN || !digits.is_multiple_of(4))
-        && is_hex(raw)
-        && !raw.bytes().any(|byte| byte.is_ascii_uppercase())
+/// Returns the error for infinity or NaN in a column that cannot hold it.
+pub(crate) fn no_non_finite() -> Fault {
+    Fault::new(Reason::OutOfRange, "infinity or NaN (set non_finite = \"null\" to write NULL instead)")
 }
 
-/// Whether a float is one of those that come as strings. Text and documents would take it for one.
-fn is_no_number(raw: &str, schema: &Schema) -> bool {
-    matches!(schema.of, Type::Float32 | Type::Float64)
-        && matches!(raw, "\"NaN\"" | "\"Infinity\"" | "\"-Infinity\"")
+fn schema_mismatch(_: RecordError) -> Fault {
+    Fault::new(Reason::InvalidJson, "a value that does not match its schema")
 }
 
-fn is_count(raw: &str) -> bool {
-    matches!(raw.as_bytes().first(), Some(b'-' | b'0'..=b'9'))
-}
-
-/// Whether a number is a float of 32 bits, printed with however many digits.
-fn is_single(raw: &str) -> bool {
-    let (Ok(single), Some(number)) = (raw.parse::<f32>(), Decimal::parse(raw)) else { return false };
-    let digits = number
-        .integer_digits()
-        .zip(number.fraction_digits())
-        .map_or(0, |(high, low)| high.saturating_add(low).clamp(1, 17) as usize - 1);
-    raw.parse() == Ok(f64::from(single)) || Decimal::parse(&format!("{single:.digits$e}")) == Some(number)
-}
-
-fn malformed((reason, _): json::Refusal) -> Fault {
-    Fault::new(reason, "a value that does not match its schema")
-}
-
-/// `as = "number"`.
-fn digits(raw: &str) -> Converted<'_> {
+/// Applies `as = "number"`, which reads a string as a number.
+fn number_from_text<'b>(raw: &str, arena: &'b RecordArena) -> Converted<'b> {
     let text = value::number(raw)?;
     value::decimal(&text)?;
-    // JSON's numbers begin with a digit or a minus.
-    Ok(RowCell::json(if is_count(&text) {
-        text
-    } else {
-        format!("0{}", text.trim_start_matches('+')).into()
+    // A JSON number must begin with a digit or a minus sign.
+    Ok(Value::Json(match Value::Json(&text).is_number() {
+        true => arena.keep(&text),
+        false => arena.keep(&format!("0{}", text.trim_start_matches('+'))),
     }))
 }
 
-/// Without a schema a decimal is base64, or digits where the source was told so; `1234` is both.
-fn no_base64(raw: &str) -> Converted<'_> {
-    let text = value::text(raw)?;
-    let is_base64 = text.len() % 4 == 0
-        && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+/=".contains(&byte));
-    match (is_base64, Decimal::parse(&text).is_some() || text == "Infinity") {
-        (false, _) => Ok(RowCell::json(raw)),
-        (true, true) => Err(Fault::new(
-            Reason::WrongType,
-            "a string that could be a number or base64 (set as = \"number\" or as = \"decimal:<scale>\")",
-        )),
-        (true, false) => Err(Fault::new(
-            Reason::NotANumber,
-            "base64 without a schema (set as = \"decimal:<scale>\", with the scale of the source's column)",
-        )),
-    }
-}
-
-fn variable(raw: &str) -> Result<String, Fault> {
-    let members = json::members(raw).map_err(malformed)?;
-    match (
-        members.len(),
-        json::member(&members, "scale").and_then(|scale| scale.parse().ok()),
-        json::member(&members, "value"),
-    ) {
+/// Returns the digits of Debezium's `VariableScaleDecimal`, which is an object of `scale` and `value`.
+fn variable_decimal(raw: &str) -> Result<String, Fault> {
+    let members = json::members(raw).map_err(schema_mismatch)?;
+    let scale = json::member(&members, "scale").and_then(|scale| scale.parse().ok());
+    match (members.len(), scale, json::member(&members, "value")) {
         (2, Some(scale), Some(value)) => unscaled::decimal(value, scale),
         _ => Err(value::wrong_type(raw)),
     }
-}
-
-/// A value as it stands in a document, where it is read without its schema.
-pub(crate) fn document<'b>(raw: &'b str, schema: Option<&Schema>) -> Result<Cow<'b, str>, Fault> {
-    Converter::of_documents(false).part(raw, schema)
-}
-
-/// Key and value of a map's entry: a pair, or with JSON Schema an object.
-fn entry(raw: &str) -> Result<Vec<&str>, json::Refusal> {
-    match json::fields(raw) {
-        Ok(members) if members.len() == 2 => {
-            Ok(["key", "value"].iter().filter_map(|name| json::member(&members, name)).collect())
-        }
-        _ => json::elements(raw),
-    }
-}
-
-fn compound(column: &Converter, raw: &str, kind: &Kind) -> Result<String, Fault> {
-    let field = |name: &str, raw, schema| Ok(format!("{}:{}", json::string(name), column.part(raw, schema)?));
-    let parts: Result<Vec<String>, Fault> = match kind {
-        Kind::Array(element) => json::elements(raw)
-            .map_err(malformed)?
-            .into_iter()
-            .map(|raw| Ok(column.part(raw, Some(element))?.into_owned()))
-            .collect(),
-        Kind::Map(keys, values) if raw.starts_with('[') => {
-            let pair = |raw| match entry(raw).map_err(malformed)?[..] {
-                [key, value] => {
-                    let key = document(key, Some(keys))?;
-                    // Keys that are maps themselves would double their escapes at each level.
-                    if key.starts_with(['{', '[']) {
-                        return Err(Fault::new(Reason::WrongType, "a map whose keys are objects or arrays"));
-                    }
-                    field(&value::text(&key).unwrap_or(Cow::Borrowed(&key)), value, Some(&**values))
-                }
-                _ => Err(Fault::new(Reason::WrongType, "a map that is not a list of pairs")),
-            };
-            json::elements(raw).map_err(malformed)?.into_iter().map(pair).collect()
-        }
-        _ => {
-            let members = json::members(raw).map_err(malformed)?;
-            members
-                .iter()
-                .map(|(name, raw)| field(name, raw, kind.field(name).map(|schema| &**schema)))
-                .collect()
-        }
-    };
-    let parts = parts?.join(",");
-    Ok(if matches!(kind, Kind::Array(_)) { format!("[{parts}]") } else { format!("{{{parts}}}") })
 }

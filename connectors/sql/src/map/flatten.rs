@@ -1,7 +1,9 @@
-//! `flatten = "_"`: the fields of objects go to the columns of their joined names.
+//! The option `flatten = "_"`, with which the fields of nested objects go to the columns of their joined
+//! names.
 //!
-//! Invariant: each part of a row fills a slot or is left as unknown, and no slot is filled twice. An object is opened only where some slot's name begins
-//! with its own, so that the table bounds the depth, and not the record.
+//! Invariant: each part of a row either fills a slot or stays unmapped, and no slot is filled twice. An
+//! object is only opened if the name of some slot begins with its name, so the table limits the depth and not
+//! the record.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,44 +11,48 @@ use std::sync::Arc;
 use oncesink_engine::{Reason, names};
 
 use super::mapping::Mapping;
-use super::matcher::Matcher;
-use super::reader::Reader;
-use super::used::{Left, Used};
+use super::matcher::NameMatcher;
+use super::projection::{Projection, Unmapped};
+use super::row_fields::RowFields;
 use crate::config::naming::lower_case;
-use crate::decode::document::Node;
-use crate::decode::json::{self, Refusal};
-use crate::decode::schema::{Schema, Type};
+use crate::decode::arena::RecordArena;
+use crate::decode::document::JsonNode;
+use crate::decode::error::RecordError;
+use crate::decode::json;
+use crate::decode::object::FieldValue;
+use crate::decode::schema::{LogicalType, Schema};
+use crate::value::Value;
 
-/// The slots of a section, by name.
+/// Flattens the rows of one table mapping.
 #[derive(Debug)]
-pub(crate) struct Flatten {
-    joint: String,
+pub(crate) struct RowFlattener {
+    separator: String,
     slots: BTreeMap<String, usize>,
-    matcher: Matcher,
-    /// Those of which the file names only places below, with these.
-    parted: Vec<(String, Used)>,
-    /// Those that are only compared with the record's key.
-    twins: Vec<usize>,
+    matcher: NameMatcher,
+    /// The fields of which the configuration names only parts, each with these parts.
+    projections: Vec<(String, Projection)>,
+    /// The slots that are only compared with the record's key.
+    key_slots: Vec<usize>,
 }
 
-impl Flatten {
-    pub(crate) fn of<T>(mapping: &Mapping<T>) -> Option<Self> {
+impl RowFlattener {
+    /// Returns `None` if the mapping does not have the option `flatten`.
+    pub(crate) fn new<T>(mapping: &Mapping<T>) -> Option<Self> {
+        let named =
+            |(slot, projection): &(usize, Projection)| (mapping.slots[*slot].clone(), projection.clone());
         Some(Self {
-            joint: mapping.section.flatten.clone()?,
+            separator: mapping.section.flatten.clone()?,
             slots: mapping.slots.iter().cloned().zip(0..).collect(),
             matcher: mapping.matcher.clone(),
-            parted: mapping
-                .parts_used
-                .iter()
-                .map(|(slot, used)| (mapping.slots[*slot].clone(), used.clone()))
-                .collect(),
-            twins: mapping.twins.iter().map(|(_, slot)| *slot).collect(),
+            projections: mapping.projections.iter().map(named).collect(),
+            key_slots: mapping.key_fields_in_value.iter().map(|(_, slot)| *slot).collect(),
         })
     }
 
-    /// The slots that the fields of an object of this name would fill, each with the rest of its name.
-    fn below(&self, name: &str) -> impl Iterator<Item = (&str, usize)> {
-        let prefix = format!("{name}{}", self.joint);
+    /// Returns the slots that the fields of an object with this name would fill, each with the rest of its
+    /// name.
+    fn slots_below(&self, name: &str) -> impl Iterator<Item = (&str, usize)> {
+        let prefix = [name, &self.separator].concat();
         let similar = if self.matcher.is_exact() { Vec::new() } else { self.matcher.with_prefix(&prefix) };
         self.slots
             .range(prefix.clone()..)
@@ -54,125 +60,137 @@ impl Flatten {
             .chain(similar)
     }
 
+    /// Returns whether an object with this name has fields that fill slots.
     pub(crate) fn opens(&self, name: &str) -> bool {
-        self.below(name).next().is_some()
+        self.slots_below(name).next().is_some()
     }
 
-    /// Whether a type has a field of this joined name.
-    fn has(&self, schema: &Schema, name: &str) -> bool {
+    /// Returns whether a type has a field with this joined name.
+    fn has_field(&self, schema: &Schema, name: &str) -> bool {
         let within = |(first, below): &(String, Arc<Schema>)| {
             name.strip_prefix(first)
-                .and_then(|rest| rest.strip_prefix(&self.joint))
-                .is_some_and(|rest| self.has(below, rest))
+                .and_then(|rest| rest.strip_prefix(&self.separator))
+                .is_some_and(|rest| self.has_field(below, rest))
         };
         let naming = self.matcher.naming;
         let similar = |(first, below): &(String, Arc<Schema>)| {
             let has_rest = |prefix: String| {
-                lower_case(name).strip_prefix(&prefix).is_some_and(|rest| self.has(below, rest))
+                lower_case(name).strip_prefix(&prefix).is_some_and(|rest| self.has_field(below, rest))
             };
-            naming.matches(first, name) || naming.spellings(&format!("{first}{}", self.joint)).any(has_rest)
+            naming.matches(first, name)
+                || naming.spellings(&format!("{first}{}", self.separator)).any(has_rest)
         };
-        // A document may have any.
-        schema.fields().map_or(schema.of == Type::Document, |fields| {
-            schema.kind.field(name).is_some()
+        // A document without declared fields may have any field.
+        schema.fields().map_or(schema.logical_type == LogicalType::Document, |fields| {
+            schema.field(name).is_some()
                 || fields.iter().any(within)
                 || (!self.matcher.is_exact() && fields.iter().any(similar))
         })
     }
 
-    /// Opens the objects of a row that was read, but for those that a column takes whole.
+    /// Opens the nested objects of a row with this schema, except for those that a column takes whole.
+    /// `is_taken` returns whether another table mapping takes the field with a joined name.
     pub(crate) fn spread<'b>(
         &self,
-        row: &Node<'b>,
-        reader: &mut Reader<'b>,
+        schema: Option<&'b Schema>,
+        fields: &mut RowFields<'b>,
+        arena: &'b RecordArena,
         is_taken: &dyn Fn(&str) -> bool,
-    ) -> Result<(), Refusal> {
-        let mut fields = std::mem::take(&mut reader.unknown);
-        for (name, _) in self.parted.iter().filter(|(name, _)| self.opens(name)) {
-            fields.retain(|(left, _)| left != name);
-            fields.extend(reader.values[self.slots[name]].map(|raw| (name.clone().into(), Left::Whole(raw))));
+    ) -> Result<(), RecordError> {
+        let mut closed = std::mem::take(&mut fields.unmapped);
+        for (name, _) in self.projections.iter().filter(|(name, _)| self.opens(name)) {
+            closed.retain(|(other, _)| other != name);
+            let field = fields.values[self.slots[name]];
+            closed.extend(field.map(|field| (name.clone().into(), Unmapped::Whole(arena.json(field.value)))));
         }
-        let mut spread = Spread { flatten: self, reader, is_taken, nulls: Vec::new() };
-        for (name, left) in fields {
-            let used = self.parted.iter().find(|(parted, _)| *parted == name).map(|(_, used)| used);
-            let left = match left {
-                Left::Whole(raw) => spread.open(&name, &field(row, &name, raw), used)?,
-                left => Some(left),
+        let mut row = FlatteningPass { flattener: self, schema, fields, is_taken, nulls: Vec::new() };
+        for (name, rest) in closed {
+            let projection =
+                self.projections.iter().find(|(other, _)| *other == name).map(|(_, parts)| parts);
+            let rest = match rest {
+                Unmapped::Whole(raw) => row.open(&name, field_node(schema, &name, raw), projection)?,
+                rest => Some(rest),
             };
-            spread.reader.unknown.extend(left.map(|left| (name, left)));
+            row.fields.unmapped.extend(rest.map(|rest| (name, rest)));
         }
-        for slot in spread.nulls.into_iter().filter(|slot| !self.twins.contains(slot)) {
-            reader.values[slot].get_or_insert("null");
+        for slot in row.nulls.into_iter().filter(|slot| !self.key_slots.contains(slot)) {
+            fields.values[slot].get_or_insert(FieldValue::without_schema(Value::Null));
         }
         Ok(())
     }
 }
 
-/// One row on its way into the slots.
-struct Spread<'s, 'b> {
-    flatten: &'s Flatten,
-    reader: &'s mut Reader<'b>,
-    /// Whether another section takes the field of a joined name.
+/// The state of flattening one row.
+struct FlatteningPass<'s, 'b> {
+    flattener: &'s RowFlattener,
+    schema: Option<&'b Schema>,
+    fields: &'s mut RowFields<'b>,
     is_taken: &'s dyn Fn(&str) -> bool,
-    /// The slots of objects that are null: an upsert would keep what the record took away.
+    /// The slots below objects that are null. They become null, or an upsert would keep their old values.
     nulls: Vec<usize>,
 }
 
-impl<'b> Spread<'_, 'b> {
-    /// Fills the slots below a name, and gives what is left beside them and beside what is `used` by the file's places.
+impl<'b> FlatteningPass<'_, 'b> {
+    /// Fills the slots below a name. Returns what neither these slots nor the configured field paths take.
     fn open(
         &mut self,
         name: &str,
-        node: &Node<'b>,
-        used: Option<&Used>,
-    ) -> Result<Option<Left<'b>>, Refusal> {
-        let flatten = self.flatten;
+        node: JsonNode<'b>,
+        projection: Option<&Projection>,
+    ) -> Result<Option<Unmapped<'b>>, RecordError> {
+        let flattener = self.flattener;
         if node.raw == "null" {
-            let has = |rest: &str| node.schema.as_ref().is_none_or(|schema| flatten.has(schema, rest));
+            let has = |rest: &str| node.schema.is_none_or(|schema| flattener.has_field(schema, rest));
             let before = self.nulls.len();
-            self.nulls.extend(flatten.below(name).filter(|(rest, _)| has(rest)).map(|(_, slot)| slot));
+            self.nulls
+                .extend(flattener.slots_below(name).filter(|(rest, _)| has(rest)).map(|(_, slot)| slot));
             if self.nulls.len() > before {
                 return Ok(None);
             }
         }
-        if !node.raw.starts_with('{') || !flatten.opens(name) {
-            return used.map_or(Ok(Some(Left::Whole(node.raw))), |used| used.left(node.raw));
+        if !node.raw.starts_with('{') || !flattener.opens(name) {
+            return projection.map_or(Ok(Some(Unmapped::Whole(node.raw))), |parts| parts.unmapped(node.raw));
         }
-        let mut left = Vec::new();
+        let mut unmapped = Vec::new();
         for (inner, raw) in json::members(node.raw)? {
-            let used = if let Some(Used::Below(fields)) = used { fields.get(&*inner) } else { used };
-            let rest =
-                self.place(&format!("{name}{}{inner}", flatten.joint), field(node, &inner, raw), used)?;
-            left.extend(rest.map(|rest| (inner, rest)));
+            let projection = if let Some(Projection::Below(fields)) = projection {
+                fields.get(&*inner)
+            } else {
+                projection
+            };
+            let joined = [name, &flattener.separator, &inner].concat();
+            let rest = self.place(&joined, field_node(node.schema, &inner, raw), projection)?;
+            unmapped.extend(rest.map(|rest| (inner, rest)));
         }
-        Ok((!left.is_empty()).then_some(Left::Fields(left)))
+        Ok((!unmapped.is_empty()).then_some(Unmapped::Fields(unmapped)))
     }
 
+    /// Puts a nested field into the slot of its joined name, or else opens it.
     fn place(
         &mut self,
         name: &str,
-        node: Node<'b>,
-        used: Option<&Used>,
-    ) -> Result<Option<Left<'b>>, Refusal> {
-        let slot = match self.flatten.slots.get(name) {
+        node: JsonNode<'b>,
+        projection: Option<&Projection>,
+    ) -> Result<Option<Unmapped<'b>>, RecordError> {
+        let slot = match self.flattener.slots.get(name) {
             Some(slot) => Some(*slot),
-            None => self.flatten.matcher.only_match(name)?,
+            None => self.flattener.matcher.only_match(name)?,
         };
         let Some(slot) = slot else {
-            return Ok(self.open(name, &node, used)?.filter(|_| !(self.is_taken)(name)));
+            return Ok(self.open(name, node, projection)?.filter(|_| !(self.is_taken)(name)));
         };
-        if self.reader.values[slot].replace(node.raw).is_some() {
+        let schema = node.schema.or_else(|| self.schema?.field(name));
+        if self.fields.values[slot].replace(JsonNode { schema, ..node }.into()).is_some() {
             let message = format!(
                 "flatten gives two fields the name {}; use another separator, such as \"__\"",
-                names::field(&self.flatten.matcher.naming.column_name(name))
+                names::field(&self.flattener.matcher.naming.column_name(name))
             );
-            return Err((Reason::Rejected, message));
+            return Err(RecordError::new(Reason::Rejected, message));
         }
-        self.reader.nested[slot] = node.schema;
         Ok(None)
     }
 }
 
-fn field<'b>(object: &Node<'_>, name: &str, raw: &'b str) -> Node<'b> {
-    Node { raw, schema: object.schema.as_ref().and_then(|schema| schema.kind.field(name)).cloned() }
+fn field_node<'b>(object: Option<&'b Schema>, name: &str, raw: &'b str) -> JsonNode<'b> {
+    JsonNode { raw, schema: object.and_then(|schema| schema.field(name)) }
 }

@@ -1,111 +1,112 @@
-//! Places in records onto columns: what the records of one section become, compiled once against the catalog.
+//! [`Mapping`], one table mapping of the configuration that has been compiled against its table.
 //!
-//! Invariant: a column has one source. The column that takes the unknown fields takes no field of its own name: such a field is
-//! unknown like any other, and nothing is written twice.
+//! Invariant: each column has one source. The column for unknown fields does not take the field of its own
+//! name. Such a field is unknown like any other, so nothing is written twice.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
 use oncesink_engine::{BadRecord, Reason, Record, names};
 
-use super::convert::Converter;
-use super::flatten::Flatten;
-use super::matcher::Matcher;
-use super::source::Source;
-use super::used::{LeftFields, Used, places};
+use super::convert::ColumnConverter;
+use super::flatten::RowFlattener;
+use super::matcher::NameMatcher;
+use super::projection::{Projection, UnmappedFields, paths};
+use super::source::ColumnSource;
 use crate::batch::merge::Merge;
 use crate::compat::capability::{self, Choice, Target};
 use crate::compat::column::{Column, Table, Takes};
 use crate::compat::table_config::{Delete, Mode, TableConfig, UnknownFields};
 use crate::config::{Place, Section, Way};
+use crate::decode::error::RecordError;
 use crate::value::{Fault, Form, Zone};
 
-/// One section's way into its table.
+/// Says how the records of one table mapping become rows of its table.
 #[derive(Debug)]
 pub struct Mapping<T> {
-    /// The table.
+    /// The target table.
     pub table: Arc<T>,
     /// How rows are written.
     pub mode: Mode,
-    /// Indices of the key columns, in the file's order.
+    /// The indices of the key columns, in the order of the configuration.
     pub key: Vec<usize>,
     pub(crate) section: Section,
     pub(crate) merge: Merge,
-    pub(crate) unknown: Unknown,
-    pub(crate) tombstones: Tombstones,
-    /// Top-level fields that somebody asks for, in the table's order as far as they go by name.
+    pub(crate) unknown: UnknownFieldPolicy,
+    pub(crate) tombstones: TombstonePolicy,
+    /// The names of the top-level fields that the mapping reads. The index of a name is its slot. Fields that
+    /// are matched by name are in the order of their columns.
     pub(crate) slots: Vec<String>,
     by_field: HashMap<String, usize>,
-    pub(crate) matcher: Matcher,
+    pub(crate) matcher: NameMatcher,
     /// The slot of the field `__deleted`, if that field marks deleted rows.
     pub(crate) deleted_field: Option<usize>,
     /// Change events delete the row whose key columns are in their field `before`.
     pub(crate) deletes_by_before: bool,
-    pub(crate) flatten: Option<Flatten>,
-    /// By column: where its values come from; none where nothing does.
-    pub(crate) sources: Vec<Option<Source>>,
-    /// By column: how its values are read.
-    pub(crate) converters: Vec<Converter>,
-    /// Plain JSON goes to the connector as it stands.
-    pub(crate) is_verbatim: bool,
-    /// Columns that are null where a record does not carry them.
+    pub(crate) flatten: Option<RowFlattener>,
+    /// The source of each column's values, or `None` if nothing fills the column.
+    pub(crate) sources: Vec<Option<ColumnSource>>,
+    /// The converter for each column.
+    pub(crate) converters: Vec<ColumnConverter>,
+    /// The columns that become null if a record has no value for them.
     pub(crate) optional: Vec<usize>,
-    /// What is asked for of the value around the row.
-    pub(crate) outer: Used,
-    /// Some source asks for the key.
+    /// The parts that the mapping reads of the value that surrounds its rows.
+    pub(crate) outer_projection: Projection,
+    /// Whether any column reads the record's key.
     pub(crate) reads_key: bool,
-    /// What is asked for of the key.
-    pub(crate) key_used: Used,
+    /// The parts that the mapping reads of the record's key.
+    pub(crate) key_projection: Projection,
     /// The parts of the record key that fill key columns, if that key identifies the row.
-    pub(crate) identity: Option<Used>,
+    pub(crate) identity: Option<Projection>,
     /// Key columns that are filled by name from the value that surrounds the rows.
     pub(crate) outer_keys: Vec<usize>,
-    /// Slots of which only places below are asked for, with these.
-    pub(crate) parts_used: Vec<(usize, Used)>,
-    /// By column: the places that the file names for it, in value, key or headers.
+    /// The slots of which only nested fields are read, each with these fields.
+    pub(crate) projections: Vec<(usize, Projection)>,
+    /// The columns whose configured field paths a record may lack, each with these paths.
     pub(crate) places: Vec<(usize, Vec<Place>)>,
-    /// Whether `unknown` holds below the top, too.
-    pub(crate) deep: bool,
-    /// Key columns that a field of the value bears the name of, with the field's slot: the two must agree.
-    pub(crate) twins: Vec<(usize, usize)>,
-    /// Columns that not every row may leave out or set to null.
-    pub(crate) guarded: Vec<usize>,
-    /// The name of its table, while that is still to be made.
+    /// Whether `unknown_fields` also applies to nested fields.
+    pub(crate) checks_nested_fields: bool,
+    /// The key columns that come from outside the row but have a field of their name in it, each with the
+    /// slot of that field. The two values must agree.
+    pub(crate) key_fields_in_value: Vec<(usize, usize)>,
+    /// The columns that are required or NOT NULL.
+    pub(crate) constrained: Vec<usize>,
+    /// The name of the table, if that has not been created yet.
     pub(crate) absent: Option<crate::plan::TableName>,
-    /// Where it makes or extends its table.
+    /// This is present if the mapping may create or extend its table.
     pub(crate) declarer: Option<crate::inspect::dry::Declarer<T>>,
 }
 
-/// What becomes of a field without a column.
+/// What happens to a field that has no column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Unknown {
+pub(crate) enum UnknownFieldPolicy {
     Error,
     Ignore,
-    /// Index of the JSON column.
+    /// The field is stored in the JSON column with this index.
     Column(usize),
 }
 
-/// What becomes of a record without a value.
+/// What happens to a record that has no value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Tombstones {
+pub(crate) enum TombstonePolicy {
     Bad,
     Skip,
     Delete,
 }
 
 impl<T: Table> Mapping<T> {
-    /// Compiles the keys of a section against a table.
+    /// Compiles the options of a table mapping against a table.
     ///
     /// # Errors
-    /// For people: what in the section does not fit, and what helps.
+    /// Returns a message that says which option does not fit the table, and how to fix it.
     pub fn compile(config: &TableConfig, table: Arc<T>) -> Result<Self, String> {
         Self::of(config.into(), table)
     }
 
-    /// The same with all that a file can say.
+    /// Like [`Mapping::compile`], but with all options that a configuration file can have.
     ///
     /// # Errors
-    /// As [`Mapping::compile`].
+    /// Fails like [`Mapping::compile`].
     pub fn of(mut section: Section, table: Arc<T>) -> Result<Self, String> {
         let naming = section.naming;
         section.rename_columns(|name| {
@@ -126,7 +127,7 @@ impl<T: Table> Mapping<T> {
             return Err(format!("key lists column {:?} twice", double.1));
         }
         if let Some(target) = table.target() {
-            capability::check(target, config.mode, &asked(config))?;
+            capability::check(target, config.mode, &required_capabilities(config))?;
             key.iter().try_for_each(|index| check_key_column(&*table, target, *index))?;
         }
         if !key.is_empty() && section.way != Way::Replace {
@@ -134,15 +135,15 @@ impl<T: Table> Mapping<T> {
         }
         table.check_accepted(config.mode, &key, &config.accept_unique_indexes)?;
         let unknown = match &config.unknown_fields {
-            UnknownFields::Error => Unknown::Error,
-            UnknownFields::Ignore => Unknown::Ignore,
-            UnknownFields::Column(name) => Unknown::Column(extra_column(&*table, name)?),
+            UnknownFields::Error => UnknownFieldPolicy::Error,
+            UnknownFields::Ignore => UnknownFieldPolicy::Ignore,
+            UnknownFields::Column(name) => UnknownFieldPolicy::Column(extra_column(&*table, name)?),
         };
         let zone = config.zone.as_deref().map(Zone::find).transpose()?;
         let columns = table.columns().len();
         let converter = |column| {
             let form = Form { reading: None, zone: zone.clone() };
-            let mut converter = Converter::new(&*table, column, form, section.times);
+            let mut converter = ColumnConverter::new(&*table, column, form, section.times);
             converter.nulls_non_finite = section.nulls_non_finite;
             converter
         };
@@ -151,48 +152,56 @@ impl<T: Table> Mapping<T> {
             key,
             unknown,
             tombstones: match config.delete {
-                None => Tombstones::Bad,
-                Some(Delete::None) => Tombstones::Skip,
-                Some(Delete::Tombstone) => Tombstones::Delete,
+                None => TombstonePolicy::Bad,
+                Some(Delete::None) => TombstonePolicy::Skip,
+                Some(Delete::Tombstone) => TombstonePolicy::Delete,
             },
             slots: Vec::new(),
             by_field: HashMap::new(),
-            matcher: Matcher::default(),
+            matcher: NameMatcher::default(),
             deleted_field: None,
             deletes_by_before: false,
             flatten: None,
             sources: vec![None; columns],
             converters: (0..columns).map(converter).collect(),
-            is_verbatim: false,
             optional: Vec::new(),
-            outer: Used::default(),
+            outer_projection: Projection::default(),
             section: section.clone(),
             merge: Merge::default(),
             reads_key: false,
-            key_used: Used::default(),
+            key_projection: Projection::default(),
             identity: None,
             outer_keys: Vec::new(),
-            parts_used: Vec::new(),
+            projections: Vec::new(),
             places: Vec::new(),
-            deep: section.judges || config.unknown_fields != UnknownFields::Error,
-            twins: Vec::new(),
+            checks_nested_fields: section.judges || config.unknown_fields != UnknownFields::Error,
+            key_fields_in_value: Vec::new(),
             absent: None,
             declarer: None,
-            guarded: (0..columns).filter(|index| guarded(&*table, *index)).collect(),
+            constrained: (0..columns).filter(|index| is_constrained(&*table, *index)).collect(),
             table,
         };
         mapping.find_sources(&section)?;
         mapping.check_sources()?;
-        mapping.deletes_by_before = mapping.tombstones == Tombstones::Delete
+        mapping.deletes_by_before = mapping.tombstones == TombstonePolicy::Delete
             && mapping
                 .key
                 .iter()
                 .flat_map(|key| &mapping.sources[*key])
                 .any(|source| mapping.is_in_before(source));
-        mapping.flatten = Flatten::of(&mapping);
+        mapping.flatten = RowFlattener::new(&mapping);
         mapping.merge = Merge::of(&mapping)?;
         mapping.identity = mapping.find_identity();
         Ok(mapping)
+    }
+
+    /// Returns a mapping that never calls [`Table::encode_typed`]. Tests use it to check that a connector
+    /// encodes a typed value in the same way as its JSON.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_typed_values(mut self) -> Self {
+        self.converters.iter_mut().for_each(|converter| converter.takes_typed = false);
+        self
     }
 
     pub(crate) fn slot_of(&mut self, field: &str) -> usize {
@@ -204,23 +213,25 @@ impl<T: Table> Mapping<T> {
         self.slots.len() - 1
     }
 
-    /// Whether the rows of a key become those of its last record.
+    /// Returns whether a record replaces all rows of its key.
     pub(crate) fn replaces(&self) -> bool {
         self.section.way == Way::Replace
     }
 
-    /// Whether its table stands for a statement of the file.
+    /// Returns whether the mapping runs the statement of the option `sql`. Its table then stands for the
+    /// parameters.
     pub(crate) fn is_statement(&self) -> bool {
         self.section.sql.is_some()
     }
 
-    /// Whether a record that is written a second time counts twice.
+    /// Returns whether writing a record a second time duplicates its effect.
     pub(crate) fn doubles(&self) -> bool {
         (self.mode == Mode::Insert && !self.replaces()) || !self.merge.sums.is_empty()
     }
 
-    /// Whether it leaves it to the table's indexes to know a record that comes again, and none of them is sure to: a column that the database fills, or that may
-    /// stay null, tells no row from its double.
+    /// Returns whether the mapping relies on unique indexes to recognize a repeated record, although none of
+    /// them is certain to. A column that the database fills, or that may be null, does not identify a
+    /// duplicate.
     pub(crate) fn may_double(&self) -> bool {
         let columns = self.table.columns();
         let is_carried = |name: &String| columns.iter().any(|column| column.name == *name && column.required);
@@ -232,119 +243,122 @@ impl<T: Table> Mapping<T> {
         self.mode == Mode::InsertIgnore && self.key.is_empty() && !is_sure()
     }
 
-    /// Whether it goes by the event that deletes and passes over the tombstone behind it, which has no value to tell its table or its version.
+    /// Returns whether the mapping deletes on a delete event and skips the tombstone after it. That is
+    /// necessary if the table, the key or the version comes from the value.
     pub(crate) fn ignores_tombstones(&self) -> bool {
         let version = self.merge.version.and_then(|column| self.sources[column].as_ref());
         self.section.is_debezium
             && (self.section.when.reads_value()
                 || self.deletes_by_before
-                || version.is_some_and(|source| !source.beside_the_value()))
+                || version.is_some_and(|source| !source.is_outside_value()))
     }
 
-    /// Whether the fields of an object of this name have columns of their own.
+    /// Returns whether the fields of an object with this name have their own columns.
     pub(crate) fn flattens(&self, field: &str) -> bool {
         self.flatten.as_ref().is_some_and(|flatten| flatten.opens(field))
     }
 
-    /// The slot of a field.
+    /// Returns the slot of the field with exactly this name.
     pub(crate) fn slot(&self, field: &str) -> Option<usize> {
         self.by_field.get(field).copied()
     }
 
-    /// The slots of which something may be left that is unknown like any other field, with what is asked for of them.
-    pub(crate) fn parted(&self) -> &[(usize, Used)] {
-        if (self.deep || self.section.adds_columns) && self.unknown != Unknown::Ignore {
-            &self.parts_used
+    /// Returns the slots whose unread nested fields count as unknown fields, each with the parts that are
+    /// read.
+    pub(crate) fn checked_projections(&self) -> &[(usize, Projection)] {
+        if (self.checks_nested_fields || self.section.adds_columns)
+            && self.unknown != UnknownFieldPolicy::Ignore
+        {
+            &self.projections
         } else {
             &[]
         }
     }
 
-    /// A bad record because of one column's value.
+    /// Returns the bad record for a value that does not fit its column.
     #[cold]
-    pub(crate) fn unfit(&self, record: &Record<'_>, column: &Column, fault: &Fault) -> BadRecord {
-        let message = format!(
-            "field {}: {} does not fit column {}.{} {}",
-            names::field(&column.name),
-            fault.what,
-            self.table.display(),
-            column.name,
-            column.type_name
-        );
-        self.concerning(record.bad_record(fault.reason, message), Some(column))
+    pub(crate) fn value_error(&self, record: &Record<'_>, index: usize, fault: &Fault) -> Box<BadRecord> {
+        let Column { name, type_name, .. } = &self.table.columns()[index];
+        let (field, table) = (names::field(name), self.table.display());
+        let message = format!("field {field}: {} does not fit column {table}.{name} {type_name}", fault.what);
+        Box::new(self.bad_record(record, fault.reason, message, Some(index)))
     }
 
-    /// A bad record because of a field whose column takes no such value, whatever it is.
-    pub(crate) fn closed(
+    /// Returns the bad record for a rule of a column. `why` completes a sentence whose subject is the column.
+    #[cold]
+    pub(crate) fn column_error(
         &self,
         record: &Record<'_>,
-        column: &Column,
+        index: usize,
         reason: Reason,
         why: &str,
     ) -> BadRecord {
-        let message = format!(
-            "field {}: column {}.{} {} {why}",
-            names::field(&column.name),
-            self.table.display(),
-            column.name,
-            column.type_name
-        );
-        self.concerning(record.bad_record(reason, message), Some(column))
+        let Column { name, type_name, .. } = &self.table.columns()[index];
+        let (field, table) = (names::field(name), self.table.display());
+        self.bad_record(
+            record,
+            reason,
+            format!("field {field}: column {table}.{name} {type_name} {why}"),
+            Some(index),
+        )
     }
 
-    /// A bad record because of a field that is missing.
-    pub(crate) fn lacking(&self, record: &Record<'_>, column: &Column) -> BadRecord {
-        if self.is_statement() {
-            let message = format!(
-                "parameter :{0}: the record has no value for it (set optional = true in columns.{0} to \
-                 allow NULL)",
-                column.name
-            );
-            return self.concerning(record.bad_record(Reason::MissingField, message), Some(column));
-        }
-        let message = format!(
-            "field {} is missing, and column {}.{} is NOT NULL without a default",
-            names::field(&column.name),
-            self.table.display(),
-            column.name
-        );
-        self.concerning(record.bad_record(Reason::MissingField, message), Some(column))
+    /// Returns the bad record for a required column or parameter that has no value.
+    #[cold]
+    pub(crate) fn missing_field_error(&self, record: &Record<'_>, index: usize) -> BadRecord {
+        let name = &self.table.columns()[index].name;
+        let message = if self.is_statement() {
+            format!(
+                "parameter :{name}: the record has no value for it (set optional = true in columns.{name} to \
+                 allow NULL)"
+            )
+        } else {
+            let (field, table) = (names::field(name), self.table.display());
+            format!("field {field} is missing, and column {table}.{name} is NOT NULL without a default")
+        };
+        self.bad_record(record, Reason::MissingField, message, Some(index))
     }
 
-    /// A bad record because of fields that have no column; the first of them stands in for it, so that dead letters can be counted by it.
-    pub(crate) fn unknown_field(
+    /// Returns the bad record for fields without a column. The first of them is reported as its column, so
+    /// that dead letters can be counted by it.
+    #[cold]
+    pub(crate) fn unknown_field_error(
         &self,
         record: &Record<'_>,
-        left: &LeftFields<'_>,
+        unmapped: &UnmappedFields<'_>,
         message: String,
     ) -> BadRecord {
-        let mut bad = self.bad(record, Reason::UnknownField, message, None);
-        bad.column = places(left).first().map(|place| names::kept(place));
+        let mut bad = self.bad_record(record, Reason::UnknownField, message, None);
+        bad.column = paths(unmapped).first().map(|path| names::kept(path));
         bad
     }
 
-    /// A bad record because of its fields as such, or of a column that has no value of its own.
-    pub(crate) fn bad(
+    /// Returns a bad record that names this mapping's table, and the column with this index if there is one.
+    #[cold]
+    pub(crate) fn bad_record(
         &self,
         record: &Record<'_>,
         reason: Reason,
         message: String,
         column: Option<usize>,
     ) -> BadRecord {
-        let column = column.and_then(|index| self.table.columns().get(index));
-        self.concerning(record.bad_record(reason, message), column)
+        self.reject(record, RecordError::new(reason, message), column)
     }
 
-    fn concerning(&self, mut bad: BadRecord, column: Option<&Column>) -> BadRecord {
+    /// Like [`Mapping::bad_record`], but for a [`RecordError`].
+    #[cold]
+    pub(crate) fn reject(&self, record: &Record<'_>, error: RecordError, column: Option<usize>) -> BadRecord {
+        let mut bad = error.into_bad_record(record);
         bad.table = Some(self.table.display());
-        bad.column = column.map(|column| column.name.clone());
+        bad.column =
+            column.and_then(|index| self.table.columns().get(index)).map(|column| column.name.clone());
         bad.sql_state = self.table.sql_state(bad.reason).map(ToOwned::to_owned);
         bad
     }
 }
 
-/// What the keys of a section ask of the database.
-fn asked(config: &TableConfig) -> Vec<Choice> {
+/// Returns the capabilities that the options require of the database.
+fn required_capabilities(config: &TableConfig) -> Vec<Choice> {
     [
         (config.delete == Some(Delete::Tombstone), Choice::Tombstone),
         (!config.accept_unique_indexes.is_empty(), Choice::AcceptUniqueIndexes),
@@ -356,7 +370,7 @@ fn asked(config: &TableConfig) -> Vec<Choice> {
     .collect()
 }
 
-/// Whether it is certain, for every two values of a key column, whether they are one key.
+/// Fails unless it can be decided for any two values of a key column whether they are the same key.
 fn check_key_column<T: Table>(table: &T, target: Target, index: usize) -> Result<(), String> {
     let Some(column) = table.columns().get(index) else { return Ok(()) };
     let why = match table.class(index) {
@@ -374,7 +388,7 @@ fn check_key_column<T: Table>(table: &T, target: Target, index: usize) -> Result
     }
 }
 
-fn guarded<T: Table>(table: &T, index: usize) -> bool {
+fn is_constrained<T: Table>(table: &T, index: usize) -> bool {
     table.columns().get(index).is_some_and(|column| column.not_null || column.required)
 }
 

@@ -3,19 +3,21 @@
 //! Invariants: an exact match always wins, and an ambiguous match makes the record bad. Only columns that are
 //! filled by name take part. A field path in the configuration is always compared exactly.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use oncesink_engine::{Reason, names};
 
 use super::mapping::Mapping;
-use super::used::Left;
+use super::projection::Unmapped;
 use crate::compat::column::Table;
 use crate::config::naming::{Naming, lower_case};
-use crate::decode::json::{self, Members, Refusal};
+use crate::decode::error::RecordError;
+use crate::decode::json::{self};
 
-/// The slots of the columns that are filled by name.
+/// Matches field names to the columns that are filled by name, according to the option `names`.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Matcher {
+pub(crate) struct NameMatcher {
     pub(crate) naming: Naming,
     /// The name of each slot, by index.
     names: Vec<String>,
@@ -24,7 +26,7 @@ pub(crate) struct Matcher {
     pub(crate) shared: Vec<usize>,
 }
 
-impl Matcher {
+impl NameMatcher {
     /// `by_name` lists the indices of the `slots` that belong to columns.
     pub(crate) fn new(naming: Naming, slots: &[String], by_name: &[usize]) -> Self {
         let mut matcher = Self { naming, names: slots.to_vec(), ..Self::default() };
@@ -50,8 +52,8 @@ impl Matcher {
         if self.is_exact() { &[] } else { self.similar(field) }
     }
 
-    /// Like [`Matcher::matches`], but more than one slot is an error.
-    pub(crate) fn only_match(&self, field: &str) -> Result<Option<usize>, Refusal> {
+    /// Like [`NameMatcher::matches`], but more than one slot is an error.
+    pub(crate) fn only_match(&self, field: &str) -> Result<Option<usize>, RecordError> {
         match self.matches(field) {
             [one, other, ..] => Err(two_columns(field, &self.names[*one], &self.names[*other])),
             slots => Ok(slots.first().copied()),
@@ -78,7 +80,7 @@ impl Matcher {
         &self,
         fields: impl Iterator<Item = (&'f str, F)>,
         is_filled: impl Fn(usize) -> bool,
-    ) -> Result<Vec<(usize, &'f str, F)>, Refusal> {
+    ) -> Result<Vec<(usize, &'f str, F)>, RecordError> {
         let mut assigned: Vec<(usize, &str, F)> = Vec::new();
         for (field, value) in fields {
             let slot = match self.matches(field) {
@@ -103,12 +105,12 @@ impl Matcher {
         Some(&self.names[*slot])
     }
 
-    /// Like [`Matcher::near_miss`], but also looks into an object that `flatten` would open. Returns the path
-    /// to the field, and the column.
+    /// Like [`NameMatcher::near_miss`], but also looks into an object that `flatten` would open. Returns the
+    /// path to the field, and the column.
     pub(crate) fn near_miss_within(
         &self,
         field: &str,
-        left: &Left<'_>,
+        left: &Unmapped<'_>,
         joint: Option<&str>,
         is_filled: &dyn Fn(usize) -> bool,
     ) -> Option<(Vec<String>, &str)> {
@@ -119,16 +121,16 @@ impl Matcher {
         if self.with_prefix(&prefix).is_empty() {
             return None;
         }
-        let within = |inner: &str, left: &Left<'_>| {
+        let within = |inner: &str, left: &Unmapped<'_>| {
             let (mut path, column) =
                 self.near_miss_within(&format!("{prefix}{inner}"), left, joint, is_filled)?;
             path.insert(0, inner.to_owned());
             Some((path, column))
         };
         match left {
-            Left::Fields(fields) => fields.iter().find_map(|(inner, left)| within(inner, left)),
-            Left::Whole(raw) => {
-                json::fields(raw).ok()?.iter().find_map(|(inner, raw)| within(inner, &Left::Whole(raw)))
+            Unmapped::Fields(fields) => fields.iter().find_map(|(inner, left)| within(inner, left)),
+            Unmapped::Whole(raw) => {
+                json::fields(raw).ok()?.iter().find_map(|(inner, raw)| within(inner, &Unmapped::Whole(raw)))
             }
         }
     }
@@ -145,11 +147,11 @@ impl<T: Table> Mapping<T> {
     pub(crate) fn member_for_key<'m>(
         &self,
         column: usize,
-        members: &'m Members<'_>,
-    ) -> Result<Option<&'m str>, Refusal> {
+        names: &'m [Cow<'_, str>],
+    ) -> Result<Option<&'m str>, RecordError> {
         let name = |column: usize| self.table.columns()[column].name.as_str();
-        let mut fields = members.iter().map(|(field, _)| &**field);
-        if self.matcher.is_exact() || json::member(members, name(column)).is_some() {
+        let mut fields = names.iter().map(|field| &**field);
+        if self.matcher.is_exact() || names.iter().any(|field| field == name(column)) {
             return Ok(fields.find(|field| *field == name(column)));
         }
         let matches = |field: &str, column: usize| self.section.naming.matches(field, name(column));
@@ -166,19 +168,19 @@ impl<T: Table> Mapping<T> {
     }
 }
 
-fn two_columns(field: &str, one: &str, other: &str) -> Refusal {
+fn two_columns(field: &str, one: &str, other: &str) -> RecordError {
     let message = format!(
         "field {} matches both of the columns {one:?} and {other:?}; map it to one of them in columns",
         names::field(field)
     );
-    (Reason::Rejected, message)
+    RecordError::new(Reason::Rejected, message)
 }
 
-fn two_fields(one: &str, other: &str, column: &str) -> Refusal {
+fn two_fields(one: &str, other: &str, column: &str) -> RecordError {
     let message = format!(
         "fields {} and {} both match column {column:?}; set columns.{column} to the field path of the one to use",
         names::field(one),
         names::field(other)
     );
-    (Reason::Rejected, message)
+    RecordError::new(Reason::Rejected, message)
 }

@@ -1,18 +1,19 @@
 //! Maps the fields of a record to the columns of one table, and converts their values.
+//!
+//! A [`mapping::Mapping`] is compiled once from the configuration and the table. For each record,
+//! [`row::RowBuilder`] follows it, and [`convert::ColumnConverter`] converts each value.
 
-pub(crate) mod cell;
 pub(crate) mod convert;
-pub(crate) mod flatten;
-pub(crate) mod flattened;
-pub(crate) mod key_fields;
+mod flatten;
+mod flattened;
+mod key_fields;
 pub(crate) mod mapping;
 pub(crate) mod matcher;
-pub(crate) mod parsed;
-pub(crate) mod reader;
+mod messages;
+pub(crate) mod projection;
 pub(crate) mod row;
+mod row_fields;
 pub(crate) mod source;
-pub(crate) mod straight;
-pub(crate) mod text;
-pub(crate) mod unkeyed;
-pub(crate) mod used;
-pub(crate) mod words;
+#[cfg(test)]
+mod tests;
+mod unkeyed;

@@ -1,42 +1,42 @@
-//! Where the values of each column come from, found once from the keys of a section and the names of the columns.
+//! Determines the source of each column, from the options of a table mapping and the names of the columns.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::convert::Converter;
-use super::flattened::DELETED;
-use super::mapping::{Mapping, Tombstones, Unknown, column_of};
-use super::matcher::Matcher;
-use super::used::Used;
+use super::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy, column_of};
+use super::matcher::NameMatcher;
+use super::projection::Projection;
 use crate::compat::capability::Class;
 use crate::compat::column::{Column, Table, Takes};
 use crate::compat::table_config::{KeyFrom, Mode};
 use crate::config::naming::Naming;
 use crate::config::{ColumnKeys, Conversion, Place, Section};
+use crate::decode::debezium::DELETED;
 use crate::value::{Reading, Unit};
 use oncesink_engine::path::Path;
 
-/// Where a column's values come from.
+/// Where in a record the value of a column comes from.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Source {
-    /// A field of the row.
+pub(crate) enum ColumnSource {
+    /// The top-level field of the row in this slot.
     Field(usize),
-    /// A place below one.
+    /// A path below the top-level field in this slot.
     Below(usize, Vec<String>),
     /// The whole row.
     Row,
-    /// The row's place in its record.
+    /// The position of the row in its record.
     Index,
-    /// A place in the value around the row; all of it without names.
+    /// A path in the value that surrounds the row. An empty path is the whole value.
     Value(Vec<String>),
-    Schema,
-    /// The key's field of this column's name, or the whole key when it is a scalar and no other column asks for it so.
+    SchemaName,
+    /// The key's field with the name of the column. If `alone` is true, no other column has this source, so
+    /// it can also take a scalar key.
     KeyColumn {
         alone: bool,
     },
-    /// A place in the key; all of it without names.
+    /// A path in the key. An empty path is the whole key.
     Key(Vec<String>),
-    /// The key, in which nothing is recognised.
+    /// The bytes of the key, which are not decoded.
     KeyBytes,
     Header(String),
     Topic,
@@ -44,16 +44,16 @@ pub(crate) enum Source {
     Offset,
     Timestamp,
     Constant(String),
-    /// Whether the record deletes, or when it does.
-    Gone,
-    /// The first of these that a record carries.
-    First(Vec<Source>),
-    /// All of these as one text, with this separator.
-    Joined(Vec<Source>, String),
+    /// Whether or when the row was deleted, for a soft delete.
+    DeleteMark,
+    /// The first of these sources that the record has.
+    First(Vec<ColumnSource>),
+    /// All of these sources joined into one text, with this separator.
+    Joined(Vec<ColumnSource>, String),
 }
 
-impl Source {
-    /// Itself, or those that it chooses from.
+impl ColumnSource {
+    /// Returns the sources that this one combines, or else this one alone.
     pub(crate) fn each(&self) -> &[Self] {
         match self {
             Self::First(sources) | Self::Joined(sources, _) => sources,
@@ -61,17 +61,17 @@ impl Source {
         }
     }
 
-    /// Whether it differs between the rows of one value.
-    pub(crate) fn is_of_row(&self) -> bool {
+    /// Returns whether the value is in the row, and so can differ between the rows of one record.
+    pub(crate) fn is_in_row(&self) -> bool {
         self.each()
             .iter()
             .any(|source| matches!(source, Self::Field(_) | Self::Below(..) | Self::Row | Self::Index))
     }
 
-    /// Whether a record without a value can have it.
-    pub(crate) fn beside_the_value(&self) -> bool {
+    /// Returns whether a tombstone can have this value.
+    pub(crate) fn is_outside_value(&self) -> bool {
         let is_beside =
-            |source: &Self| !source.is_of_row() && !matches!(source, Self::Value(_) | Self::Schema);
+            |source: &Self| !source.is_in_row() && !matches!(source, Self::Value(_) | Self::SchemaName);
         match self {
             Self::Joined(parts, _) => parts.iter().all(is_beside),
             _ => self.each().iter().any(is_beside),
@@ -99,49 +99,52 @@ impl<T: Table> Mapping<T> {
         let alone =
             self.key.iter().filter(|index| !written.get(index).is_some_and(|keys| keys.has_place())).count()
                 == 1;
-        let mut used: BTreeMap<usize, Used> = BTreeMap::new();
+        let mut used: BTreeMap<usize, Projection> = BTreeMap::new();
         let mut named_slots = Vec::new();
         let is_excluded =
             |column: &str| section.excluded.iter().any(|field| section.naming.matches(field, column));
         for (index, column) in table.columns().iter().enumerate() {
             let (named, is_key) = (written.get(&index), self.key.contains(&index));
             let source = match named {
-                Some(ColumnKeys { constant: Some(raw), .. }) => Source::Constant(raw.clone()),
+                Some(ColumnKeys { constant: Some(raw), .. }) => ColumnSource::Constant(raw.clone()),
                 Some(keys) if keys.has_place() => self.named(index, keys),
-                _ if gone == Some(index) => Source::Gone,
-                _ if self.unknown == Unknown::Column(index) => continue,
+                _ if gone == Some(index) => ColumnSource::DeleteMark,
+                _ if self.unknown == UnknownFieldPolicy::Column(index) => continue,
                 _ if is_key && from_key => {
                     if by_name {
                         let slot = self.slot_of(&column.name);
-                        self.twins.push((index, slot));
+                        self.key_fields_in_value.push((index, slot));
                     }
-                    Source::KeyColumn { alone }
+                    ColumnSource::KeyColumn { alone }
                 }
-                // The key that rows share stands beside them: there may be none.
+                // The key that the rows share comes from outside them, because a record may have no rows.
                 _ if is_key && self.replaces() => {
                     let slot = self.slot_of(&column.name);
-                    self.twins.push((index, slot));
+                    self.key_fields_in_value.push((index, slot));
                     self.outer_keys.push(index);
-                    Source::Value(vec![column.name.clone()])
+                    ColumnSource::Value(vec![column.name.clone()])
                 }
                 None if !is_key && is_excluded(&column.name) => continue,
-                // A field of its own name is known, whatever becomes of it. `key_from` is a word on the key columns, also where others are not found by name.
+                // A field with the name of a column is never unknown, even if it is not written. `key_from`
+                // applies to the key columns even with `by_name = false`.
                 _ if by_name || named.is_some() || is_key => {
                     let slot = self.slot_of(&column.name);
                     if section.naming != Naming::Exact || column.takes != Takes::Generated {
                         named_slots.push(slot);
                     }
-                    Source::Field(slot)
+                    ColumnSource::Field(slot)
                 }
                 _ => continue,
             };
             for source in source.each() {
                 match source {
-                    Source::Field(slot) => used.entry(*slot).or_default().ask(&[]),
-                    Source::Below(slot, path) => used.entry(*slot).or_default().ask(path),
-                    Source::Value(path) if !path.is_empty() => self.outer.ask(path),
-                    Source::Key(path) => self.key_used.ask(path),
-                    Source::KeyColumn { .. } => self.key_used.ask(std::slice::from_ref(&column.name)),
+                    ColumnSource::Field(slot) => used.entry(*slot).or_default().add(&[]),
+                    ColumnSource::Below(slot, path) => used.entry(*slot).or_default().add(path),
+                    ColumnSource::Value(path) if !path.is_empty() => self.outer_projection.add(path),
+                    ColumnSource::Key(path) => self.key_projection.add(path),
+                    ColumnSource::KeyColumn { .. } => {
+                        self.key_projection.add(std::slice::from_ref(&column.name))
+                    }
                     _ => {}
                 }
             }
@@ -149,40 +152,38 @@ impl<T: Table> Mapping<T> {
         }
         // An excluded field gets a slot, so that it does not count as unknown.
         for field in &section.excluded {
-            used.entry(self.slot_of(field)).or_default().ask(&[]);
+            used.entry(self.slot_of(field)).or_default().add(&[]);
         }
-        // With exact names, the matcher only looks for columns that are left unfilled by mistake. A key column
-        // is filled from elsewhere, and a generated column by the database.
+        // With exact names, the matcher only looks for columns that are left unfilled by mistake. A key
+        // column is filled from elsewhere, and a generated column by the database.
         if section.naming != Naming::Exact {
-            named_slots.extend(self.twins.iter().map(|(_, slot)| *slot));
+            named_slots.extend(self.key_fields_in_value.iter().map(|(_, slot)| *slot));
         }
         let is_marked_by_field =
             |column: usize| section.naming.matches(DELETED, &table.columns()[column].name);
         if !section.is_debezium && gone.is_some_and(is_marked_by_field) {
             self.deleted_field = Some(self.slot_of(DELETED));
         }
-        self.matcher = Matcher::new(section.naming, &self.slots, &named_slots);
+        self.matcher = NameMatcher::new(section.naming, &self.slots, &named_slots);
         if section.is_debezium {
             self.deleted_field = self.slot_for(DELETED);
         }
-        for slot in self.twins.iter().map(|(_, slot)| slot).chain(&self.matcher.shared) {
-            used.entry(*slot).or_default().ask(&[]);
+        for slot in self.key_fields_in_value.iter().map(|(_, slot)| slot).chain(&self.matcher.shared) {
+            used.entry(*slot).or_default().add(&[]);
         }
-        self.parts_used = used.into_iter().filter(|(_, used)| *used != Used::All).collect();
-        self.reads_key = self.key_used != Used::default();
-        self.is_verbatim =
-            !section.is_debezium && section.text.is_none() && self.converters.iter().all(Converter::is_idle);
-        section.rows.iter().filter(|path| !path.is_empty()).for_each(|path| self.outer.ask(path));
+        self.projections = used.into_iter().filter(|(_, used)| *used != Projection::All).collect();
+        self.reads_key = self.key_projection != Projection::default();
+        section.rows.iter().filter(|path| !path.is_empty()).for_each(|path| self.outer_projection.add(path));
         for place in section.when.places() {
             match place {
-                Place::Record(Path::Key(path)) if !path.is_empty() => self.key_used.ask(path),
+                Place::Record(Path::Key(path)) if !path.is_empty() => self.key_projection.add(path),
                 _ => {}
             }
         }
-        if self.has(&Source::KeyBytes) {
-            self.key_used.ask(&[]);
+        if self.has(&ColumnSource::KeyBytes) {
+            self.key_projection.add(&[]);
         }
-        section.ignored_key_fields.iter().for_each(|path| self.key_used.ask(path));
+        section.ignored_key_fields.iter().for_each(|path| self.key_projection.add(path));
         Ok(())
     }
 
@@ -229,7 +230,7 @@ impl<T: Table> Mapping<T> {
             }
             _ => {}
         }
-        (converter.form.reading, converter.conversion) = (keys.reading, keys.conversion);
+        converter.read_as(keys.reading, keys.conversion);
         self.optional.extend(keys.optional.then_some(index));
         Ok(())
     }
@@ -253,8 +254,8 @@ impl<T: Table> Mapping<T> {
         ))
     }
 
-    /// The source of a column for which the file names places.
-    fn named(&mut self, index: usize, keys: &ColumnKeys) -> Source {
+    /// Returns the source of a column that has configured field paths.
+    fn named(&mut self, index: usize, keys: &ColumnKeys) -> ColumnSource {
         let may_lack = |place: &Place| match place {
             Place::Record(Path::Value(names) | Path::Key(names)) | Place::Row(names) => !names.is_empty(),
             place => matches!(place, Place::Record(Path::Header(_))),
@@ -264,25 +265,26 @@ impl<T: Table> Mapping<T> {
         }
         let takes_bytes = self.table.columns()[index].takes == Takes::Bytes;
         let mut source = |place: &Place| match self.source(place) {
-            Source::Key(path) if path.is_empty() && takes_bytes => Source::KeyBytes,
-            Source::Key(_) if keys.conversion == Some(Conversion::BigEndian) => Source::KeyBytes,
+            ColumnSource::Key(path) if path.is_empty() && takes_bytes => ColumnSource::KeyBytes,
+            ColumnSource::Key(_) if keys.conversion == Some(Conversion::BigEndian) => ColumnSource::KeyBytes,
             source => source,
         };
         match (keys.from.as_slice(), &keys.join) {
             ([place], _) => source(place),
             (places, Some(separator)) => {
-                Source::Joined(places.iter().map(source).collect(), separator.clone())
+                ColumnSource::Joined(places.iter().map(source).collect(), separator.clone())
             }
-            (places, None) => Source::First(places.iter().map(source).collect()),
+            (places, None) => ColumnSource::First(places.iter().map(source).collect()),
         }
     }
 
-    /// The names of a place within the row, where it is there: without `rows` and `format` the value is the row.
+    /// Returns a field path relative to the row, if it leads into the row. Without `rows` and `format`, the
+    /// row is the whole value.
     pub(crate) fn in_row<'p>(&self, place: &'p Place) -> Option<&'p [String]> {
         match place {
             Place::Row(names) => Some(names),
             Place::Record(Path::Value(names)) if self.section.is_debezium => match names.as_slice() {
-                // In a history the row of a delete is not that of `after`.
+                // In insert mode, the row of a delete event is `before` and not `after`.
                 [after, names @ ..] if after == "after" && self.mode.folds() => Some(names),
                 _ => None,
             },
@@ -293,34 +295,37 @@ impl<T: Table> Mapping<T> {
         }
     }
 
-    fn source(&mut self, place: &Place) -> Source {
+    fn source(&mut self, place: &Place) -> ColumnSource {
         match (self.in_row(place), place) {
-            (Some([field]), _) => Source::Field(self.slot_of(field)),
-            (Some([field, rest @ ..]), _) => Source::Below(self.slot_of(field), rest.to_vec()),
-            (Some([]), _) | (_, Place::Row(_)) => Source::Row,
-            (_, Place::Index) => Source::Index,
-            (_, Place::Schema) => Source::Schema,
-            (_, Place::Record(Path::Value(names))) => Source::Value(names.clone()),
-            (_, Place::Record(Path::Key(names))) => Source::Key(names.clone()),
-            (_, Place::Record(Path::Header(name))) => Source::Header(name.clone()),
-            (_, Place::Record(Path::Topic)) => Source::Topic,
-            (_, Place::Record(Path::Partition)) => Source::Partition,
-            (_, Place::Record(Path::Offset)) => Source::Offset,
-            (_, Place::Record(Path::Timestamp)) => Source::Timestamp,
+            (Some([field]), _) => ColumnSource::Field(self.slot_of(field)),
+            (Some([field, rest @ ..]), _) => ColumnSource::Below(self.slot_of(field), rest.to_vec()),
+            (Some([]), _) | (_, Place::Row(_)) => ColumnSource::Row,
+            (_, Place::Index) => ColumnSource::Index,
+            (_, Place::Schema) => ColumnSource::SchemaName,
+            (_, Place::Record(Path::Value(names))) => ColumnSource::Value(names.clone()),
+            (_, Place::Record(Path::Key(names))) => ColumnSource::Key(names.clone()),
+            (_, Place::Record(Path::Header(name))) => ColumnSource::Header(name.clone()),
+            (_, Place::Record(Path::Topic)) => ColumnSource::Topic,
+            (_, Place::Record(Path::Partition)) => ColumnSource::Partition,
+            (_, Place::Record(Path::Offset)) => ColumnSource::Offset,
+            (_, Place::Record(Path::Timestamp)) => ColumnSource::Timestamp,
         }
     }
 
-    /// Whether some column has this source.
-    pub(crate) fn has(&self, wanted: &Source) -> bool {
+    /// Returns whether any column has this source.
+    pub(crate) fn has(&self, wanted: &ColumnSource) -> bool {
         self.sources.iter().flatten().any(|source| source.each().contains(wanted))
     }
 
     /// Returns whether the record value is only stored as bytes, so that it does not have to be parsed.
     pub(crate) fn stores_value_raw(&self) -> bool {
-        let (section, whole) = (&self.section, Source::Value(Vec::new()));
-        let needs_no_parsing = |(sources, column): (&Option<Source>, &Column)| {
-            let is_raw = |source: &Source| *source == whole && column.takes == Takes::Bytes;
-            sources.iter().flat_map(Source::each).all(|source| source.beside_the_value() || is_raw(source))
+        let (section, whole) = (&self.section, ColumnSource::Value(Vec::new()));
+        let needs_no_parsing = |(sources, column): (&Option<ColumnSource>, &Column)| {
+            let is_raw = |source: &ColumnSource| *source == whole && column.takes == Takes::Bytes;
+            sources
+                .iter()
+                .flat_map(ColumnSource::each)
+                .all(|source| source.is_outside_value() || is_raw(source))
         };
         self.has(&whole)
             && self.sources.iter().zip(self.table.columns()).all(needs_no_parsing)
@@ -328,15 +333,15 @@ impl<T: Table> Mapping<T> {
             && section.rows.is_none()
             && section.text.is_none()
             && self.deleted_field.is_none()
-            && !matches!(self.unknown, Unknown::Column(_))
+            && !matches!(self.unknown, UnknownFieldPolicy::Column(_))
     }
 
     /// Returns whether the record key is only stored whole, in text columns. It can then be any text.
     pub(crate) fn stores_key_as_text(&self) -> bool {
         self.sources.iter().zip(self.table.columns()).all(|(sources, column)| {
-            sources.iter().flat_map(Source::each).all(|source| match source {
-                Source::Key(path) => path.is_empty() && column.takes == Takes::Text,
-                source => !matches!(source, Source::KeyColumn { .. }),
+            sources.iter().flat_map(ColumnSource::each).all(|source| match source {
+                ColumnSource::Key(path) => path.is_empty() && column.takes == Takes::Text,
+                source => !matches!(source, ColumnSource::KeyColumn { .. }),
             })
         })
     }
@@ -347,8 +352,8 @@ impl<T: Table> Mapping<T> {
             let Some(source) = &self.sources[*index] else {
                 return Err(format!("key column {name}: nothing is mapped to it"));
             };
-            if self.tombstones == Tombstones::Delete
-                && !source.beside_the_value()
+            if self.tombstones == TombstonePolicy::Delete
+                && !source.is_outside_value()
                 && !self.is_in_before(source)
             {
                 let at_source = if self.section.is_debezium {
@@ -362,7 +367,7 @@ impl<T: Table> Mapping<T> {
                      not have; set key_from = \"key\", or columns.{name} = \"key...\"{at_source}"
                 ));
             }
-            if self.replaces() && source.is_of_row() {
+            if self.replaces() && source.is_in_row() {
                 return Err(format!(
                     "mode = \"replace\": key column {name} comes from a row; key may list only columns that \
                      all rows of a record share, such as the order id for order lines"

@@ -1,13 +1,14 @@
 //! Change events whose key columns come from the row, as for a source table without a primary key.
 //!
-//! The field `before` identifies the row to delete. An update that changes a key column also deletes that row.
+//! The field `before` identifies the row to delete. An update that changes a key column also deletes that
+//! row.
 
 use super::mapping::Mapping;
-use super::source::Source;
+use super::source::ColumnSource;
 use crate::compat::column::Table;
-use crate::decode::document::{Document, Node};
+use crate::decode::document::{Document, JsonNode};
 use crate::decode::json;
-use crate::route::topic::Step;
+use crate::route::step::RowStep;
 
 /// What Debezium puts into `before` for a NOT NULL column whose old value is not in the source's log.
 const FILLERS: [&str; 8] = [
@@ -23,8 +24,8 @@ const FILLERS: [&str; 8] = [
 
 impl<T: Table> Mapping<T> {
     /// Returns whether a delete event has the value for this source in its field `before`.
-    pub(crate) fn is_in_before(&self, source: &Source) -> bool {
-        self.section.is_debezium && matches!(source, Source::Field(_) | Source::Below(..))
+    pub(crate) fn is_in_before(&self, source: &ColumnSource) -> bool {
+        self.section.is_debezium && matches!(source, ColumnSource::Field(_) | ColumnSource::Below(..))
     }
 
     /// Returns the name of the field and the value, for each key column that comes from the row.
@@ -32,8 +33,8 @@ impl<T: Table> Mapping<T> {
         let fields = json::fields(row).unwrap_or_default();
         let value = |column: &usize| {
             let (slot, path) = match self.sources[*column].as_ref()? {
-                Source::Field(slot) => (*slot, &[][..]),
-                Source::Below(slot, path) => (*slot, &path[..]),
+                ColumnSource::Field(slot) => (*slot, &[][..]),
+                ColumnSource::Below(slot, path) => (*slot, &path[..]),
                 _ => return None,
             };
             let exact = fields.iter().find(|(name, _)| *name == self.slots[slot]);
@@ -47,8 +48,12 @@ impl<T: Table> Mapping<T> {
     }
 
     /// Returns the field `before` of an update that changes a key column.
-    pub(crate) fn row_with_old_key<'b>(&self, event: &Document<'b>, after: &Node<'b>) -> Option<Node<'b>> {
-        if !self.deletes_by_before || std::ptr::eq(after.raw, event.node.raw) {
+    pub(crate) fn row_with_old_key<'b>(
+        &self,
+        event: &Document<'b>,
+        after: JsonNode<'b>,
+    ) -> Option<JsonNode<'b>> {
+        if !self.deletes_by_before {
             return None;
         }
         let before = event.field("before").ok()??;
@@ -58,18 +63,21 @@ impl<T: Table> Mapping<T> {
     }
 }
 
-impl<T: Table> Step<'_, '_, T> {
+impl<T: Table> RowStep<'_, '_, T> {
     /// Returns whether a key column in `before` may hold a filler instead of the old value.
     ///
-    /// The log of a table without a primary key has whole rows, and its records have no key. For any other table,
-    /// only the fields of the record key are certain to be real.
+    /// The log of a table without a primary key has whole rows, and its records have no key. For any other
+    /// table, only the fields of the record key are certain to be real.
     pub(crate) fn may_delete_by_filler(&self) -> bool {
-        let key = self.input.key.as_ref().ok().and_then(|key| key.members());
-        let Some((row, key)) = self.row.filter(|_| self.mapping.deletes_by_before).zip(key) else {
-            return false;
-        };
+        let key = self
+            .input
+            .key
+            .as_ref()
+            .ok()
+            .filter(|key| self.mapping.deletes_by_before && key.as_object().is_some());
+        let Some((row, key)) = key.and_then(|key| Some((self.row()?, key))) else { return false };
         let is_doubtful = |(name, raw): &(String, Option<&str>)| {
-            raw.is_some_and(|raw| FILLERS.contains(&raw)) && json::member(key, name).is_none()
+            raw.is_some_and(|raw| FILLERS.contains(&raw)) && !key.has_field(name)
         };
         self.mapping.key_values(row.raw).iter().any(is_doubtful)
     }

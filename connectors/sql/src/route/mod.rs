@@ -1,4 +1,8 @@
 //! Decides which table mappings take a record, and which rows and deletes each of them gets from it.
+//!
+//! [`topic::RecordRouter`] decodes a record and tests the `when` conditions. [`step`] splits the record into
+//! steps for each mapping that takes it. [`records::RecordReader`] then builds the row of each step.
 
 pub(crate) mod records;
+pub(crate) mod step;
 pub(crate) mod topic;

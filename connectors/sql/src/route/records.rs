@@ -1,60 +1,71 @@
-//! The records of a topic as steps with their cells: what encoding, previews and replays all go by.
+//! [`RecordReader`], which turns records into steps with their rows. Encoding, previews and replays all use
+//! it.
 
-use oncesink_engine::{Reason, Record};
+use oncesink_engine::{BadRecord, Reason, Record};
 
-use super::topic::{Action, Outcome, Step, Topic, Walker};
+use super::step::{RecordResult, RowAction, RowStep};
+use super::topic::{RecordRouter, TopicRoutes};
 use crate::compat::column::Table;
-use crate::decode::arena::Arena;
-use crate::map::cell::RowCell;
-use crate::map::row::RowReader;
+use crate::decode::arena::RecordArena;
+use crate::map::row::RowBuilder;
+use crate::value::Value;
 
-/// How many times its own size a record may come to. Each row repeats what stands beside the rows, so that a megabyte could ask for gigabytes.
+/// The rows of a record may have at most this many times its size. Each row repeats the values from outside
+/// the array of rows, so one megabyte could otherwise expand to gigabytes.
 const GROWTH_MAX: usize = 100;
 
-/// Reads the records of a topic, one after the other.
-pub(crate) struct Records<'t, 'b, T> {
-    walker: Walker<'t, 'b, T>,
-    /// By section, once it has taken a record.
-    rows: Vec<Option<RowReader<'b>>>,
+/// Routes the records of one topic and builds their rows, one record after the other.
+pub(crate) struct RecordReader<'t, 'b, T> {
+    router: RecordRouter<'t, 'b, T>,
+    arena: &'b RecordArena,
+    /// The builder for each table mapping, once that has taken a record.
+    builders: Vec<Option<RowBuilder<'b>>>,
 }
 
-impl<'t, 'b, T: Table> Records<'t, 'b, T> {
-    pub(crate) fn new(topic: &'t Topic<T>, arena: &'b Arena) -> Self {
-        Self { walker: Walker::new(topic, arena), rows: topic.sections.iter().map(|_| None).collect() }
+impl<'t, 'b, T: Table> RecordReader<'t, 'b, T> {
+    pub(crate) fn new(topic: &'t TopicRoutes<T>, arena: &'b RecordArena) -> Self {
+        Self {
+            router: RecordRouter::new(topic, arena),
+            arena,
+            builders: topic.sections.iter().map(|_| None).collect(),
+        }
     }
 
-    /// Hands over each step of a record with its cells, up to the first fault.
+    /// Calls `take` with each step of a record and its row. Stops at the first error.
     #[inline]
     pub(crate) fn read(
         &mut self,
         record: &Record<'b>,
-        mut take: impl FnMut(&Step<'_, 'b, T>, &RowReader<'b>) -> Outcome,
-    ) -> Outcome {
-        let (mut weight, mut size) = (0, None);
-        self.walker.walk(record, &mut |step| {
-            if step.action == Action::Nothing {
+        mut take: impl FnMut(&RowStep<'_, 'b, T>, &RowBuilder<'b>) -> RecordResult,
+    ) -> RecordResult {
+        let (mut total_size, mut record_size) = (0, None);
+        self.router.route(record, &mut |step| {
+            if step.action == RowAction::Nothing {
                 return Ok(());
             }
             if step.mapping.absent.is_some() {
                 return step.without_table();
             }
-            let row = self.rows[step.section].get_or_insert_with(|| RowReader::new(step.mapping));
-            let nth = step.element.or(step.input.nth);
-            if let Err(bad) = row.read(step).and_then(|()| take(step, row)) {
-                let mut bad = if step.action == Action::Write {
-                    row.with_others(step.mapping, record, bad)
-                } else {
-                    bad
-                };
-                bad.message.extend(nth.map(|nth| format!(" (in the row at index {nth})")));
-                return Err(step.with_room(row, bad));
+            let row =
+                self.builders[step.section].get_or_insert_with(|| RowBuilder::new(step.mapping, self.arena));
+            if let Err(bad) = row.build(step).and_then(|()| take(step, row)) {
+                return Err(complete_error(step, row, bad));
             }
-            if nth.is_some_and(|nth| nth > 0) {
-                // Key and headers are looked through for each of several values.
-                let beside = record.key().map_or(0, <[u8]>::len) + record.headers().iter().size_hint().0;
-                weight += beside + row.cells.iter().flatten().map(RowCell::bytes).sum::<usize>();
-                if weight > GROWTH_MAX * *size.get_or_insert_with(|| beside + bytes_of_values(record)) {
-                    return Err(Box::new(step.mapping.bad(record, Reason::TooLong, too_large(), None)));
+            if step.element.or(step.input.nth).is_some_and(|nth| nth > 0) {
+                // The key and the headers count too, because they are searched again for each of several
+                // values.
+                let metadata = record.key().map_or(0, <[u8]>::len) + record.headers().iter().size_hint().0;
+                total_size +=
+                    metadata + row.cells.iter().flatten().map(Value::approximate_size).sum::<usize>();
+                if total_size
+                    > GROWTH_MAX * *record_size.get_or_insert_with(|| metadata + size_of_values(record))
+                {
+                    return Err(Box::new(step.mapping.bad_record(
+                        record,
+                        Reason::TooLong,
+                        too_large(),
+                        None,
+                    )));
                 }
             }
             Ok(())
@@ -62,8 +73,20 @@ impl<'t, 'b, T: Table> Records<'t, 'b, T> {
     }
 }
 
-/// Of the record's own, and of those of its headers.
-fn bytes_of_values(record: &Record<'_>) -> usize {
+/// Adds to an error the other errors of its row, the position of the row, and how to widen the column.
+#[cold]
+fn complete_error<'b, T: Table>(
+    step: &RowStep<'_, 'b, T>,
+    row: &RowBuilder<'b>,
+    bad: Box<BadRecord>,
+) -> Box<BadRecord> {
+    let mut bad = if step.action == RowAction::Write { row.with_other_errors(step, bad) } else { bad };
+    bad.message.extend(step.element.or(step.input.nth).map(|nth| format!(" (in the row at index {nth})")));
+    step.with_room(row, bad)
+}
+
+/// Returns the total size of a record's value and the values of its headers.
+fn size_of_values(record: &Record<'_>) -> usize {
     record.headers().iter().map(|(_, value)| value).chain([record.value()]).flatten().map(<[u8]>::len).sum()
 }
 

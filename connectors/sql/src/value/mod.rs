@@ -13,6 +13,8 @@ pub use float::{double, real};
 mod integer;
 pub use integer::integer;
 pub(crate) mod iso;
+mod model;
+pub(crate) use model::{TimeKind, Value};
 mod scaled;
 pub use scaled::Scaled;
 mod string;

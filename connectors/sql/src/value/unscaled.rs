@@ -1,9 +1,11 @@
 //! Decodes numbers that are sent as bytes.
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use num_bigint::{BigInt, BigUint};
 use oncesink_engine::Reason;
 
-use super::{Fault, Form, Reading, bytes};
+use super::{Fault, Form, Reading, Value, bytes};
 
 /// The maximum length of a number in bytes, which gives nearly 20,000 digits. It is limited because the
 /// conversion to digits takes quadratic time.
@@ -27,6 +29,25 @@ pub(crate) fn decimal(raw: &str, scale: i32) -> Result<String, Fault> {
         return Err(Fault::new(Reason::NotANumber, "a decimal without bytes"));
     }
     Ok(scaled(&BigInt::from_signed_bytes_be(&bytes).to_string(), scale))
+}
+
+/// Returns the unscaled value of a decimal without allocating. Returns `None` if it is not a valid number of
+/// at most 64 bits, and [`decimal`] then has to read it.
+#[inline]
+pub(crate) fn small(value: Value<'_>) -> Option<i64> {
+    // An Avro `fixed` pads a small number to its full size.
+    let mut buffer = [0; 32];
+    let bytes = match value {
+        Value::Bytes(bytes) if bytes.len() <= buffer.len() => bytes,
+        _ => {
+            let length = STANDARD.decode_slice(value.as_text()?, &mut buffer).ok()?;
+            &buffer[..length]
+        }
+    };
+    let (first, rest) = bytes.split_first()?;
+    rest.iter().try_fold(i64::from(first.cast_signed()), |high, byte| {
+        Some(high.checked_mul(256)? | i64::from(*byte))
+    })
 }
 
 /// Inserts a decimal point before the last `scale` digits of an integer.

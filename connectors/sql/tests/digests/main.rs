@@ -1,12 +1,12 @@
 //! Replays many records without a server, and compares the outcome with the digests in `recorded/`.
 //!
-//! The outcome of a case is a transcript of everything that a connector receives: the encoded rows and deletes,
-//! the counts, and the code, column and message of each bad record. A refactoring of the record path must not
-//! change any digest.
+//! The outcome of a case is a transcript of everything that a connector receives: the encoded rows and
+//! deletes, the counts, and the code, column and message of each bad record. A refactoring of the record path
+//! must not change any digest.
 //!
 //! Every run writes its transcripts to `target/tmp/digests/`. To inspect a mismatch, copy that directory, run
-//! the test on the last good commit, and compare the two directories with `diff -r`. If the change is intended,
-//! run the test with `ONCESINK_WRITE_DIGESTS=1` and give the reason in the commit message.
+//! the test on the last good commit, and compare the two directories with `diff -r`. If the change is
+//! intended, run the test with `ONCESINK_WRITE_DIGESTS=1` and give the reason in the commit message.
 //!
 //! `ONCESINK_DIGEST_ROUNDS=20` generates 20 times as many random records. Such a run has no recorded digests,
 //! so it only writes transcripts to compare with those of another commit.
@@ -40,8 +40,8 @@ fn digest(text: &str) -> u64 {
         .fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3))
 }
 
-/// Compares transcripts with the digests of their group. A case without a digest is not compared, so that a new
-/// payload file does not need one.
+/// Compares transcripts with the digests of their group. A case without a digest is not compared, so that a
+/// new payload file does not need one.
 fn compare(group: &str, transcripts: &Transcripts) {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("digests").join(group);
     std::fs::create_dir_all(&folder).unwrap();

@@ -157,7 +157,8 @@ fn write_rows(action: &str, rows: Chosen<'_>, out: &mut String) {
     }
 }
 
-/// A third party's table. It has only the required methods, and encodes the `Cell` and `Form` that it receives.
+/// A third party's table. It has only the required methods, and encodes the `Cell` and `Form` that it
+/// receives.
 #[derive(Debug)]
 struct EchoTable {
     name: String,

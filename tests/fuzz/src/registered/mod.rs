@@ -1,4 +1,5 @@
-//! Any bytes under any schema of a registry, on each database: the same rows or the same bad records, whether they go the short way or through JSON.
+//! Decodes any bytes with any schema of a registry, for each database. Typed values and JSON must give the same
+//! rows and the same bad records.
 //!
 //! An input's first line is a schema, whose fields are named after the types of columns. The rest is a value.
 
@@ -7,7 +8,7 @@ mod reference;
 
 use std::sync::Arc;
 
-use oncesink::plan::{Mappings, Section, Table};
+use oncesink::plan::{Mapping, Mappings, Section, Table};
 use oncesink::schemas::{Id, Language, Registered, Schemas};
 use oncesink::{Batch, Part, SinkError, SliceBuilder, TopicPartition};
 use serde_json::{Value, json};
@@ -19,31 +20,46 @@ const TOPIC: &str = "orders";
 pub(crate) fn run(language: Language, input: &[u8]) {
     let mut lines = input.splitn(2, |byte| *byte == b'\n');
     let (Some(Ok(schema)), Some(value)) = (lines.next().map(str::from_utf8), lines.next()) else { return };
-    let (batch, ways) = (batch(&schemas(language, schema), value), ways(json!({"unknown_fields": "ignore"})));
+    let (batch, options) = (batch(&schemas(language, schema), value), json!({"unknown_fields": "ignore"}));
     let outcomes = [
-        ways.clone()
-            .map(|way| cells(oncesink_postgres::of_every_type(way, TOPIC).unwrap().mappings(), &batch)),
-        ways.clone().map(|way| cells(oncesink_mysql::of_every_type(way, TOPIC).unwrap().mappings(), &batch)),
-        ways.map(|way| cells(oncesink_sqlite::of_every_type(way, TOPIC).unwrap().mappings(), &batch)),
+        both(
+            oncesink_postgres::of_every_type(section(&options), TOPIC).unwrap().mappings(),
+            &options,
+            &batch,
+        ),
+        both(oncesink_mysql::of_every_type(section(&options), TOPIC).unwrap().mappings(), &options, &batch),
+        both(oncesink_sqlite::of_every_type(section(&options), TOPIC).unwrap().mappings(), &options, &batch),
     ];
     // The keys of a map or an object are names, which are told.
     let is_name =
         String::from_utf8_lossy(value).split_once(SECRET).is_some_and(|(_, behind)| behind.contains(':'));
     let may_tell = [SECRET, "map", "struct"].iter().any(|word| schema.contains(word))
         || (language == Language::Json && is_name);
-    for [short, long] in outcomes {
-        assert_eq!(short, long);
-        let told = short.err().unwrap_or_default();
+    for [typed, untyped] in outcomes {
+        assert_eq!(typed, untyped);
+        let told = typed.err().unwrap_or_default();
         assert!(told.len() < 4096 && (may_tell || !told.contains(SECRET)), "{told}");
     }
 }
 
-/// A section, and the same with a `when`, which takes it off the short way.
-fn ways(short: Value) -> [Section; 2] {
-    let mut long = short.clone();
-    long["when"] = json!({"topic": TOPIC});
-    [short, long].map(|keys| serde_json::from_value(keys).unwrap())
+fn section(options: &Value) -> Section {
+    serde_json::from_value(options.clone()).unwrap()
 }
+
+/// Returns mappings for the same table that give the connector only JSON, and no typed values.
+fn untyped<T: Table>(typed: &Mappings<T>, options: &Value) -> Mappings<T> {
+    let mapping = Mapping::of(section(options), Arc::clone(&typed.targets()[0].table)).unwrap();
+    let mut mappings = Mappings::default();
+    mappings.add(TOPIC, mapping.without_typed_values());
+    mappings
+}
+
+/// Encodes a batch with typed values, and again with JSON only.
+fn both<T: Table>(typed: &Mappings<T>, options: &Value, batch: &Batch) -> [Result<EncodedCells, String>; 2] {
+    [cells(typed, batch), cells(&untyped(typed, options), batch)]
+}
+
+type EncodedCells = Vec<Option<Vec<u8>>>;
 
 fn schemas(language: Language, text: &str) -> Schemas {
     Schemas::fixed([(Id::Number(1), Registered::new(language, text, Vec::new()))])
@@ -58,7 +74,7 @@ fn batch(schemas: &Schemas, value: &[u8]) -> Batch {
 }
 
 /// Those of all rows, or why the record is bad.
-fn cells<T: Table>(mappings: &Mappings<T>, batch: &Batch) -> Result<Vec<Option<Vec<u8>>>, String> {
+fn cells<T: Table>(mappings: &Mappings<T>, batch: &Batch) -> Result<EncodedCells, String> {
     let planned = mappings.encode(batch).map_err(|error| match error {
         SinkError::Bad(bad) => bad[0].message.clone(),
         SinkError::Failed(failure) => panic!("no record's fault: {failure}"),
@@ -152,10 +168,10 @@ mod tests {
         types
     }
 
-    fn agree<T: Table>(only_times: bool, [short, long]: [&Mappings<T>; 2]) {
-        let (types, mut rows) = (types(), 0);
+    fn agree<T: Table>(only_times: bool, typed: &Mappings<T>, options: &Value) {
+        let (types, untyped, mut rows) = (types(), untyped(typed, options), 0);
         // One array stands for all, and only times depend on the keys that differ.
-        let columns = short.targets()[0]
+        let columns = typed.targets()[0]
             .table
             .columns()
             .iter()
@@ -167,9 +183,9 @@ mod tests {
                 let schemas = schemas(Language::Avro, &schema.to_string());
                 for value in values {
                     let batch = batch(&schemas, value);
-                    // Only the way through JSON calls a record bad.
-                    let Ok(row) = cells(short, &batch) else { continue };
-                    assert_eq!(Ok(row), cells(long, &batch), "{schema} {value:x?}");
+                    // A connector only reports an error for JSON, so a bad record is the same in both cases.
+                    let Ok(row) = cells(typed, &batch) else { continue };
+                    assert_eq!(Ok(row), cells(&untyped, &batch), "{schema} {value:x?}");
                     rows += 1;
                 }
             }
@@ -182,26 +198,20 @@ mod tests {
         for (only_times, keys) in
             [(false, json!({})), (true, json!({"zone": "Europe/Berlin", "times": "epoch-ms"}))]
         {
-            let ways = ways(keys);
             agree(
                 only_times,
-                ways.clone()
-                    .map(|way| oncesink_postgres::of_every_type(way, TOPIC).unwrap())
-                    .each_ref()
-                    .map(|sink| sink.mappings()),
+                oncesink_postgres::of_every_type(section(&keys), TOPIC).unwrap().mappings(),
+                &keys,
             );
             agree(
                 only_times,
-                ways.clone()
-                    .map(|way| oncesink_mysql::of_every_type(way, TOPIC).unwrap())
-                    .each_ref()
-                    .map(|sink| sink.mappings()),
+                oncesink_mysql::of_every_type(section(&keys), TOPIC).unwrap().mappings(),
+                &keys,
             );
             agree(
                 only_times,
-                ways.map(|way| oncesink_sqlite::of_every_type(way, TOPIC).unwrap())
-                    .each_ref()
-                    .map(|sink| sink.mappings()),
+                oncesink_sqlite::of_every_type(section(&keys), TOPIC).unwrap().mappings(),
+                &keys,
             );
         }
     }

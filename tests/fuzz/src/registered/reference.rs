@@ -10,7 +10,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 
-use super::{Language, TOPIC, batch, cells, schemas, ways};
+use super::{Language, TOPIC, batch, cells, schemas, section, untyped};
 
 type Maker = Box<dyn Fn(&mut StdRng) -> Avro>;
 
@@ -133,7 +133,8 @@ fn document(value: &Avro) -> Value {
 
 #[test]
 fn what_the_reference_writes_is_read_the_same_and_damage_is_refused_or_read_as_it_does() {
-    let sinks = ways(json!({})).map(|way| oncesink_postgres::of_every_type(way, TOPIC).unwrap());
+    let sink = oncesink_postgres::of_every_type(section(&json!({})), TOPIC).unwrap();
+    let json_only = untyped(sink.mappings(), &json!({}));
     for seed in 0..2000 {
         let rng = &mut StdRng::seed_from_u64(seed);
         let (of, make) = member(rng, 3);
@@ -141,9 +142,10 @@ fn what_the_reference_writes_is_read_the_same_and_damage_is_refused_or_read_as_i
             json!({"type": "record", "name": "R", "fields": [{"name": "json", "type": of}]}).to_string();
         let (schema, schemas) = (Schema::parse_str(&text).unwrap(), schemas(Language::Avro, &text));
         let ours = |bytes: &[u8]| {
-            let [short, long] = sinks.each_ref().map(|sink| cells(sink.mappings(), &batch(&schemas, bytes)));
-            assert_eq!(short, long, "seed {seed}");
-            short.map(|cells| json!({"json": cells[0].as_ref().map(|cell| serde_json::from_slice::<Value>(cell).unwrap())}))
+            let [typed, json] =
+                [sink.mappings(), &json_only].map(|mappings| cells(mappings, &batch(&schemas, bytes)));
+            assert_eq!(typed, json, "seed {seed}");
+            typed.map(|cells| json!({"json": cells[0].as_ref().map(|cell| serde_json::from_slice::<Value>(cell).unwrap())}))
         };
         let value = Avro::Record(vec![("json".to_owned(), make(rng))]);
         let bytes =

@@ -1,93 +1,108 @@
-//! What a type means beyond its bytes: by the name that Kafka Connect gave it, or by its logical type.
+//! Finds what an Avro type means, from the name that Kafka Connect gave it or from its logical type.
 //!
-//! A word that is not known, or stands on a type that it is not made for, means nothing, as Avro's specification has it.
+//! As the Avro specification requires, a logical type is ignored if it is unknown or does not suit the
+//! underlying type.
 
 use serde_json::Value;
 
-use super::Shape;
-use super::wire::Scalar::{self, Bytes, Fixed, Int, Long};
-use crate::decode::schema::{Kind, Schema, Type};
+use super::AvroLayout;
+use super::wire::AvroScalar::{self, Bytes, Fixed, Int, Long};
+use crate::decode::schema::{Encoding, LogicalType, Schema};
 use crate::value::Unit::{Microseconds, Milliseconds, Nanoseconds};
 
-/// A scalar with the attributes of its type.
-pub(super) fn scalar(scalar: Scalar, tree: &Value) -> Result<(Shape, Schema), &'static str> {
+/// Returns the layout and the schema of a scalar type, given the JSON that declares it.
+pub(super) fn scalar(scalar: AvroScalar, tree: &Value) -> Result<(AvroLayout, Schema), &'static str> {
     let word = tree["logicalType"].as_str().unwrap_or_default();
     let schema = match (word, &scalar) {
-        ("uuid", Fixed(16)) => return Ok((Shape::Uuid, Schema::new(Kind::Plain, Type::Uuid))),
-        ("duration", Fixed(12)) => return Ok((Shape::Duration, Schema::new(Kind::Plain, Type::Span))),
-        ("big-decimal", Bytes) => return Ok((Shape::BigDecimal, variable_decimal())),
+        ("uuid", Fixed(16)) => {
+            return Ok((AvroLayout::Uuid, Schema::new(Encoding::Plain, LogicalType::Uuid)));
+        }
+        ("duration", Fixed(12)) => {
+            return Ok((AvroLayout::Duration, Schema::new(Encoding::Plain, LogicalType::Interval)));
+        }
+        ("big-decimal", Bytes) => return Ok((AvroLayout::BigDecimal, variable_decimal())),
         _ => match (of_connect(tree), logical(word, &scalar, tree)) {
             (Ok(Some(schema)), _) if suits(&schema, &scalar) => schema,
             (_, Some(schema)) => schema,
             (named, None) => named.map(|_| plain(&scalar, tree))?,
         },
     };
-    Ok((Shape::Scalar(scalar), schema))
+    Ok((AvroLayout::Scalar(scalar), schema))
 }
 
-/// A record that is one value; none for one of fields.
+/// Returns the schema of a record type that stands for a single value, or `None` for an ordinary record.
 pub(super) fn record(name: &str, tree: &Value) -> Option<Schema> {
     (tree["connect.name"].as_str().unwrap_or(name) == "io.debezium.data.VariableScaleDecimal")
         .then(variable_decimal)
 }
 
-/// Whether an array of this record is a map.
+/// Returns whether an array of this record type stands for a map.
 pub(super) fn is_entry(name: &str, tree: &Value) -> bool {
     name == "io.confluent.connect.avro.MapEntry" || tree["connect.internal.type"] == "MapEntry"
 }
 
 fn variable_decimal() -> Schema {
-    Schema::new(Kind::VariableDecimal, Type::VariableDecimal)
+    Schema::new(Encoding::VariableDecimal, LogicalType::VariableDecimal)
 }
 
 fn of_connect(tree: &Value) -> Result<Option<Schema>, &'static str> {
-    Schema::logical(tree["connect.name"].as_str().unwrap_or_default(), &tree["connect.parameters"])
+    Schema::from_logical_name(tree["connect.name"].as_str().unwrap_or_default(), &tree["connect.parameters"])
 }
 
-fn suits(schema: &Schema, scalar: &Scalar) -> bool {
-    match schema.kind {
-        Kind::Decimal(_) | Kind::Bits(_) => matches!(scalar, Bytes | Fixed(_)),
-        Kind::Plain if schema.of == Type::Year => matches!(scalar, Int | Long),
-        Kind::Plain | Kind::Json | Kind::Unzoned => matches!(scalar, Scalar::String),
-        Kind::Duration(_) => matches!(scalar, Int | Long | Scalar::Double),
-        Kind::Day | Kind::TimeOfDay(_) | Kind::Wall(_) | Kind::Instant(_) => matches!(scalar, Int | Long),
+fn suits(schema: &Schema, scalar: &AvroScalar) -> bool {
+    match schema.encoding {
+        Encoding::Decimal(_) | Encoding::Bits(_) => matches!(scalar, Bytes | Fixed(_)),
+        Encoding::Plain if schema.logical_type == LogicalType::Year => matches!(scalar, Int | Long),
+        Encoding::Plain | Encoding::Json | Encoding::Unzoned => matches!(scalar, AvroScalar::String),
+        Encoding::Duration(_) => matches!(scalar, Int | Long | AvroScalar::Double),
+        Encoding::Day | Encoding::TimeOfDay(_) | Encoding::LocalTimestamp(_) | Encoding::Instant(_) => {
+            matches!(scalar, Int | Long)
+        }
         _ => false,
     }
 }
 
-fn logical(word: &str, scalar: &Scalar, tree: &Value) -> Option<Schema> {
-    let (kind, of) = match (word, scalar) {
+fn logical(word: &str, scalar: &AvroScalar, tree: &Value) -> Option<Schema> {
+    let (encoding, logical_type) = match (word, scalar) {
         ("decimal", Bytes | Fixed(_)) => {
             let scale = tree.get("scale").map_or(Some(0), Value::as_i64)?;
             let precision = tree["precision"].as_u64().and_then(|digits| digits.try_into().ok());
             return Some(Schema::decimal(precision, scale.try_into().ok()?));
         }
-        ("uuid", Scalar::String) => (Kind::Plain, Type::Uuid),
-        ("date", Int) => (Kind::Day, Type::Day),
-        ("time-millis", Int) => (Kind::TimeOfDay(Milliseconds), Type::TimeOfDay),
-        ("time-micros", Long) => (Kind::TimeOfDay(Microseconds), Type::TimeOfDay),
-        ("timestamp-millis", Long) => (Kind::Instant(Milliseconds), Type::Instant),
-        ("timestamp-micros", Long) => (Kind::Instant(Microseconds), Type::Instant),
-        ("timestamp-nanos", Long) => (Kind::Instant(Nanoseconds), Type::Instant),
-        ("local-timestamp-millis", Long) => (Kind::Wall(Milliseconds), Type::Wall),
-        ("local-timestamp-micros", Long) => (Kind::Wall(Microseconds), Type::Wall),
-        ("local-timestamp-nanos", Long) => (Kind::Wall(Nanoseconds), Type::Wall),
+        ("uuid", AvroScalar::String) => (Encoding::Plain, LogicalType::Uuid),
+        ("date", Int) => (Encoding::Day, LogicalType::Day),
+        ("time-millis", Int) => (Encoding::TimeOfDay(Milliseconds), LogicalType::TimeOfDay),
+        ("time-micros", Long) => (Encoding::TimeOfDay(Microseconds), LogicalType::TimeOfDay),
+        ("timestamp-millis", Long) => (Encoding::Instant(Milliseconds), LogicalType::Instant),
+        ("timestamp-micros", Long) => (Encoding::Instant(Microseconds), LogicalType::Instant),
+        ("timestamp-nanos", Long) => (Encoding::Instant(Nanoseconds), LogicalType::Instant),
+        ("local-timestamp-millis", Long) => {
+            (Encoding::LocalTimestamp(Milliseconds), LogicalType::LocalTimestamp)
+        }
+        ("local-timestamp-micros", Long) => {
+            (Encoding::LocalTimestamp(Microseconds), LogicalType::LocalTimestamp)
+        }
+        ("local-timestamp-nanos", Long) => {
+            (Encoding::LocalTimestamp(Nanoseconds), LogicalType::LocalTimestamp)
+        }
         _ => return None,
     };
-    Some(Schema::new(kind, of))
+    Some(Schema::new(encoding, logical_type))
 }
 
-fn plain(scalar: &Scalar, tree: &Value) -> Schema {
-    let (kind, of) = match scalar {
-        Scalar::Null => (Kind::Document, Type::Document),
-        Scalar::Boolean => (Kind::Plain, Type::Boolean),
-        Int if matches!(tree["connect.type"].as_str(), Some("int8" | "int16")) => (Kind::Plain, Type::Int16),
-        Int => (Kind::Plain, Type::Int32),
-        Long => (Kind::Plain, Type::Int64),
-        Scalar::Float => (Kind::Float32, Type::Float32),
-        Scalar::Double => (Kind::Plain, Type::Float64),
-        Scalar::String | Scalar::Enum(_) => (Kind::Plain, Type::Text),
-        Bytes | Fixed(_) => (Kind::Bytes, Type::Bytes),
+fn plain(scalar: &AvroScalar, tree: &Value) -> Schema {
+    let (encoding, logical_type) = match scalar {
+        AvroScalar::Null => (Encoding::Document, LogicalType::Document),
+        AvroScalar::Boolean => (Encoding::Plain, LogicalType::Boolean),
+        Int if matches!(tree["connect.type"].as_str(), Some("int8" | "int16")) => {
+            (Encoding::Plain, LogicalType::Int16)
+        }
+        Int => (Encoding::Plain, LogicalType::Int32),
+        Long => (Encoding::Plain, LogicalType::Int64),
+        AvroScalar::Float => (Encoding::Float32, LogicalType::Float32),
+        AvroScalar::Double => (Encoding::Plain, LogicalType::Float64),
+        AvroScalar::String | AvroScalar::Enum(_) => (Encoding::Plain, LogicalType::Text),
+        Bytes | Fixed(_) => (Encoding::Bytes, LogicalType::Bytes),
     };
-    Schema::new(kind, of)
+    Schema::new(encoding, logical_type)
 }

@@ -1,6 +1,8 @@
-//! Avro's binary encoding, read by the writer's schema and by no other: the table is the reader's schema.
+//! Decodes Avro's binary encoding. Only the writer's schema is used, because the table takes the place of the
+//! reader's schema.
 //!
-//! Libraries drop what Kafka Connect writes beside a type, such as the unit of a time, and build a tree for each record.
+//! Avro libraries are not used. They drop what Kafka Connect writes next to a type, such as the unit of a
+//! time, and they build a tree for each record.
 
 mod hints;
 mod parse;
@@ -13,153 +15,171 @@ use std::sync::Arc;
 
 use oncesink_engine::schemas::Registered;
 
-use self::walk::Walk;
-use self::wire::{Scalar, Wire};
-use super::decoder::{Compiled, Decoder, Value, invalid};
-use super::json::Refusal;
-use super::output::Output;
+use self::walk::AvroToJson;
+use self::wire::{AvroReader, AvroScalar};
+use super::decoder::{CompiledSchema, TypeDecoder};
+use super::error::RecordError;
+use super::json_writer::JsonWriter;
 use super::schema::Schema;
+use crate::value::Value;
 
-/// Records, arrays and maps within each other. Values are read by recursion, so this bounds the stack.
+/// The deepest nesting of records, arrays and maps. Values are read by recursion, so this bounds the stack.
 const DEPTH_MAX: usize = 64;
 
-/// One type of a schema. Types name each other by their places in one list, since they may stand within themselves.
-struct Node {
-    shape: Shape,
+/// One type in an Avro schema. Types refer to each other by their index in one list, because they can be
+/// recursive.
+struct AvroType {
+    shape: AvroLayout,
     schema: Arc<Schema>,
 }
 
-/// How a type is written.
-enum Shape {
-    Scalar(Scalar),
+/// How the values of an Avro type are laid out in the bytes.
+enum AvroLayout {
+    Scalar(AvroScalar),
     Uuid,
     Duration,
     BigDecimal,
-    Record(Vec<Field>),
+    Record(Vec<RecordField>),
     Array(usize),
     Map(usize),
-    /// Connect's map whose keys are no strings: an array of records of a key and a value.
+    /// Kafka Connect's form of a map whose keys are not strings: an array of records with a key and a value.
     Pairs(usize, usize),
     Union(Vec<usize>),
-    /// A record within itself.
+    /// A reference to a record type from inside that type.
     Again(usize),
 }
 
-struct Field {
+struct RecordField {
     name: String,
-    /// As it stands in JSON, with the colon.
+    /// The name as a JSON string, followed by a colon.
     label: String,
     of: usize,
 }
 
-/// The error completes "the schema ...".
-pub(super) fn compile(schema: &Registered) -> Result<Box<dyn Compiled>, String> {
+/// Compiles an Avro schema. An error is the rest of a sentence that begins with "the schema".
+pub(super) fn compile(schema: &Registered) -> Result<Box<dyn CompiledSchema>, String> {
     let (nodes, top) = parse::parse(schema)?;
-    let nodes: Arc<[Node]> = nodes.into();
+    let nodes: Arc<[AvroType]> = nodes.into();
     Ok(Box::new(match &nodes[top].shape {
-        Shape::Union(branches) => Avro::Union(branches.iter().map(|top| Root::new(&nodes, *top)).collect()),
-        Shape::Scalar(Scalar::Bytes) => Avro::Bytes(Bare(Arc::clone(&nodes[top].schema))),
-        _ => Avro::One(Root::new(&nodes, top)),
+        AvroLayout::Union(branches) => {
+            AvroSchema::Union(branches.iter().map(|top| AvroDecoder::new(&nodes, *top)).collect())
+        }
+        AvroLayout::Scalar(AvroScalar::Bytes) => {
+            AvroSchema::Bytes(UnprefixedBytes(Arc::clone(&nodes[top].schema)))
+        }
+        _ => AvroSchema::One(AvroDecoder::new(&nodes, top)),
     }))
 }
 
-enum Avro {
-    One(Root),
-    /// Of a topic with several types of events: each record has the fields and the name of its own.
-    Union(Vec<Root>),
-    Bytes(Bare),
+/// A compiled Avro schema, by the kind of its outermost type.
+enum AvroSchema {
+    One(AvroDecoder),
+    /// A union, as for a topic with several types of events. Each record has the fields and the name of its
+    /// branch.
+    Union(Vec<AvroDecoder>),
+    Bytes(UnprefixedBytes),
 }
 
-impl Compiled for Avro {
+impl CompiledSchema for AvroSchema {
     fn select<'b>(
         &'b self,
         bytes: &'b [u8],
         _: Option<&[u8]>,
-    ) -> Result<(&'b dyn Decoder, &'b [u8]), Refusal> {
+    ) -> Result<(&'b dyn TypeDecoder, &'b [u8]), RecordError> {
         match self {
             Self::One(root) => Ok((root, bytes)),
             Self::Bytes(bare) => Ok((bare, bytes)),
             Self::Union(roots) => {
-                let mut wire = Wire(bytes);
-                let root =
-                    wire.one_of(roots).map_err(|flaw| invalid(format_args!("Avro with {flaw} at byte 0")))?;
+                let mut wire = AvroReader(bytes);
+                let root = wire.one_of(roots).map_err(|flaw| {
+                    RecordError::invalid_record(format_args!("Avro with {flaw} at byte 0"))
+                })?;
                 Ok((root, wire.0))
             }
         }
     }
 }
 
-/// A schema of nothing but bytes, which the serializers of registries write without a length.
-struct Bare(Arc<Schema>);
+/// Decodes the schema `bytes`, whose values the serializers of registries write without a length.
+struct UnprefixedBytes(Arc<Schema>);
 
-impl Decoder for Bare {
+impl TypeDecoder for UnprefixedBytes {
     fn schema(&self) -> &Arc<Schema> {
         &self.0
     }
 
-    fn json(&self, bytes: &[u8], out: &mut Output) -> Result<(), Refusal> {
+    fn json<'b>(&'b self, bytes: &'b [u8], out: &mut JsonWriter<'b>) -> Result<(), RecordError> {
         out.value(Value::Bytes(bytes));
         Ok(())
     }
 }
 
-/// The type of a whole key or value.
-struct Root {
-    nodes: Arc<[Node]>,
+/// Decodes keys or values of one Avro type.
+struct AvroDecoder {
+    nodes: Arc<[AvroType]>,
     top: usize,
-    /// Of a record: one for each field.
-    steps: Vec<Step>,
+    /// How to read each field, if the type is a record.
+    steps: Vec<FieldPlan>,
 }
 
-struct Step {
-    /// Of a union of null and one other type: which branch is null.
+/// How to read one top-level field of an Avro record as a typed value.
+struct FieldPlan {
+    /// The index of the null branch, if the field is a union of null and one other type.
     null: Option<i64>,
     of: usize,
-    scalar: Option<Scalar>,
+    scalar: Option<AvroScalar>,
 }
 
-impl Root {
-    fn new(nodes: &Arc<[Node]>, top: usize) -> Self {
+impl AvroDecoder {
+    fn new(nodes: &Arc<[AvroType]>, top: usize) -> Self {
         let steps = match &nodes[top].shape {
-            Shape::Record(fields) => fields.iter().map(|field| Step::new(nodes, field.of)).collect(),
+            AvroLayout::Record(fields) => {
+                fields.iter().map(|field| FieldPlan::new(nodes, field.of)).collect()
+            }
             _ => Vec::new(),
         };
         Self { nodes: Arc::clone(nodes), top, steps }
     }
 }
 
-impl Node {
+impl AvroType {
     fn is_null(&self) -> bool {
-        matches!(self.shape, Shape::Scalar(Scalar::Null))
+        matches!(self.shape, AvroLayout::Scalar(AvroScalar::Null))
     }
 }
 
-impl Step {
-    fn new(nodes: &[Node], of: usize) -> Self {
+impl FieldPlan {
+    fn new(nodes: &[AvroType], of: usize) -> Self {
         let (null, of) = match &nodes[of].shape {
-            Shape::Union(branches) => match branches[..] {
+            AvroLayout::Union(branches) => match branches[..] {
                 [null, other] if nodes[null].is_null() => (Some(0), other),
                 [other, null] if nodes[null].is_null() => (Some(1), other),
                 _ => (None, of),
             },
             _ => (None, of),
         };
-        let scalar = if let Shape::Scalar(scalar) = &nodes[of].shape { Some(scalar.clone()) } else { None };
+        let scalar =
+            if let AvroLayout::Scalar(scalar) = &nodes[of].shape { Some(scalar.clone()) } else { None };
         Self { null, of, scalar }
     }
 }
 
-impl Decoder for Root {
+impl TypeDecoder for AvroDecoder {
     fn schema(&self) -> &Arc<Schema> {
         &self.nodes[self.top].schema
     }
 
-    fn json(&self, bytes: &[u8], out: &mut Output) -> Result<(), Refusal> {
-        Walk::new(&self.nodes, bytes, out).whole(self.top)
+    fn json<'b>(&'b self, bytes: &'b [u8], out: &mut JsonWriter<'b>) -> Result<(), RecordError> {
+        AvroToJson::new(&self.nodes, bytes, out).whole(self.top)
     }
 
-    fn fields<'b>(&'b self, bytes: &'b [u8], fields: &mut [Value<'b>], out: &mut Output) -> Option<()> {
-        let (mut wire, mut walk) = (Wire(bytes), Walk::new(&self.nodes, bytes, out));
+    fn fields<'b>(
+        &'b self,
+        bytes: &'b [u8],
+        fields: &mut [Value<'b>],
+        out: &mut JsonWriter<'b>,
+    ) -> Option<()> {
+        let (mut wire, mut walk) = (AvroReader(bytes), AvroToJson::new(&self.nodes, bytes, out));
         for (step, field) in self.steps.iter().zip(fields) {
             if let Some(null) = step.null
                 && wire.long().ok().filter(|branch| matches!(branch, 0 | 1))? == null

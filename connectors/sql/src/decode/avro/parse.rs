@@ -1,6 +1,8 @@
-//! The JSON of an Avro schema as a list of types. Defaults and aliases are for readers with another schema, and not looked at.
+//! Parses the JSON of an Avro schema into a list of types. Defaults and aliases are ignored, because they
+//! only matter to a reader with another schema.
 //!
-//! Invariant: a named type is made once, however often it is used. Errors complete "the schema ...".
+//! Invariant: a named type is built once, however often it is used. Every error is the rest of a sentence
+//! that begins with "the schema".
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -9,31 +11,33 @@ use oncesink_engine::names;
 use oncesink_engine::schemas::{Registered, without_comments};
 use serde_json::Value;
 
-use super::wire::Scalar;
-use super::{DEPTH_MAX, Field, Node, Shape, hints};
+use super::wire::AvroScalar;
+use super::{AvroLayout, AvroType, DEPTH_MAX, RecordField, hints};
 use crate::decode::json;
-use crate::decode::registered::with_references;
-use crate::decode::schema::{Kind, Schema, Type};
+use crate::decode::registry::with_references;
+use crate::decode::schema::{Encoding, LogicalType, Schema};
 
-/// The place of a type in the list.
-type Parsed = Result<usize, String>;
+/// The index of a type in the list, or an error.
+type TypeIndexResult = Result<usize, String>;
 
 #[derive(Default)]
-struct Parser {
-    nodes: Vec<Node>,
-    /// By node: its levels of nesting. Names can stack types far higher than their JSON is deep.
+struct SchemaParser {
+    nodes: Vec<AvroType>,
+    /// The depth of nesting of each type. References by name can nest types far deeper than their JSON is.
     heights: Vec<usize>,
-    /// The types of the text at hand, and those of the texts that it refers to.
+    /// The named types that the current schema text defines. `referred` has those of the texts that it refers
+    /// to.
     own: HashMap<String, usize>,
     referred: HashMap<String, usize>,
-    /// Records that are entries of a map.
+    /// The record types that stand for the entries of a map.
     entries: HashSet<usize>,
 }
 
-/// All types, and the place of the outermost one.
-pub(super) fn parse(schema: &Registered) -> Result<(Vec<Node>, usize), String> {
-    let (mut parser, mut top) = (Parser::default(), 0);
-    // Each text sees its own references only: two of them may use two versions of one name.
+/// Returns all types of a schema, and the index of the outermost one.
+pub(super) fn parse(schema: &Registered) -> Result<(Vec<AvroType>, usize), String> {
+    let (mut parser, mut top) = (SchemaParser::default(), 0);
+    // Each schema text sees only its own references, because two texts may use different versions of one
+    // name.
     let mut scopes: HashMap<*const Registered, HashMap<String, usize>> = HashMap::new();
     for text in with_references(schema) {
         let referred = text.references.iter().filter_map(|(_, other)| scopes.get(&Arc::as_ptr(other)));
@@ -46,8 +50,8 @@ pub(super) fn parse(schema: &Registered) -> Result<(Vec<Node>, usize), String> {
     Ok((parser.nodes, top))
 }
 
-impl Parser {
-    fn any(&mut self, tree: &Value, space: &str) -> Parsed {
+impl SchemaParser {
+    fn any(&mut self, tree: &Value, space: &str) -> TypeIndexResult {
         match (tree, &tree["type"]) {
             (Value::String(name), _) => self.by_name(name, &Value::Null, space),
             (Value::Array(branches), _) => self.union(branches, space),
@@ -56,14 +60,16 @@ impl Parser {
                 "enum" => self.named(symbols(tree).ok_or("has an enum without symbols")?, tree, space),
                 "fixed" => {
                     let size = tree["size"].as_u64().and_then(|size| size.try_into().ok());
-                    self.named(Scalar::Fixed(size.ok_or("has a fixed type without a size")?), tree, space)
+                    self.named(AvroScalar::Fixed(size.ok_or("has a fixed type without a size")?), tree, space)
                 }
                 "array" => self.array(&tree["items"], space),
                 "map" => {
                     let value = self.any(&tree["values"], space)?;
-                    let schema =
-                        Schema::map(Arc::new(Schema::new(Kind::Plain, Type::Text)), self.schema(value));
-                    self.add(Shape::Map(value), schema, self.heights[value] + 1)
+                    let schema = Schema::map(
+                        Arc::new(Schema::new(Encoding::Plain, LogicalType::Text)),
+                        self.schema(value),
+                    );
+                    self.add(AvroLayout::Map(value), schema, self.heights[value] + 1)
                 }
                 name => self.by_name(name, tree, space),
             },
@@ -72,16 +78,16 @@ impl Parser {
         }
     }
 
-    fn by_name(&mut self, name: &str, tree: &Value, space: &str) -> Parsed {
+    fn by_name(&mut self, name: &str, tree: &Value, space: &str) -> TypeIndexResult {
         let scalar = match name {
-            "null" => Scalar::Null,
-            "boolean" => Scalar::Boolean,
-            "int" => Scalar::Int,
-            "long" => Scalar::Long,
-            "float" => Scalar::Float,
-            "double" => Scalar::Double,
-            "string" => Scalar::String,
-            "bytes" => Scalar::Bytes,
+            "null" => AvroScalar::Null,
+            "boolean" => AvroScalar::Boolean,
+            "int" => AvroScalar::Int,
+            "long" => AvroScalar::Long,
+            "float" => AvroScalar::Float,
+            "double" => AvroScalar::Double,
+            "string" => AvroScalar::String,
+            "bytes" => AvroScalar::Bytes,
             _ => {
                 let find = |name: &str| self.own.get(name).or_else(|| self.referred.get(name)).copied();
                 return find(&full(name, space)).or_else(|| find(name)).ok_or_else(|| {
@@ -96,13 +102,13 @@ impl Parser {
         self.add(shape, schema, 0)
     }
 
-    fn named(&mut self, scalar: Scalar, tree: &Value, space: &str) -> Parsed {
+    fn named(&mut self, scalar: AvroScalar, tree: &Value, space: &str) -> TypeIndexResult {
         let name = self.define(tree, space)?;
         let (shape, schema) = hints::scalar(scalar, tree)?;
         self.add(shape, schema.named(Some(&name)), 0)
     }
 
-    /// Gives its full name to the type that is added next.
+    /// Registers the full name of the type that is added next.
     fn define(&mut self, tree: &Value, space: &str) -> Result<String, String> {
         let name = tree["name"].as_str().ok_or("has a record, enum or fixed type without a name")?;
         let name = full(name, tree["namespace"].as_str().unwrap_or(space));
@@ -112,10 +118,11 @@ impl Parser {
         }
     }
 
-    fn record(&mut self, tree: &Value, space: &str) -> Parsed {
+    fn record(&mut self, tree: &Value, space: &str) -> TypeIndexResult {
         let name = self.define(tree, space)?;
-        // What its name stands for within its own fields; where that leads is known behind them.
-        let again = self.add(Shape::Again(0), Schema::document(), 0)?;
+        // Inside its own fields, the record's name refers to this placeholder. Its target is set once the
+        // fields are parsed.
+        let again = self.add(AvroLayout::Again(0), Schema::document(), 0)?;
         let fields = self.fields(tree, name.rsplit_once('.').map_or("", |(space, _)| space))?;
         let schema = hints::record(&name, tree).unwrap_or_else(|| {
             Schema::structure(
@@ -123,21 +130,21 @@ impl Parser {
             )
         });
         let height = fields.iter().map(|field| self.heights[field.of]).max().unwrap_or(0) + 1;
-        let record = self.add(Shape::Record(fields), schema.named(Some(&name)), height)?;
-        self.nodes[again].shape = Shape::Again(record);
+        let record = self.add(AvroLayout::Record(fields), schema.named(Some(&name)), height)?;
+        self.nodes[again].shape = AvroLayout::Again(record);
         self.entries.extend(hints::is_entry(&name, tree).then_some(record));
         self.own.insert(name, record);
         Ok(record)
     }
 
-    fn fields(&mut self, record: &Value, space: &str) -> Result<Vec<Field>, String> {
+    fn fields(&mut self, record: &Value, space: &str) -> Result<Vec<RecordField>, String> {
         let (mut fields, mut seen) = (Vec::new(), HashSet::new());
         for field in record["fields"].as_array().ok_or("has a record without fields")? {
             let name = field["name"].as_str().ok_or("has a field without a name")?;
             if !seen.insert(name) {
                 return Err(format!("has the field {} twice", names::field(name)));
             }
-            fields.push(Field {
+            fields.push(RecordField {
                 name: name.to_owned(),
                 label: json::string(name) + ":",
                 of: self.any(&field["type"], space)?,
@@ -146,23 +153,23 @@ impl Parser {
         Ok(fields)
     }
 
-    fn array(&mut self, items: &Value, space: &str) -> Parsed {
+    fn array(&mut self, items: &Value, space: &str) -> TypeIndexResult {
         let item = self.any(items, space)?;
         let (shape, schema) = match &self.nodes[item].shape {
-            Shape::Record(fields) if fields.len() == 2 && self.entries.contains(&item) => {
+            AvroLayout::Record(fields) if fields.len() == 2 && self.entries.contains(&item) => {
                 let (key, value) = (fields[0].of, fields[1].of);
-                (Shape::Pairs(key, value), Schema::map(self.schema(key), self.schema(value)))
+                (AvroLayout::Pairs(key, value), Schema::map(self.schema(key), self.schema(value)))
             }
-            _ => (Shape::Array(item), Schema::array(self.schema(item))),
+            _ => (AvroLayout::Array(item), Schema::array(self.schema(item))),
         };
         self.add(shape, schema, self.heights[item] + 1)
     }
 
-    fn union(&mut self, branches: &[Value], space: &str) -> Parsed {
+    fn union(&mut self, branches: &[Value], space: &str) -> TypeIndexResult {
         let branches: Vec<usize> =
             branches.iter().map(|branch| self.any(branch, space)).collect::<Result<_, _>>()?;
-        // That would be recursion which no level of nesting counts.
-        if branches.iter().any(|branch| matches!(self.nodes[*branch].shape, Shape::Union(_))) {
+        // A union in a union would be recursion that no level of nesting counts.
+        if branches.iter().any(|branch| matches!(self.nodes[*branch].shape, AvroLayout::Union(_))) {
             return Err("has a union directly within a union".to_owned());
         }
         let mut others = branches.iter().filter(|branch| !self.nodes[**branch].is_null());
@@ -171,26 +178,26 @@ impl Parser {
             _ => Arc::new(Schema::document()),
         };
         let height = branches.iter().map(|branch| self.heights[*branch]).max().unwrap_or(0);
-        self.add(Shape::Union(branches), schema, height)
+        self.add(AvroLayout::Union(branches), schema, height)
     }
 
     fn schema(&self, of: usize) -> Arc<Schema> {
         Arc::clone(&self.nodes[of].schema)
     }
 
-    fn add(&mut self, shape: Shape, schema: impl Into<Arc<Schema>>, height: usize) -> Parsed {
+    fn add(&mut self, shape: AvroLayout, schema: impl Into<Arc<Schema>>, height: usize) -> TypeIndexResult {
         if height > DEPTH_MAX {
             return Err(format!("is nested more than {DEPTH_MAX} levels deep"));
         }
-        self.nodes.push(Node { shape, schema: schema.into() });
+        self.nodes.push(AvroType { shape, schema: schema.into() });
         self.heights.push(height);
         Ok(self.nodes.len() - 1)
     }
 }
 
-fn symbols(tree: &Value) -> Option<Scalar> {
+fn symbols(tree: &Value) -> Option<AvroScalar> {
     let symbols = tree["symbols"].as_array()?.iter().map(|symbol| symbol.as_str().map(ToOwned::to_owned));
-    symbols.collect::<Option<_>>().map(Scalar::Enum)
+    symbols.collect::<Option<_>>().map(AvroScalar::Enum)
 }
 
 fn full(name: &str, space: &str) -> String {

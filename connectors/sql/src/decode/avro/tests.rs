@@ -1,10 +1,11 @@
-//! Bytes as the specification has them, and bytes and schemas that are meant to hurt.
+//! Tests with the bytes of the Avro specification, and with malicious bytes and schemas.
 
 use oncesink_engine::schemas::Language;
 use serde_json::{Value as Json, json};
 
 use super::*;
-use crate::decode::schema::Type;
+use crate::decode::arena::RecordArena;
+use crate::decode::schema::LogicalType;
 
 fn registered(schema: &Json, references: Vec<Registered>) -> Registered {
     let references = references.into_iter().map(|other| (String::new(), Arc::new(other))).collect();
@@ -20,10 +21,12 @@ fn array(items: Json) -> Json {
     json!({"type": "array", "items": items})
 }
 
-/// The value as a document has it, and its type.
+/// Returns the value as a JSON column would store it, and its schema.
 fn decode(schema: &Registered, digits: &str) -> Result<(String, Arc<Schema>), String> {
-    let (compiled, bytes, mut out) = (compile(schema)?, hex::decode(digits).unwrap(), Output::default());
-    let (decoder, bytes) = compiled.select(&bytes, None).map_err(|(_, why)| why)?;
+    let arena = RecordArena::default();
+    let (compiled, bytes, mut out) =
+        (compile(schema)?, hex::decode(digits).unwrap(), JsonWriter::new(&arena));
+    let (decoder, bytes) = compiled.select(&bytes, None).map_err(|error| error.to_string())?;
     out.begin(bytes.len(), schema.text.len());
     let fields = decoder
         .schema()
@@ -35,13 +38,13 @@ fn decode(schema: &Registered, digits: &str) -> Result<(String, Arc<Schema>), St
         fields.is_none_or(|fields| fields.is_some() == json.is_ok()),
         "both ways take {digits}, or neither"
     );
-    json.and_then(|()| out.explain(0, decoder.schema())).map_err(|(_, why)| why)?;
-    Ok((out.between(0, out.len()).unwrap().to_owned(), Arc::clone(decoder.schema())))
+    json.and_then(|()| out.rewrite_as_document(0, decoder.schema())).map_err(|error| error.to_string())?;
+    Ok((out.since(0).unwrap().to_owned(), Arc::clone(decoder.schema())))
 }
 
-fn field(of: &Json, digits: &str) -> Result<(String, Type), String> {
+fn field(of: &Json, digits: &str) -> Result<(String, LogicalType), String> {
     let (text, schema) = decode(&registered(&record("Top", &[("f", of.clone())]), vec![]), digits)?;
-    Ok((text[r#"{"f":"#.len()..text.len() - 1].to_owned(), schema.kind.field("f").unwrap().of))
+    Ok((text[r#"{"f":"#.len()..text.len() - 1].to_owned(), schema.field("f").unwrap().logical_type))
 }
 
 #[test]
@@ -58,33 +61,38 @@ fn types_mean_what_avro_or_connect_say() {
         &[("key", json!("int")), ("value", logical("int", "date"))],
     ));
     for (of, digits, text, kind) in [
-        (json!("long"), "ffffffffffffffffff01", "-9223372036854775808", Type::Int64),
-        (json!({"type": "int", "connect.type": "int8"}), "03", "-2", Type::Int16),
-        (json!("float"), "cdcccc3d", "0.1", Type::Float32),
-        (json!("string"), "042200", r#""\"\u0000""#, Type::Text),
-        (fixed(2, "decimal"), "ff85", "-1.23", Type::Decimal { precision: Some(4), scale: 2 }),
-        (fixed(12, "duration"), "0100000002000000bc0b0000", r#""P1M2DT3.004S""#, Type::Span),
+        (json!("long"), "ffffffffffffffffff01", "-9223372036854775808", LogicalType::Int64),
+        (json!({"type": "int", "connect.type": "int8"}), "03", "-2", LogicalType::Int16),
+        (json!("float"), "cdcccc3d", "0.1", LogicalType::Float32),
+        (json!("string"), "042200", r#""\"\u0000""#, LogicalType::Text),
+        (fixed(2, "decimal"), "ff85", "-1.23", LogicalType::Decimal { precision: Some(4), scale: 2 }),
+        (fixed(12, "duration"), "0100000002000000bc0b0000", r#""P1M2DT3.004S""#, LogicalType::Interval),
         (
             fixed(16, "uuid"),
             "000102030405060708090a0b0c0d0e0f",
             r#""00010203-0405-0607-0809-0a0b0c0d0e0f""#,
-            Type::Uuid,
+            LogicalType::Uuid,
         ),
-        (logical("bytes", "big-decimal"), "06027b02", "12.3", Type::VariableDecimal),
-        (logical("long", "timestamp-nanos"), "01", r#""1969-12-31T23:59:59.999999Z""#, Type::Instant),
-        (logical("int", "time-millis"), "02", r#""00:00:00.001000""#, Type::TimeOfDay),
-        (logical("int", "timestamp-millis"), "02", "1", Type::Int32),
-        (named("long", "time.MicroTimestamp"), "02", r#""1970-01-01T00:00:00.000001""#, Type::Wall),
-        (named("string", "data.Json"), "045b5d", "[]", Type::Document),
-        (variable, "02027b", "12.3", Type::VariableDecimal),
-        (pairs, "020e0200", r#"{"7":"1970-01-02"}"#, Type::Document),
-        (array(json!("int")), "03040204020600", "[1,2,3]", Type::Array),
+        (logical("bytes", "big-decimal"), "06027b02", "12.3", LogicalType::VariableDecimal),
+        (logical("long", "timestamp-nanos"), "01", r#""1969-12-31T23:59:59.999999Z""#, LogicalType::Instant),
+        (logical("int", "time-millis"), "02", r#""00:00:00.001000""#, LogicalType::TimeOfDay),
+        (logical("int", "timestamp-millis"), "02", "1", LogicalType::Int32),
+        (
+            named("long", "time.MicroTimestamp"),
+            "02",
+            r#""1970-01-01T00:00:00.000001""#,
+            LogicalType::LocalTimestamp,
+        ),
+        (named("string", "data.Json"), "045b5d", "[]", LogicalType::Document),
+        (variable, "02027b", "12.3", LogicalType::VariableDecimal),
+        (pairs, "020e0200", r#"{"7":"1970-01-02"}"#, LogicalType::Document),
+        (array(json!("int")), "03040204020600", "[1,2,3]", LogicalType::Array),
     ] {
         assert_eq!(field(&of, digits), Ok((text.to_owned(), kind)), "{of}");
         assert_eq!(field(&json!([of, "null"]), &format!("00{digits}")), Ok((text.to_owned(), kind)), "{of}");
         assert_eq!(
             field(&json!(["boolean", of]), &format!("02{digits}")),
-            Ok((text.to_owned(), Type::Document)),
+            Ok((text.to_owned(), LogicalType::Document)),
             "{of}"
         );
     }

@@ -1,15 +1,15 @@
-//! Avro's numbers, strings and bytes.
+//! Reads the numbers, strings and bytes of Avro's binary encoding.
 //!
-//! Invariant: nothing is allocated, and a length is believed only as far as there are bytes.
+//! Invariant: nothing is allocated, and every length is checked against the remaining bytes.
 
 use std::fmt;
 use std::sync::Arc;
 
-use crate::decode::decoder::Value;
+use crate::value::Value;
 
-/// A type whose values stand in the record, or in the schema, as they are.
+/// An Avro type whose values need no further decoding.
 #[derive(Clone)]
-pub(super) enum Scalar {
+pub(super) enum AvroScalar {
     Null,
     Boolean,
     Int,
@@ -22,9 +22,9 @@ pub(super) enum Scalar {
     Enum(Arc<[String]>),
 }
 
-/// Why bytes do not fit their schema.
+/// Why the bytes of a record do not fit its Avro schema.
 #[derive(Clone, Copy)]
-pub(super) enum Flaw {
+pub(super) enum WireError {
     Cut,
     Trailing,
     Number,
@@ -36,7 +36,7 @@ pub(super) enum Flaw {
     Depth,
 }
 
-impl fmt::Display for Flaw {
+impl fmt::Display for WireError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Cut => "too few bytes",
@@ -52,35 +52,35 @@ impl fmt::Display for Flaw {
     }
 }
 
-/// The bytes that are left.
+/// Reads from the remaining bytes of an Avro value.
 #[derive(Clone, Copy)]
-pub(super) struct Wire<'b>(pub(super) &'b [u8]);
+pub(super) struct AvroReader<'b>(pub(super) &'b [u8]);
 
-impl<'b> Wire<'b> {
-    /// Reads in place: a value that is returned would be copied once more, for each field.
+impl<'b> AvroReader<'b> {
+    /// Reads a scalar into `value`. A returned value would be copied once more for each field.
     #[inline(always)]
-    pub(super) fn scalar(&mut self, scalar: &'b Scalar, value: &mut Value<'b>) -> Result<(), Flaw> {
+    pub(super) fn scalar(&mut self, scalar: &'b AvroScalar, value: &mut Value<'b>) -> Result<(), WireError> {
         match scalar {
-            Scalar::Null => *value = Value::Null,
-            Scalar::Boolean => match self.array()? {
+            AvroScalar::Null => *value = Value::Null,
+            AvroScalar::Boolean => match self.array()? {
                 [byte @ (0 | 1)] => *value = Value::Bool(byte == 1),
-                _ => return Err(Flaw::Boolean),
+                _ => return Err(WireError::Boolean),
             },
-            Scalar::Int => *value = Value::Int(self.int()?.into()),
-            Scalar::Long => *value = Value::Int(self.long()?),
-            Scalar::Float => *value = Value::Float(f32::from_le_bytes(self.array()?)),
-            Scalar::Double => *value = Value::Double(f64::from_le_bytes(self.array()?)),
-            Scalar::String => *value = Value::Text(self.string()?),
-            Scalar::Bytes => *value = Value::Bytes(self.bytes()?),
-            Scalar::Fixed(size) => *value = Value::Bytes(self.take(*size)?),
-            Scalar::Enum(symbols) => *value = Value::Text(self.one_of(symbols)?.as_str()),
+            AvroScalar::Int => *value = Value::Int(self.int()?.into()),
+            AvroScalar::Long => *value = Value::Int(self.long()?),
+            AvroScalar::Float => *value = Value::Float(f32::from_le_bytes(self.array()?)),
+            AvroScalar::Double => *value = Value::Double(f64::from_le_bytes(self.array()?)),
+            AvroScalar::String => *value = Value::Text(self.string()?),
+            AvroScalar::Bytes => *value = Value::Bytes(self.bytes()?),
+            AvroScalar::Fixed(size) => *value = Value::Bytes(self.take(*size)?),
+            AvroScalar::Enum(symbols) => *value = Value::Text(self.one_of(symbols)?.as_str()),
         }
         Ok(())
     }
 
-    /// Seven bits a byte, the lowest first, the sign in the lowest bit.
+    /// Reads a zigzag varint: seven bits per byte, least significant first, with the sign in the lowest bit.
     #[inline(always)]
-    pub(super) fn long(&mut self) -> Result<i64, Flaw> {
+    pub(super) fn long(&mut self) -> Result<i64, WireError> {
         let mut bits = 0_u64;
         for nth in 0..10 {
             let [byte] = self.array()?;
@@ -89,48 +89,48 @@ impl<'b> Wire<'b> {
                 return Ok((bits >> 1).cast_signed() ^ -(bits & 1).cast_signed());
             }
         }
-        Err(Flaw::Number)
+        Err(WireError::Number)
     }
 
     #[inline(always)]
-    pub(super) fn int(&mut self) -> Result<i32, Flaw> {
-        i32::try_from(self.long()?).map_err(|_| Flaw::Number)
+    pub(super) fn int(&mut self) -> Result<i32, WireError> {
+        i32::try_from(self.long()?).map_err(|_| WireError::Number)
     }
 
     #[inline(always)]
-    pub(super) fn length(&mut self) -> Result<usize, Flaw> {
-        usize::try_from(self.long()?).map_err(|_| Flaw::Length)
+    pub(super) fn length(&mut self) -> Result<usize, WireError> {
+        usize::try_from(self.long()?).map_err(|_| WireError::Length)
     }
 
     #[inline(always)]
-    pub(super) fn one_of<'c, C>(&mut self, choices: &'c [C]) -> Result<&'c C, Flaw> {
-        usize::try_from(self.long()?).ok().and_then(|nth| choices.get(nth)).ok_or(Flaw::Choice)
+    pub(super) fn one_of<'c, C>(&mut self, choices: &'c [C]) -> Result<&'c C, WireError> {
+        usize::try_from(self.long()?).ok().and_then(|nth| choices.get(nth)).ok_or(WireError::Choice)
     }
 
     #[inline(always)]
-    pub(super) fn bytes(&mut self) -> Result<&'b [u8], Flaw> {
+    pub(super) fn bytes(&mut self) -> Result<&'b [u8], WireError> {
         let length = self.length()?;
         self.take(length)
     }
 
     #[inline(always)]
-    pub(super) fn string(&mut self) -> Result<&'b str, Flaw> {
-        std::str::from_utf8(self.bytes()?).map_err(|_| Flaw::Utf8)
+    pub(super) fn string(&mut self) -> Result<&'b str, WireError> {
+        std::str::from_utf8(self.bytes()?).map_err(|_| WireError::Utf8)
     }
 
     #[inline(always)]
-    pub(super) fn array<const N: usize>(&mut self) -> Result<[u8; N], Flaw> {
-        let (taken, rest) = self.0.split_first_chunk().ok_or(Flaw::Cut)?;
+    pub(super) fn array<const N: usize>(&mut self) -> Result<[u8; N], WireError> {
+        let (taken, rest) = self.0.split_first_chunk().ok_or(WireError::Cut)?;
         self.0 = rest;
         Ok(*taken)
     }
 
     #[inline(always)]
-    fn take(&mut self, length: usize) -> Result<&'b [u8], Flaw> {
-        self.0.split_off(..length).ok_or(Flaw::Cut)
+    fn take(&mut self, length: usize) -> Result<&'b [u8], WireError> {
+        self.0.split_off(..length).ok_or(WireError::Cut)
     }
 
-    pub(super) fn end(self) -> Result<(), Flaw> {
-        if self.0.is_empty() { Ok(()) } else { Err(Flaw::Trailing) }
+    pub(super) fn end(self) -> Result<(), WireError> {
+        if self.0.is_empty() { Ok(()) } else { Err(WireError::Trailing) }
     }
 }

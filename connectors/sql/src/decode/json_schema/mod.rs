@@ -1,6 +1,7 @@
-//! JSON that names a JSON Schema, of which only types and Kafka Connect's hints are read.
+//! Decodes JSON that names a JSON Schema. Only the types and Kafka Connect's hints are read from the schema.
 //!
-//! Must not: validate. That is the producer's business, and each column checks what it is given.
+//! Records are not validated against the schema. That is up to the producer, and each column checks its own
+//! values.
 
 #[cfg(test)]
 mod tests;
@@ -12,37 +13,39 @@ use std::sync::Arc;
 use oncesink_engine::schemas::Registered;
 use serde_json::value::RawValue;
 
-use super::decoder::{Compiled, Decoder, invalid};
-use super::json::{self, Refusal};
-use super::output::Output;
+use super::decoder::{CompiledSchema, TypeDecoder};
+use super::error::RecordError;
+use super::json::{self};
+use super::json_writer::JsonWriter;
 use super::schema::Schema;
 
-/// The error completes "the schema ...".
-pub(super) fn compile(schema: &Registered) -> Result<Box<dyn Compiled>, String> {
+/// Compiles a JSON Schema. An error is the rest of a sentence that begins with "the schema".
+pub(super) fn compile(schema: &Registered) -> Result<Box<dyn CompiledSchema>, String> {
     let files = tree::files(schema)?;
-    Ok(Box::new(Json(types::of(&files)?)))
+    Ok(Box::new(JsonSchemaDecoder(types::of(&files)?)))
 }
 
-struct Json(Arc<Schema>);
+struct JsonSchemaDecoder(Arc<Schema>);
 
-impl Compiled for Json {
+impl CompiledSchema for JsonSchemaDecoder {
     fn select<'b>(
         &'b self,
         bytes: &'b [u8],
         _: Option<&[u8]>,
-    ) -> Result<(&'b dyn Decoder, &'b [u8]), Refusal> {
+    ) -> Result<(&'b dyn TypeDecoder, &'b [u8]), RecordError> {
         Ok((self, bytes))
     }
 }
 
-impl Decoder for Json {
+impl TypeDecoder for JsonSchemaDecoder {
     fn schema(&self) -> &Arc<Schema> {
         &self.0
     }
 
-    fn json(&self, bytes: &[u8], out: &mut Output) -> Result<(), Refusal> {
-        let text = json::utf8(bytes).map_err(|(_, why)| invalid(why))?;
-        let value: &RawValue = serde_json::from_str(text).map_err(|error| invalid(json::describe(&error)))?;
+    fn json<'b>(&'b self, bytes: &'b [u8], out: &mut JsonWriter<'b>) -> Result<(), RecordError> {
+        let text = json::utf8(bytes).map_err(RecordError::invalid_record)?;
+        let value: &RawValue = serde_json::from_str(text)
+            .map_err(|error| RecordError::invalid_record(json::syntax_error(&error)))?;
         out.raw(value.get());
         Ok(())
     }

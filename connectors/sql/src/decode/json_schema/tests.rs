@@ -1,9 +1,9 @@
-//! The types that schemas come to.
+//! Tests of the types that are derived from JSON Schemas.
 
 use oncesink_engine::schemas::Language;
 
 use super::*;
-use crate::decode::schema::Kind;
+use crate::decode::schema::Encoding;
 
 fn read(text: &str) -> Result<Arc<Schema>, String> {
     let other = r##"{"$id":"https://example.com/v1/day","$ref":"#/$defs/a~1b c","$defs":{"a/b c":{"type":"string","format":"date"}}}"##;
@@ -14,14 +14,14 @@ fn read(text: &str) -> Result<Arc<Schema>, String> {
 }
 
 fn shown(schema: &Schema) -> String {
-    match (&schema.kind, schema.fields()) {
+    match (&schema.encoding, schema.fields()) {
         (_, Some(fields)) => format!(
             "({})",
             Vec::from_iter(fields.iter().map(|(name, of)| format!("{name} {}", shown(of)))).join(", ")
         ),
-        (Kind::Array(element), _) => format!("[{}]", shown(element)),
-        (Kind::Map(key, value), _) => format!("{} to {}", shown(key), shown(value)),
-        (Kind::Plain, _) => format!("{:?}", schema.of),
+        (Encoding::Array(element), _) => format!("[{}]", shown(element)),
+        (Encoding::Map(key, value), _) => format!("{} to {}", shown(key), shown(value)),
+        (Encoding::Plain, _) => format!("{:?}", schema.logical_type),
         (kind, _) => format!("{kind:?}"),
     }
 }
@@ -93,5 +93,5 @@ fn definitions_within_each_other_are_read_once_and_only_so_deep() {
         |nth| format!(r##"{{"properties":{{"a":{{"$ref":"#/d/{nth}"}},"b":{{"$ref":"#/d/{nth}"}}}}}},"##);
     let top = read(&format!(r##"{{"$ref":"#/d/0","d":[{}{{}}]}}"##, String::from_iter((1..200).map(level))))
         .unwrap();
-    assert_eq!(std::iter::successors(Some(&top), |schema| schema.kind.field("b")).count(), 49);
+    assert_eq!(std::iter::successors(Some(&*top), |schema| schema.field("b")).count(), 49);
 }

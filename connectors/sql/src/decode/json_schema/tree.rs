@@ -1,6 +1,7 @@
-//! The texts of a schema and its references, with their members in order, and where a `$ref` leads in them.
+//! Parses the texts of a JSON Schema and its references, keeping the order of members, and resolves `$ref` in
+//! them.
 //!
-//! Must not: fetch anything, whatever address a `$ref` names.
+//! Nothing is ever fetched, whatever address a `$ref` names.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -9,44 +10,45 @@ use oncesink_engine::schemas::Registered;
 use percent_encoding::percent_decode_str;
 
 use crate::decode::json;
-use crate::decode::registered::with_references;
+use crate::decode::registry::with_references;
 use crate::value;
 
-/// A JSON value.
-pub(super) struct Tree<'t> {
+/// A JSON value in a schema, with all values below it.
+pub(super) struct SchemaTree<'t> {
     pub(super) raw: &'t str,
-    /// The place of its file.
+    /// The index of the file that contains the value.
     file: usize,
-    /// Elements are named by their index, as in a JSON pointer.
-    pub(super) members: Vec<(Cow<'t, str>, Tree<'t>)>,
+    /// The members of an object, or the elements of an array named by their index as in a JSON pointer.
+    pub(super) members: Vec<(Cow<'t, str>, SchemaTree<'t>)>,
 }
 
-pub(super) struct File<'t> {
-    pub(super) top: Tree<'t>,
-    /// Names for other files, with their places.
+/// The parsed text of one JSON Schema.
+pub(super) struct SchemaDocument<'t> {
+    pub(super) top: SchemaTree<'t>,
+    /// The names by which this file refers to others, each with the index of that file.
     references: Vec<(&'t str, usize)>,
 }
 
-/// The schema's own file is the first.
-pub(super) fn files(schema: &Registered) -> Result<Vec<File<'_>>, String> {
+/// Parses a schema and all that it refers to. The schema's own file comes first.
+pub(super) fn files(schema: &Registered) -> Result<Vec<SchemaDocument<'_>>, String> {
     let all: Vec<&Registered> = with_references(schema).into_iter().rev().collect();
     let place = |wanted: &Registered| all.iter().position(|schema| std::ptr::eq(*schema, wanted));
     let mut files = Vec::new();
     for schema in &all {
-        // This bounds the depth, too.
+        // Parsing with serde_json also limits the depth.
         serde_json::from_str::<serde_json::Value>(&schema.text)
             .map_err(|error| format!("is not valid JSON: {error}"))?;
         let references =
             schema.references.iter().filter_map(|(name, other)| Some((name.as_str(), place(other)?)));
-        files.push(File {
-            top: Tree::of(schema.text.trim_ascii(), files.len()),
+        files.push(SchemaDocument {
+            top: SchemaTree::of(schema.text.trim_ascii(), files.len()),
             references: references.collect(),
         });
     }
     Ok(files)
 }
 
-impl<'t> Tree<'t> {
+impl<'t> SchemaTree<'t> {
     fn of(raw: &'t str, file: usize) -> Self {
         let members = match raw.as_bytes().first() {
             Some(b'{') => json::fields(raw).unwrap_or_default(),
@@ -71,7 +73,7 @@ impl<'t> Tree<'t> {
         value::text(self.get(name)?.raw).ok()
     }
 
-    /// The elements of a member, or itself where it is no array.
+    /// Returns the elements of a member, or the member itself if it is not an array.
     pub(super) fn list(&self, name: &str) -> Vec<&Self> {
         match self.get(name) {
             Some(list) if list.raw.starts_with('[') => list.members.iter().map(|(_, tree)| tree).collect(),
@@ -80,17 +82,17 @@ impl<'t> Tree<'t> {
     }
 }
 
-/// What a `$ref` can name.
-pub(super) struct Targets<'f> {
-    files: &'f [File<'f>],
-    /// By file and name: references, `$id` and `$anchor`.
-    named: HashMap<(usize, String), &'f Tree<'f>>,
-    /// The same by the last part of their address; none where two have that.
-    by_last_part: HashMap<String, Option<&'f Tree<'f>>>,
+/// The parts of a JSON Schema that a `$ref` can name.
+pub(super) struct RefTargets<'f> {
+    files: &'f [SchemaDocument<'f>],
+    /// The targets by file and name. A name is that of a reference, an `$id` or an `$anchor`.
+    named: HashMap<(usize, String), &'f SchemaTree<'f>>,
+    /// The targets by the last segment of their address. The value is `None` if two of them share it.
+    by_last_part: HashMap<String, Option<&'f SchemaTree<'f>>>,
 }
 
-impl<'f> Targets<'f> {
-    pub(super) fn of(files: &'f [File<'f>]) -> Self {
+impl<'f> RefTargets<'f> {
+    pub(super) fn of(files: &'f [SchemaDocument<'f>]) -> Self {
         let mut targets = Self { files, named: HashMap::new(), by_last_part: HashMap::new() };
         for (place, file) in files.iter().enumerate() {
             targets.note_ids(place, &file.top);
@@ -103,21 +105,21 @@ impl<'f> Targets<'f> {
         targets
     }
 
-    fn note_ids(&mut self, file: usize, tree: &'f Tree<'f>) {
+    fn note_ids(&mut self, file: usize, tree: &'f SchemaTree<'f>) {
         let anchor = tree.text("$anchor").map(|name| format!("#{name}").into());
         [tree.text("$id"), tree.text("id"), anchor].iter().flatten().for_each(|id| self.note(file, id, tree));
         tree.members.iter().for_each(|(_, below)| self.note_ids(file, below));
     }
 
-    fn note(&mut self, file: usize, name: &str, tree: &'f Tree<'f>) {
+    fn note(&mut self, file: usize, name: &str, tree: &'f SchemaTree<'f>) {
         let name = name.trim_end_matches('#');
         self.named.insert((file, name.to_owned()), tree);
         let known = self.by_last_part.entry(last_part(name).to_owned()).or_insert(Some(tree));
         known.take_if(|known| known.raw != tree.raw);
     }
 
-    /// Where a `$ref` leads that stands in `from`.
-    pub(super) fn find(&self, from: &Tree<'_>, address: &str) -> Option<&'f Tree<'f>> {
+    /// Returns the target of a `$ref` that occurs in `from`.
+    pub(super) fn find(&self, from: &SchemaTree<'_>, address: &str) -> Option<&'f SchemaTree<'f>> {
         let named = |file, name: &str| self.named.get(&(file, name.to_owned())).copied();
         let (name, fragment) = address.split_once('#').unwrap_or((address, ""));
         let top = match name {

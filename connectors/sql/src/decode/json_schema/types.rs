@@ -1,49 +1,53 @@
-//! The type that a JSON Schema gives a value.
+//! Derives the type of a value from a JSON Schema.
 //!
-//! Invariant: where it allows several, the value is read as JSON without a schema is, and a new column for it holds documents.
+//! Invariant: if the schema allows several types, the value is read like JSON without a schema, and a new
+//! column for it holds documents.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
 use oncesink_engine::names;
 
-use super::tree::{File, Targets, Tree};
-use crate::decode::schema::{DEPTH_MAX, Kind, Schema, Type};
+use super::tree::{RefTargets, SchemaDocument, SchemaTree};
+use crate::decode::schema::{DEPTH_MAX, Encoding, LogicalType, Schema};
 
-/// A level of values may take three of the schema: a choice with null, a `$ref`, the object.
+/// The deepest nesting of a schema. One level of values may take three levels of the schema: a choice with
+/// null, a `$ref` and the object.
 const LEVELS_MAX: usize = 3 * DEPTH_MAX;
-/// Definitions that include each other multiply their fields.
+/// The most parts that are visited. Definitions that include each other multiply their fields.
 const WORK_MAX: usize = 1_000_000;
 
-/// What a part of a schema says.
+/// The type that one part of a JSON Schema gives a value, if any.
 #[derive(Clone)]
-enum Said {
+enum PartType {
     Nothing,
     Null,
     Type(Arc<Schema>),
 }
 
-type Field = (String, Arc<Schema>);
+type NamedType = (String, Arc<Schema>);
 
-/// Of the first file. The error completes "the schema ...".
-pub(super) fn of<'f>(files: &'f [File<'f>]) -> Result<Arc<Schema>, String> {
-    Types { targets: Targets::of(files), said: HashMap::new(), open: Vec::new(), work: 0 }
+/// Returns the type that the first file describes. An error is the rest of a sentence that begins with "the
+/// schema".
+pub(super) fn of<'f>(files: &'f [SchemaDocument<'f>]) -> Result<Arc<Schema>, String> {
+    TypeResolver { targets: RefTargets::of(files), said: HashMap::new(), open: Vec::new(), work: 0 }
         .schema(Some(&files[0].top))
 }
 
-struct Types<'f> {
-    targets: Targets<'f>,
-    /// By part and by the level at which it was met, so that no type grows higher than the levels allow.
-    said: HashMap<(*const Tree<'f>, usize), Said>,
-    open: Vec<*const Tree<'f>>,
+struct TypeResolver<'f> {
+    targets: RefTargets<'f>,
+    /// The types found so far. The key includes the depth at which a part was reached, so that no type
+    /// exceeds the limit on depth.
+    said: HashMap<(*const SchemaTree<'f>, usize), PartType>,
+    open: Vec<*const SchemaTree<'f>>,
     work: usize,
 }
 
-impl<'f> Types<'f> {
-    fn schema(&mut self, tree: Option<&'f Tree<'f>>) -> Result<Arc<Schema>, String> {
+impl<'f> TypeResolver<'f> {
+    fn schema(&mut self, tree: Option<&'f SchemaTree<'f>>) -> Result<Arc<Schema>, String> {
         Ok(match tree.map(|tree| self.read(tree)).transpose()? {
-            Some(Said::Type(schema)) => schema,
-            _ => Arc::new(plain(Type::Document)),
+            Some(PartType::Type(schema)) => schema,
+            _ => Arc::new(plain(LogicalType::Document)),
         })
     }
 
@@ -52,10 +56,10 @@ impl<'f> Types<'f> {
         if self.work > WORK_MAX { Err(format!("expands to more than {WORK_MAX} parts")) } else { Ok(()) }
     }
 
-    fn read(&mut self, tree: &'f Tree<'f>) -> Result<Said, String> {
+    fn read(&mut self, tree: &'f SchemaTree<'f>) -> Result<PartType, String> {
         let place = (std::ptr::from_ref(tree), self.open.len());
         if self.open.contains(&place.0) || self.open.len() == LEVELS_MAX {
-            return Ok(Said::Nothing);
+            return Ok(PartType::Nothing);
         }
         if let Some(said) = self.said.get(&place) {
             return Ok(said.clone());
@@ -68,8 +72,8 @@ impl<'f> Types<'f> {
         Ok(said)
     }
 
-    /// What a part includes, together with what it says itself.
-    fn all_of(&mut self, tree: &'f Tree<'f>) -> Result<Said, String> {
+    /// Returns the type of a part, combining its own keywords with those of the parts that it includes.
+    fn all_of(&mut self, tree: &'f SchemaTree<'f>) -> Result<PartType, String> {
         let lacks = |address: &str| {
             format!(
                 "has a $ref to {}, which is neither in it nor among its references",
@@ -90,32 +94,35 @@ impl<'f> Types<'f> {
             types.retain(|schema| schema.fields().is_some());
             return self.joined(tree, &types, narrower);
         }
-        let unsaid =
-            if parts.iter().any(|part| matches!(part, Said::Null)) { Said::Null } else { Said::Nothing };
-        Ok(types.into_iter().reduce(narrower).map_or(unsaid, Said::Type))
+        let unsaid = if parts.iter().any(|part| matches!(part, PartType::Null)) {
+            PartType::Null
+        } else {
+            PartType::Nothing
+        };
+        Ok(types.into_iter().reduce(narrower).map_or(unsaid, PartType::Type))
     }
 
-    fn one_of(&mut self, tree: &'f Tree<'f>) -> Result<Said, String> {
+    fn one_of(&mut self, tree: &'f SchemaTree<'f>) -> Result<PartType, String> {
         let sides = [tree.list("oneOf"), tree.list("anyOf")].concat();
         let sides = sides.into_iter().map(|side| self.read(side)).collect::<Result<Vec<_>, _>>()?;
         let types = types(&sides);
-        if sides.iter().any(|side| matches!(side, Said::Nothing)) {
-            return Ok(Said::Nothing);
+        if sides.iter().any(|side| matches!(side, PartType::Nothing)) {
+            return Ok(PartType::Nothing);
         }
         if types.len() > 1 && types.iter().all(|schema| schema.fields().is_some()) {
             return self.joined(tree, &types, either);
         }
-        Ok(types.into_iter().reduce(either).map_or(Said::Nothing, Said::Type))
+        Ok(types.into_iter().reduce(either).map_or(PartType::Nothing, PartType::Type))
     }
 
-    /// An object with the fields of all these.
+    /// Returns an object type with the fields of all these `objects`.
     fn joined(
         &mut self,
-        tree: &Tree<'_>,
+        tree: &SchemaTree<'_>,
         objects: &[Arc<Schema>],
         both: fn(Arc<Schema>, Arc<Schema>) -> Arc<Schema>,
-    ) -> Result<Said, String> {
-        let (mut fields, mut places) = (Vec::<Field>::new(), HashMap::new());
+    ) -> Result<PartType, String> {
+        let (mut fields, mut places) = (Vec::<NamedType>::new(), HashMap::new());
         for (name, schema) in objects.iter().filter_map(|object| object.fields()).flatten() {
             self.spend(weight(name))?;
             let place = *places.entry(name).or_insert(fields.len());
@@ -127,39 +134,42 @@ impl<'f> Types<'f> {
         Ok(titled(Schema::structure(fields), tree))
     }
 
-    fn own(&mut self, tree: &'f Tree<'f>) -> Result<Said, String> {
+    fn own(&mut self, tree: &'f SchemaTree<'f>) -> Result<PartType, String> {
         let parameters = tree.get("connect.parameters").and_then(|tree| serde_json::from_str(tree.raw).ok());
-        let logical =
-            Schema::logical(&tree.text("title").unwrap_or_default(), &parameters.unwrap_or_default())?;
+        let logical = Schema::from_logical_name(
+            &tree.text("title").unwrap_or_default(),
+            &parameters.unwrap_or_default(),
+        )?;
         let hint = tree.text("connect.type").unwrap_or_default();
         if let Some(schema) = logical.or_else(|| Schema::primitive(&hint)) {
             return Ok(titled(schema, tree));
         }
         let mut words = words(tree);
         if words == ["null"] {
-            return Ok(Said::Null);
+            return Ok(PartType::Null);
         }
         words.retain(|word| *word != "null");
         let properties = tree.get("properties").filter(|properties| !properties.members.is_empty());
         let schema = match (&words[..], properties) {
             ([] | ["object"], Some(properties)) => self.object(properties)?,
-            (["object"], None) if tree.get("patternProperties").is_none() => {
-                Schema::map(Arc::new(plain(Type::Text)), self.schema(tree.get("additionalProperties"))?)
-            }
+            (["object"], None) if tree.get("patternProperties").is_none() => Schema::map(
+                Arc::new(plain(LogicalType::Text)),
+                self.schema(tree.get("additionalProperties"))?,
+            ),
             (["array"], _) => self.array(tree, hint == "map")?,
             (["string"], _) => plain(of_format(&tree.text("format").unwrap_or_default())),
-            (["integer"], _) => plain(Type::Int64),
-            (["number"] | ["integer", "number"], _) => plain(Type::Float64),
-            (["boolean"], _) => plain(Type::Boolean),
-            _ => return Ok(Said::Nothing),
+            (["integer"], _) => plain(LogicalType::Int64),
+            (["number"] | ["integer", "number"], _) => plain(LogicalType::Float64),
+            (["boolean"], _) => plain(LogicalType::Boolean),
+            _ => return Ok(PartType::Nothing),
         };
         Ok(titled(schema, tree))
     }
 
-    fn object(&mut self, properties: &'f Tree<'f>) -> Result<Schema, String> {
+    fn object(&mut self, properties: &'f SchemaTree<'f>) -> Result<Schema, String> {
         self.spend(properties.members.iter().map(|(name, _)| weight(name)).sum())?;
         let mut members: Vec<_> = properties.members.iter().collect();
-        // Connect writes them in any order, and its own beside each.
+        // Kafka Connect writes the properties in any order, and notes the real position in each.
         members.sort_by_cached_key(|(_, tree)| {
             tree.get("connect.index").and_then(|index| index.raw.parse().ok()).unwrap_or(usize::MAX)
         });
@@ -167,24 +177,27 @@ impl<'f> Types<'f> {
         Ok(Schema::structure(fields.collect::<Result<_, String>>()?))
     }
 
-    /// Connect writes a map whose keys are no strings as an array of its entries.
-    fn array(&mut self, tree: &'f Tree<'f>, is_map: bool) -> Result<Schema, String> {
+    /// Returns the type of an array. Kafka Connect writes a map whose keys are not strings as an array of its
+    /// entries.
+    fn array(&mut self, tree: &'f SchemaTree<'f>, is_map: bool) -> Result<Schema, String> {
         let element = self.schema(tree.get("items").filter(|_| tree.get("prefixItems").is_none()))?;
-        Ok(match (element.kind.field("key"), element.kind.field("value")) {
-            (Some(key), Some(value)) if is_map => Schema::map(Arc::clone(key), Arc::clone(value)),
+        let field = |name: &str| element.encoding.shared_field(name).cloned();
+        Ok(match (field("key"), field("value")) {
+            (Some(key), Some(value)) if is_map => Schema::map(key, value),
             _ => Schema::array(element),
         })
     }
 }
 
-/// Of a field, whose name is copied.
+/// Returns the amount of work for one field, whose name has to be copied.
 fn weight(name: &str) -> usize {
     1 + name.len() / 32
 }
 
-/// The words of `type`, or else those for the values of `enum` and `const`; sorted, each once.
-fn words<'t>(tree: &Tree<'t>) -> Vec<&'t str> {
-    let of_value = |value: &Tree<'_>| match value.raw.as_bytes().first() {
+/// Returns the names in `type`, or else the types of the values in `enum` and `const`. They are sorted and
+/// unique.
+fn words<'t>(tree: &SchemaTree<'t>) -> Vec<&'t str> {
+    let of_value = |value: &SchemaTree<'_>| match value.raw.as_bytes().first() {
         Some(b'"') => "string",
         Some(b'n') => "null",
         Some(b't' | b'f') => "boolean",
@@ -202,50 +215,54 @@ fn words<'t>(tree: &Tree<'t>) -> Vec<&'t str> {
     words
 }
 
-fn of_format(format: &str) -> Type {
+fn of_format(format: &str) -> LogicalType {
     match format {
-        "date-time" => Type::Instant,
-        "date" => Type::Day,
-        "time" => Type::TimeWithOffset,
-        "duration" => Type::Span,
-        "uuid" => Type::Uuid,
-        _ => Type::Text,
+        "date-time" => LogicalType::Instant,
+        "date" => LogicalType::Day,
+        "time" => LogicalType::TimeWithOffset,
+        "duration" => LogicalType::Interval,
+        "uuid" => LogicalType::Uuid,
+        _ => LogicalType::Text,
     }
 }
 
-fn plain(of: Type) -> Schema {
-    Schema::new(Kind::Plain, of)
+fn plain(of: LogicalType) -> Schema {
+    Schema::new(Encoding::Plain, of)
 }
 
-fn titled(schema: Schema, tree: &Tree<'_>) -> Said {
-    Said::Type(Arc::new(schema.named(tree.text("title").as_deref())))
+fn titled(schema: Schema, tree: &SchemaTree<'_>) -> PartType {
+    PartType::Type(Arc::new(schema.named(tree.text("title").as_deref())))
 }
 
-fn types(parts: &[Said]) -> Vec<Arc<Schema>> {
+fn types(parts: &[PartType]) -> Vec<Arc<Schema>> {
     parts
         .iter()
-        .filter_map(|part| if let Said::Type(schema) = part { Some(Arc::clone(schema)) } else { None })
+        .filter_map(|part| if let PartType::Type(schema) = part { Some(Arc::clone(schema)) } else { None })
         .collect()
 }
 
-/// Of a value that is both: the one that says more.
+/// Returns the more specific of two types, for a value that has both.
 fn narrower(one: Arc<Schema>, other: Arc<Schema>) -> Arc<Schema> {
-    let rank = |schema: &Schema| match (&schema.kind, schema.of) {
-        (Kind::Plain, Type::Document) => 0,
-        (Kind::Plain, Type::Text | Type::Float64) | (Kind::Map(..), _) => 1,
-        (Kind::Plain, _) => 2,
+    let rank = |schema: &Schema| match (&schema.encoding, schema.logical_type) {
+        (Encoding::Plain, LogicalType::Document) => 0,
+        (Encoding::Plain, LogicalType::Text | LogicalType::Float64) | (Encoding::Map(..), _) => 1,
+        (Encoding::Plain, _) => 2,
         _ => 3,
     };
     if rank(&other) > rank(&one) { other } else { one }
 }
 
-/// Of a value that is one of the two.
+/// Returns the type for a value that has one of two types.
 fn either(one: Arc<Schema>, other: Arc<Schema>) -> Arc<Schema> {
-    let are_alike = match (&one.kind, &other.kind) {
-        (Kind::Plain, Kind::Plain) => true,
-        (Kind::Struct(_) | Kind::Array(_) | Kind::Map(..), _) => Arc::ptr_eq(&one, &other),
-        // The name of a logical type tells its unit.
+    let are_alike = match (&one.encoding, &other.encoding) {
+        (Encoding::Plain, Encoding::Plain) => true,
+        (Encoding::Struct(_) | Encoding::Array(_) | Encoding::Map(..), _) => Arc::ptr_eq(&one, &other),
+        // The name of a logical type implies its unit.
         _ => one.name == other.name,
     };
-    if are_alike && one.of == other.of { one } else { Arc::new(plain(Type::Document)) }
+    if are_alike && one.logical_type == other.logical_type {
+        one
+    } else {
+        Arc::new(plain(LogicalType::Document))
+    }
 }

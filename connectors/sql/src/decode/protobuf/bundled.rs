@@ -1,8 +1,9 @@
-//! Files that a schema may import without a reference, beside `google/protobuf`: as much of them as the wire shows.
+//! The files besides `google/protobuf` that a schema may import without a reference. They declare only what
+//! affects the wire format.
 
 pub(super) const META: &str = "confluent/meta.proto";
 
-/// The text of such a file. Its package is its folder.
+/// Returns the text of a bundled file. Its package is named after its directory.
 pub(super) fn text(name: &str) -> Option<String> {
     let (folder, file) = name.strip_suffix(".proto")?.rsplit_once('/')?;
     let body = match (folder, file) {

@@ -1,23 +1,25 @@
-//! The fields of a message as typed values, in one pass.
+//! Reads the top-level fields of a Protobuf message as typed values, in one pass.
 //!
-//! Must not: allocate for a record of scalars and well-known types. What no serializer writes, such as two sides of a oneof, is left to the JSON.
+//! This does not allocate for a record of scalars and well-known types. It gives up on what no serializer
+//! writes, such as two fields of one oneof, and the record is then decoded as JSON.
 
-use super::message::{Count, Item, Message, Of, Shape};
-use super::walk::{Walk, take};
-use super::wire::Wire;
-use crate::decode::decoder::Value;
-use crate::decode::output::Output;
+use super::message::{FieldOccurrence, FieldPresence, FieldType, JsonForm, MessageType};
+use super::walk::{ProtobufToJson, take};
+use super::wire::ProtobufReader;
+use crate::decode::json;
+use crate::decode::json_writer::JsonWriter;
+use crate::value::Value;
 
 #[inline]
 pub(super) fn read<'b>(
-    messages: &'b [Message],
-    message: &'b Message,
+    messages: &'b [MessageType],
+    message: &'b MessageType,
     bytes: &'b [u8],
     values: &mut [Value<'b>],
-    out: &mut Output,
+    out: &mut JsonWriter<'b>,
 ) -> Option<()> {
     values.fill(Value::Null);
-    let (mut wire, mut oneofs, mut compound) = (Wire(bytes), 0_u64, Vec::new());
+    let (mut wire, mut oneofs, mut compound) = (ProtobufReader(bytes), 0_u64, Vec::new());
     while !wire.0.is_empty() {
         let tag = wire.tag().ok()?;
         let nth = message.find(tag.number)?;
@@ -25,17 +27,18 @@ pub(super) fn read<'b>(
         if let Some(bit) = field.oneof.map(|oneof| 1_u64.rotate_left(oneof)) {
             oneofs = (oneofs & bit == 0).then_some(oneofs | bit)?;
         }
-        let is_one = !matches!(field.count, Count::List | Count::Map) && tag.form == field.form;
-        if is_one && let Of::Scalar(scalar) = &field.of {
+        let is_one =
+            !matches!(field.count, FieldPresence::List | FieldPresence::Map) && tag.form == field.form;
+        if is_one && let FieldType::Scalar(scalar) = &field.of {
             wire.scalar(scalar, value).ok()?;
         } else if is_one
-            && let Of::Message(of) = field.of
-            && let Shape::Known(known) = messages[of].shape
+            && let FieldType::Message(of) = field.of
+            && let JsonForm::Known(known) = messages[of].shape
         {
             let bytes = wire.content(tag, 0).ok().filter(|_| matches!(value, Value::Null))?;
-            *value = known.read(&messages[of], [bytes], out).ok()?;
+            *value = known.read(&messages[of], [bytes], out.arena).ok()?;
         } else {
-            let mut item = Item { nth, value: Value::Null };
+            let mut item = FieldOccurrence { nth, value: Value::Null };
             field.read(tag, &mut wire, &mut item.value).ok()?;
             compound.push(item);
         }
@@ -44,23 +47,25 @@ pub(super) fn read<'b>(
     complete(messages, message, &compound, values, out)
 }
 
-/// Fields that the bytes leave out, and those that are JSON.
+/// Sets the fields that the bytes leave out, and those whose values are JSON.
 #[inline]
 fn complete<'b>(
-    messages: &'b [Message],
-    message: &'b Message,
-    mut compound: &[Item<'b>],
+    messages: &'b [MessageType],
+    message: &'b MessageType,
+    mut compound: &[FieldOccurrence<'b>],
     values: &mut [Value<'b>],
-    out: &mut Output,
+    out: &mut JsonWriter<'b>,
 ) -> Option<()> {
     for (nth, value) in values.iter_mut().enumerate().filter(|(_, value)| matches!(value, Value::Null)) {
         let (field, start) = (&message.fields[nth], out.len());
         match (field.count, take(&mut compound, nth)) {
-            (Count::Optional, []) => {}
-            (Count::Implicit, []) if matches!(field.of, Of::Scalar(_)) => *value = field.zero(),
+            (FieldPresence::Optional, []) => {}
+            (FieldPresence::Implicit, []) if matches!(field.of, FieldType::Scalar(_)) => {
+                *value = field.zero()
+            }
             (_, items) => {
-                Walk::new(messages, out, 1).field(field, items).ok()?;
-                *value = Value::Json(start, out.len());
+                ProtobufToJson::new(messages, out, 1).field(field, items).ok()?;
+                *value = json::parse_value(out.keep_since(start).ok()?);
             }
         }
     }

@@ -1,25 +1,26 @@
-//! Messages of Google and Confluent that stand for one value: a time, a decimal, something that may be null.
+//! Reads the messages of Google and Confluent that stand for one value, such as a time, a decimal or a
+//! nullable scalar.
 
 use jiff::civil::Date;
 use num_bigint::BigInt;
 use prost_reflect::{Kind as Declared, MessageDescriptor};
 
-use super::message::{Message, Shape};
-use super::wire::{Flaw, OTHER_TYPE, Wire};
-use crate::decode::decoder::Value;
-use crate::decode::output::Output;
-use crate::value::unscaled;
+use super::message::{JsonForm, MessageType};
+use super::wire::{OTHER_TYPE, ProtobufReader, WireError};
+use crate::decode::arena::RecordArena;
+use crate::value::{Value, unscaled};
 
 const MICROS: i64 = 1_000_000;
 const NANOS: i64 = 1_000_000_000;
-/// In seconds: the years 1 to 9999.
+/// The years 1 to 9999, in seconds since 1970.
 const MOMENTS: std::ops::Range<i64> = -62_135_596_800..253_402_300_800;
 
-/// One value has no room to keep it in.
-pub(super) const UNKNOWN_NUMBER: Flaw = "a field number that is not in its type";
+/// The error for an unknown field in a message that stands for one value, which has no place to keep it.
+pub(super) const UNKNOWN_NUMBER: WireError = "a field number that is not in its type";
 
+/// A message type that stands for a single value.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Known {
+pub(super) enum WellKnownType {
     Wrapper,
     /// Microseconds since 1970.
     Timestamp,
@@ -32,45 +33,49 @@ pub(super) enum Known {
     Decimal,
 }
 
-/// By its name and its fields: anybody can register another message under such a name.
-pub(super) fn shape(message: &MessageDescriptor) -> Shape {
+/// Returns the JSON form of a message. The fields are checked as well as the name, because anybody can
+/// register another message under a well-known name.
+pub(super) fn shape(message: &MessageDescriptor) -> JsonForm {
     use Declared::{Bytes, Int32, Int64, Uint32};
     let declared = &message.descriptor_proto().field;
     let are_single = declared.iter().zip(1..).all(|(field, number)| field.number() == number)
         && message.fields().all(|field| !field.is_list() && field.kind().as_message().is_none());
     let kinds: Vec<Declared> = message.fields().filter(|_| are_single).map(|field| field.kind()).collect();
-    Shape::Known(match (message.full_name(), &kinds[..]) {
+    JsonForm::Known(match (message.full_name(), &kinds[..]) {
         ("google.protobuf.Struct" | "google.protobuf.ListValue", _) if declared.len() == 1 => {
-            return Shape::Inner;
+            return JsonForm::Inner;
         }
         ("google.protobuf.Value", _)
             if !declared.is_empty() && declared.iter().all(|field| field.oneof_index == Some(0)) =>
         {
-            return Shape::Inner;
+            return JsonForm::Inner;
         }
-        ("google.protobuf.Timestamp", [Int64, Int32]) => Known::Timestamp,
-        ("google.protobuf.Duration", [Int64, Int32]) => Known::Duration,
-        ("google.type.Date", [Int32, Int32, Int32]) => Known::Date,
-        ("google.type.TimeOfDay", [Int32, Int32, Int32, Int32]) => Known::TimeOfDay,
-        ("confluent.type.Decimal", [Bytes, Uint32, Int32]) => Known::Decimal,
-        ("google.type.Decimal", [Declared::String]) => Known::Wrapper,
-        (name, [_]) if name.starts_with("google.protobuf.") && name.ends_with("Value") => Known::Wrapper,
-        _ => return Shape::Object,
+        ("google.protobuf.Timestamp", [Int64, Int32]) => WellKnownType::Timestamp,
+        ("google.protobuf.Duration", [Int64, Int32]) => WellKnownType::Duration,
+        ("google.type.Date", [Int32, Int32, Int32]) => WellKnownType::Date,
+        ("google.type.TimeOfDay", [Int32, Int32, Int32, Int32]) => WellKnownType::TimeOfDay,
+        ("confluent.type.Decimal", [Bytes, Uint32, Int32]) => WellKnownType::Decimal,
+        ("google.type.Decimal", [Declared::String]) => WellKnownType::Wrapper,
+        (name, [_]) if name.starts_with("google.protobuf.") && name.ends_with("Value") => {
+            WellKnownType::Wrapper
+        }
+        _ => return JsonForm::Object,
     })
 }
 
-impl Known {
-    /// The value of all `parts` together. A number beyond 64 bits is appended to `out`.
+impl WellKnownType {
+    /// Returns the value of a message that occurs in these `parts`. The digits of a number beyond 64 bits are
+    /// kept in the arena.
     #[inline(always)]
     pub(super) fn read<'b>(
         self,
-        message: &'b Message,
+        message: &'b MessageType,
         parts: impl IntoIterator<Item = &'b [u8]>,
-        out: &mut Output,
-    ) -> Result<Value<'b>, Flaw> {
+        arena: &'b RecordArena,
+    ) -> Result<Value<'b>, WireError> {
         use Value::{Bytes, Int};
         let mut values = [message.fields[0].zero(), Int(0), Int(0), Int(0)];
-        for mut wire in parts.into_iter().map(Wire) {
+        for mut wire in parts.into_iter().map(ProtobufReader) {
             while !wire.0.is_empty() {
                 let tag = wire.tag()?;
                 let nth = tag.number as usize - 1;
@@ -91,8 +96,8 @@ impl Known {
             (Self::Date, &[Int(year), Int(month), Int(day), _]) => {
                 days(year, month, day).map(Int).ok_or("a Date that is not a valid calendar day")
             }
-            (Self::Duration, &[Int(seconds), Int(nanos), ..]) => duration(seconds, nanos, out),
-            (Self::Decimal, &[Bytes(bytes), _, Int(scale), _]) => decimal(bytes, scale as i32, out),
+            (Self::Duration, &[Int(seconds), Int(nanos), ..]) => duration(seconds, nanos, arena),
+            (Self::Decimal, &[Bytes(bytes), _, Int(scale), _]) => decimal(bytes, scale as i32, arena),
             _ => Err(OTHER_TYPE),
         }
     }
@@ -109,8 +114,8 @@ fn days(year: i64, month: i64, day: i64) -> Option<i64> {
     Some(date.duration_since(Date::constant(1970, 1, 1)).as_hours() / 24)
 }
 
-/// With 0, 3, 6 or 9 digits behind the point, as Protobuf's own JSON has it.
-fn duration(seconds: i64, nanos: i64, out: &mut Output) -> Result<Value<'static>, Flaw> {
+/// Returns seconds with 0, 3, 6 or 9 fractional digits, as Protobuf's JSON mapping has them.
+fn duration(seconds: i64, nanos: i64, arena: &RecordArena) -> Result<Value<'_>, WireError> {
     if nanos.abs() >= NANOS || seconds.signum() * nanos < 0 {
         return Err("a Duration whose nanos are out of range or differ in sign from its seconds");
     }
@@ -120,11 +125,11 @@ fn duration(seconds: i64, nanos: i64, out: &mut Output) -> Result<Value<'static>
     }
     Ok(whole
         .try_into()
-        .map_or_else(|_| wide(&whole.to_string(), scale, out), |whole| Value::Decimal(whole, scale)))
+        .map_or_else(|_| wide(&whole.to_string(), scale, arena), |whole| Value::Decimal(whole, scale)))
 }
 
 #[inline]
-fn decimal(bytes: &[u8], scale: i32, out: &mut Output) -> Result<Value<'static>, Flaw> {
+fn decimal<'b>(bytes: &[u8], scale: i32, arena: &'b RecordArena) -> Result<Value<'b>, WireError> {
     match bytes {
         [] => Err("a Decimal without bytes"),
         [first, rest @ ..] if rest.len() < 8 => Ok(Value::Decimal(
@@ -132,12 +137,10 @@ fn decimal(bytes: &[u8], scale: i32, out: &mut Output) -> Result<Value<'static>,
             scale,
         )),
         _ if bytes.len() > unscaled::BYTES_MAX => Err("a Decimal of more than 8192 bytes"),
-        _ => Ok(wide(&BigInt::from_signed_bytes_be(bytes).to_string(), scale, out)),
+        _ => Ok(wide(&BigInt::from_signed_bytes_be(bytes).to_string(), scale, arena)),
     }
 }
 
-fn wide(whole: &str, scale: i32, out: &mut Output) -> Value<'static> {
-    let start = out.len();
-    out.raw(&unscaled::scaled(whole, scale));
-    Value::Json(start, out.len())
+fn wide<'b>(whole: &str, scale: i32, arena: &'b RecordArena) -> Value<'b> {
+    Value::Json(arena.keep(&unscaled::scaled(whole, scale)))
 }

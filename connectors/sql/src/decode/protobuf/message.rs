@@ -1,82 +1,90 @@
-//! A type of message as the walks need it, and its bytes taken apart one level deep.
+//! Protobuf message types in the form that decoding needs, and the splitting of a message into its fields.
 
 use std::sync::Arc;
 
 use oncesink_engine::names;
 
-use super::known::Known;
-use super::wire::{DELIMITED, Flaw, OTHER_TYPE, Scalar, Tag, Wire};
-use crate::decode::decoder::{Value, invalid};
-use crate::decode::json::Refusal;
+use super::known::WellKnownType;
+use super::wire::{DELIMITED, FieldTag, OTHER_TYPE, ProtobufReader, ScalarType, WireError};
+use crate::decode::error::RecordError;
 use crate::decode::schema::Schema;
+use crate::value::Value;
 
-/// Messages name each other by their places in one list, since they may stand within themselves.
-pub(super) struct Message {
-    /// In the order of the text.
-    pub(super) fields: Vec<Field>,
-    /// Their numbers, ascending, each with the field's place.
+/// A Protobuf message type. Types refer to each other by their index in one list, because they can be
+/// recursive.
+pub(super) struct MessageType {
+    /// The fields in the order of their declaration.
+    pub(super) fields: Vec<MessageField>,
+    /// The field numbers in ascending order, each with the index of its field.
     pub(super) numbers: Vec<(u32, usize)>,
-    pub(super) shape: Shape,
+    pub(super) shape: JsonForm,
     pub(super) schema: Arc<Schema>,
 }
 
-/// What a message is in JSON.
+/// How a message type is represented in JSON.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Shape {
+pub(super) enum JsonForm {
     Object,
-    /// One value, made of its few scalars.
-    Known(Known),
-    /// Its only field, or the only one that is set: `Struct`, `ListValue`, `Value`.
+    /// The message stands for one value, which is computed from its scalar fields.
+    Known(WellKnownType),
+    /// The message is represented by the only field that is set. This applies to `Struct`, `ListValue` and
+    /// `Value`.
     Inner,
 }
 
-pub(super) struct Field {
+pub(super) struct MessageField {
     pub(super) name: String,
     pub(super) number: u32,
     /// The wire type of one value.
     pub(super) form: u8,
-    pub(super) of: Of,
-    pub(super) count: Count,
-    /// Where it has other sides.
+    pub(super) of: FieldType,
+    pub(super) count: FieldPresence,
+    /// The index of the field's oneof, if that has more than one field.
     pub(super) oneof: Option<u32>,
-    /// Of one value. A document where a message stands within itself, or too deep.
+    /// The schema of one value of the field. It is a document if the message is recursive or nested too
+    /// deeply.
     pub(super) schema: Arc<Schema>,
 }
 
-pub(super) enum Of {
-    Scalar(Scalar),
+/// The type of a Protobuf field: a scalar, or the message type with this index.
+pub(super) enum FieldType {
+    Scalar(ScalarType),
     Message(usize),
 }
 
+/// How often a Protobuf field occurs, and what its absence means.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Count {
-    /// Zero when left out.
+pub(super) enum FieldPresence {
+    /// An absent field has its zero value.
     Implicit,
-    /// Null when left out.
+    /// An absent field is null.
     Optional,
     Required,
     List,
-    /// Of messages with two fields, a scalar key and a value.
+    /// The field repeats a message of a scalar key and a value.
     Map,
 }
 
-/// One occurrence of a field.
+/// One occurrence of a field in the bytes of a message.
 #[derive(Clone, Copy)]
-pub(super) struct Item<'b> {
-    /// The field's place; of one that the schema lacks, its number plus the count of all fields.
+pub(super) struct FieldOccurrence<'b> {
+    /// The index of the field. For a field that is not in the schema, this is its number plus the count of
+    /// all fields.
     pub(super) nth: usize,
-    /// Bytes for a message and for packed numbers; with the tag for a field that the schema lacks.
+    /// The value. A message or packed numbers are given as bytes. For a field that is not in the schema,
+    /// these include its tag.
     pub(super) value: Value<'b>,
 }
 
-impl<'b> Item<'b> {
+impl<'b> FieldOccurrence<'b> {
     pub(super) fn bytes(&self) -> &'b [u8] {
         if let Value::Bytes(bytes) = self.value { bytes } else { &[] }
     }
 }
 
-impl Message {
-    /// The place of the field with this number. Most are numbered from 1, in their order.
+impl MessageType {
+    /// Returns the index of the field with this number. Most fields are numbered from 1 in their order, so
+    /// that is tried first.
     #[inline(always)]
     pub(super) fn find(&self, number: u32) -> Option<usize> {
         let guess = number as usize - 1;
@@ -86,10 +94,14 @@ impl Message {
         self.numbers.binary_search_by_key(&number, |(number, _)| *number).ok().map(|at| self.numbers[at].1)
     }
 
-    /// The fields in the order of the wire. A message that occurs several times is all its `parts` together.
-    pub(super) fn items<'b>(&'b self, parts: &[Item<'b>]) -> Result<Vec<Item<'b>>, Refusal> {
+    /// Returns the fields in the order of the bytes. A message that occurs several times consists of all its
+    /// `parts`.
+    pub(super) fn items<'b>(
+        &'b self,
+        parts: &[FieldOccurrence<'b>],
+    ) -> Result<Vec<FieldOccurrence<'b>>, RecordError> {
         let mut items = Vec::new();
-        for mut wire in parts.iter().map(|part| Wire(part.bytes())) {
+        for mut wire in parts.iter().map(|part| ProtobufReader(part.bytes())) {
             while !wire.0.is_empty() {
                 items.push(self.item(&mut wire)?);
             }
@@ -97,59 +109,62 @@ impl Message {
         Ok(items)
     }
 
-    fn item<'b>(&'b self, wire: &mut Wire<'b>) -> Result<Item<'b>, Refusal> {
+    fn item<'b>(&'b self, wire: &mut ProtobufReader<'b>) -> Result<FieldOccurrence<'b>, RecordError> {
         let start = wire.0;
         let tag = wire.tag().map_err(|flaw| self.refuse(flaw))?;
         let Some(nth) = self.find(tag.number) else {
             wire.content(tag, 0).map_err(|flaw| self.refuse(flaw))?;
-            return Ok(Item {
+            return Ok(FieldOccurrence {
                 nth: self.fields.len() + tag.number as usize,
                 value: Value::Bytes(wire.since(start)),
             });
         };
         let (field, mut value) = (&self.fields[nth], Value::Null);
         field.read(tag, wire, &mut value).map_err(|flaw| field.refuse(flaw))?;
-        Ok(Item { nth, value })
+        Ok(FieldOccurrence { nth, value })
     }
 
     #[cold]
-    pub(super) fn refuse(&self, flaw: Flaw) -> Refusal {
-        invalid(format_args!(
+    pub(super) fn refuse(&self, flaw: WireError) -> RecordError {
+        RecordError::invalid_record(format_args!(
             "Protobuf with {flaw}, in message {}",
             names::field(self.schema.name.as_deref().unwrap_or_default())
         ))
     }
 }
 
-impl Field {
-    /// Reads what an [`Item`] holds. Numbers may come packed or one by one, whatever the schema prefers.
+impl MessageField {
+    /// Reads the value of one occurrence. Numbers may be packed or not, whatever the schema says.
     #[inline(always)]
     pub(super) fn read<'b>(
         &'b self,
-        tag: Tag,
-        wire: &mut Wire<'b>,
+        tag: FieldTag,
+        wire: &mut ProtobufReader<'b>,
         value: &mut Value<'b>,
-    ) -> Result<(), Flaw> {
+    ) -> Result<(), WireError> {
         *value = Value::Bytes(match &self.of {
-            Of::Scalar(scalar) if tag.form == self.form => return wire.scalar(scalar, value),
-            Of::Scalar(_) if tag.form == DELIMITED && self.count == Count::List => wire.delimited()?,
+            FieldType::Scalar(scalar) if tag.form == self.form => return wire.scalar(scalar, value),
+            FieldType::Scalar(_) if tag.form == DELIMITED && self.count == FieldPresence::List => {
+                wire.delimited()?
+            }
             _ if tag.form != self.form => return Err(OTHER_TYPE),
             _ => wire.content(tag, 0)?,
         });
         Ok(())
     }
 
-    /// Hands over the values of an item: itself, or the numbers that are packed in it.
+    /// Calls `take` with an occurrence, or with each of the numbers that are packed in it.
     pub(super) fn unpack<'b>(
         &'b self,
-        item: &Item<'b>,
-        mut take: impl FnMut(Item<'b>) -> Result<(), Refusal>,
-    ) -> Result<(), Refusal> {
-        let (Of::Scalar(scalar), Value::Bytes(bytes), false) = (&self.of, item.value, self.form == DELIMITED)
+        item: &FieldOccurrence<'b>,
+        mut take: impl FnMut(FieldOccurrence<'b>) -> Result<(), RecordError>,
+    ) -> Result<(), RecordError> {
+        let (FieldType::Scalar(scalar), Value::Bytes(bytes), false) =
+            (&self.of, item.value, self.form == DELIMITED)
         else {
             return take(*item);
         };
-        let (mut wire, mut one) = (Wire(bytes), *item);
+        let (mut wire, mut one) = (ProtobufReader(bytes), *item);
         while !wire.0.is_empty() {
             wire.scalar(scalar, &mut one.value).map_err(|flaw| self.refuse(flaw))?;
             take(one)?;
@@ -159,11 +174,14 @@ impl Field {
 
     #[inline]
     pub(super) fn zero(&self) -> Value<'_> {
-        if let Of::Scalar(scalar) = &self.of { scalar.zero() } else { Value::Null }
+        if let FieldType::Scalar(scalar) = &self.of { scalar.zero() } else { Value::Null }
     }
 
     #[cold]
-    pub(super) fn refuse(&self, flaw: Flaw) -> Refusal {
-        invalid(format_args!("Protobuf with {flaw}, in field {}", names::field(&self.name)))
+    pub(super) fn refuse(&self, flaw: WireError) -> RecordError {
+        RecordError::invalid_record(format_args!(
+            "Protobuf with {flaw}, in field {}",
+            names::field(&self.name)
+        ))
     }
 }

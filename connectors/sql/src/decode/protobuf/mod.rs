@@ -1,6 +1,8 @@
-//! Protobuf, read by the writer's schema: descriptors by a library, the wire by a walk that builds no tree.
+//! Decodes Protobuf with the writer's schema. A library compiles the schema, and this module reads the bytes
+//! without building a tree.
 //!
-//! Invariant: a record is a whole state. Each field of its schema is carried, as null or as its zero where the bytes leave it out.
+//! Invariant: a record is a complete state. It has a value for every field of its schema, which is null or
+//! the field's zero value if the bytes leave it out.
 
 mod bundled;
 mod fields;
@@ -19,39 +21,46 @@ use std::sync::Arc;
 use oncesink_engine::schemas::Registered;
 use prost_reflect::MessageDescriptor;
 
-use self::message::Message;
-use self::source::Source;
-use self::walk::Walk;
-use self::wire::Wire;
-use super::decoder::{Compiled, Decoder, Value, invalid};
-use super::json::Refusal;
-use super::output::Output;
+use self::message::MessageType;
+use self::source::ProtoSource;
+use self::walk::ProtobufToJson;
+use self::wire::ProtobufReader;
+use super::decoder::{CompiledSchema, TypeDecoder};
+use super::error::RecordError;
+use super::json_writer::JsonWriter;
 use super::schema::Schema;
+use crate::value::Value;
 
-/// Messages within each other, as in Google's libraries. They are read by recursion, so this bounds the stack.
+/// The deepest nesting of messages, as in Google's libraries. Messages are read by recursion, so this bounds
+/// the stack.
 const DEPTH_MAX: usize = 100;
 
-/// The error completes "the schema ...".
-pub(super) fn compile(schema: &Registered) -> Result<Box<dyn Compiled>, String> {
-    let source = Source::of(schema)?;
+/// Compiles a Protobuf schema. An error is the rest of a sentence that begins with "the schema".
+pub(super) fn compile(schema: &Registered) -> Result<Box<dyn CompiledSchema>, String> {
+    let source = ProtoSource::of(schema)?;
     let messages = types::messages(&source).into();
-    Ok(Box::new(File(roots(source.file.messages().collect(), &source, &messages))))
+    Ok(Box::new(ProtobufSchema(roots(source.file.messages().collect(), &source, &messages))))
 }
 
-/// The messages that a file declares at its top.
-struct File(Vec<Root>);
+/// A compiled Protobuf schema: the messages that its file declares at the top level.
+struct ProtobufSchema(Vec<MessageDecoder>);
 
-/// A message as the type of a whole key or value.
-struct Root {
-    messages: Arc<[Message]>,
+/// Decodes keys or values of one message type.
+struct MessageDecoder {
+    messages: Arc<[MessageType]>,
     top: usize,
-    nested: Vec<Root>,
+    nested: Vec<MessageDecoder>,
 }
 
-fn roots(declared: Vec<MessageDescriptor>, source: &Source, messages: &Arc<[Message]>) -> Vec<Root> {
-    // Indexes count the messages of the text, and not those that `map<..>` stands for.
+fn roots(
+    declared: Vec<MessageDescriptor>,
+    source: &ProtoSource,
+    messages: &Arc<[MessageType]>,
+) -> Vec<MessageDecoder> {
+    // Message indexes count the messages in the schema's text, and not those that the compiler makes for
+    // `map<..>`.
     let written = declared.iter().filter(|message| !source.notes.unwritten.contains(message.full_name()));
-    let root = |message: &MessageDescriptor| Root {
+    let root = |message: &MessageDescriptor| MessageDecoder {
         messages: Arc::clone(messages),
         top: source.place(message),
         nested: roots(message.child_messages().collect(), source, messages),
@@ -59,10 +68,11 @@ fn roots(declared: Vec<MessageDescriptor>, source: &Source, messages: &Arc<[Mess
     written.map(root).collect()
 }
 
-impl File {
-    /// Follows message indexes: a count, and so many places. None at all stand for the first message.
+impl ProtobufSchema {
+    /// Reads the message indexes of a record, which are a count and that many indices. A count of zero means
+    /// the first message.
     #[inline]
-    fn root(&self, wire: &mut Wire<'_>) -> Option<&Root> {
+    fn root(&self, wire: &mut ProtobufReader<'_>) -> Option<&MessageDecoder> {
         let mut next = || usize::try_from(wire::zigzag(wire.varint().ok()?)).ok();
         match next()? {
             0 => self.0.first(),
@@ -71,33 +81,38 @@ impl File {
     }
 }
 
-impl Compiled for File {
+impl CompiledSchema for ProtobufSchema {
     fn select<'b>(
         &'b self,
         bytes: &'b [u8],
         indexes: Option<&[u8]>,
-    ) -> Result<(&'b dyn Decoder, &'b [u8]), Refusal> {
-        let mut value = Wire(bytes);
-        let root = match indexes.filter(|indexes| !indexes.is_empty()).map(Wire) {
+    ) -> Result<(&'b dyn TypeDecoder, &'b [u8]), RecordError> {
+        let mut value = ProtobufReader(bytes);
+        let root = match indexes.filter(|indexes| !indexes.is_empty()).map(ProtobufReader) {
             Some(mut header) => self.root(&mut header).filter(|_| header.0.is_empty()),
             None => self.root(&mut value),
         };
         let lost = "Protobuf whose message indexes match no message in the schema; the producer must write them \
              after the schema id, as a single zero byte for the first message";
-        Ok((root.ok_or_else(|| invalid(lost))?, value.0))
+        Ok((root.ok_or_else(|| RecordError::invalid_record(lost))?, value.0))
     }
 }
 
-impl Decoder for Root {
+impl TypeDecoder for MessageDecoder {
     fn schema(&self) -> &Arc<Schema> {
         &self.messages[self.top].schema
     }
 
-    fn json(&self, bytes: &[u8], out: &mut Output) -> Result<(), Refusal> {
-        Walk::new(&self.messages, out, 0).whole(self.top, bytes)
+    fn json<'b>(&'b self, bytes: &'b [u8], out: &mut JsonWriter<'b>) -> Result<(), RecordError> {
+        ProtobufToJson::new(&self.messages, out, 0).whole(self.top, bytes)
     }
 
-    fn fields<'b>(&'b self, bytes: &'b [u8], fields: &mut [Value<'b>], out: &mut Output) -> Option<()> {
+    fn fields<'b>(
+        &'b self,
+        bytes: &'b [u8],
+        fields: &mut [Value<'b>],
+        out: &mut JsonWriter<'b>,
+    ) -> Option<()> {
         fields::read(&self.messages, &self.messages[self.top], bytes, fields, out)
     }
 }

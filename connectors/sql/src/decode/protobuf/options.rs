@@ -1,7 +1,9 @@
-//! Takes out of a file all that says nothing of the wire, and notes the little of it that matters.
+//! Removes everything from a `.proto` file that does not affect the wire format, and notes the few options
+//! that matter.
 //!
-//! Registries are more lenient than protoc: they take options that nothing declares, and fields such as `op` beside `__op`. Records of such a schema
-//! can be read all the same. And the library reads an option's value by a recursion without a limit.
+//! Registries are more lenient than protoc. They accept undeclared options, and fields such as `op` next to
+//! `__op`. Records of such a schema can still be read. Besides, the library reads the value of an option by
+//! unlimited recursion.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::LazyLock;
@@ -15,20 +17,20 @@ use protox::file::File;
 
 use super::bundled;
 
-type Hints = HashMap<String, String>;
+type ConnectHints = HashMap<String, String>;
 
-/// All by full names.
+/// What was noted about a schema before its options were removed. All names are fully qualified.
 #[derive(Default)]
-pub(super) struct Notes {
-    /// Files in which a plain scalar that is left out is zero.
+pub(super) struct SchemaNotes {
+    /// The proto3 files, in which an absent scalar has its zero value.
     pub(super) proto3: HashSet<String>,
-    /// Messages that only the compiler made, for `map<..>`.
+    /// The messages that the compiler has generated for `map<..>`.
     pub(super) unwritten: HashSet<String>,
-    /// By field: the `params` of `confluent.field_meta`.
-    pub(super) hints: HashMap<String, Hints>,
+    /// The `params` of the option `confluent.field_meta`, for each field.
+    pub(super) hints: HashMap<String, ConnectHints>,
 }
 
-impl Notes {
+impl SchemaNotes {
     pub(super) fn take_from(&mut self, file: &mut FileDescriptorProto, is_text: bool) {
         if file.syntax.take_if(|syntax| syntax == "proto3").is_some() {
             self.proto3.insert(file.name().to_owned());
@@ -55,7 +57,7 @@ impl Notes {
         message.options = Some(MessageOptions { map_entry, ..MessageOptions::default() });
         for field in &mut message.field {
             let options = field.options.take().unwrap_or_default().uninterpreted_option;
-            let found: Hints = options.iter().filter_map(hints).flatten().collect();
+            let found: ConnectHints = options.iter().filter_map(hints).flatten().collect();
             self.hints.extend((!found.is_empty()).then(|| (format!("{name}.{}", field.name()), found)));
             (field.json_name, field.default_value) = (field.name.clone(), None);
         }
@@ -76,8 +78,9 @@ fn name_of(option: &UninterpretedOption) -> String {
     option.name.iter().map(|part| part.name_part.trim_start_matches('.')).collect::<Vec<_>>().join(".")
 }
 
-/// They only narrow the type of a new column: no value is read otherwise without them.
-fn hints(option: &UninterpretedOption) -> Option<Hints> {
+/// Returns the type hints in an option. They only narrow the type of a new column, and never change how a
+/// value is read.
+fn hints(option: &UninterpretedOption) -> Option<ConnectHints> {
     static META: LazyLock<Option<MessageDescriptor>> = LazyLock::new(|| {
         let mut pool = DescriptorPool::new();
         pool.add_file_descriptor_proto(

@@ -1,6 +1,7 @@
-//! The text of a schema with all that it imports, as descriptors.
+//! Compiles the text of a Protobuf schema and its imports into descriptors.
 //!
-//! Must not: open a file. An import is a reference of the schema, or one of those that every registry takes for granted.
+//! This module never opens a file. An import is either a reference of the schema, or one of the files that
+//! every registry provides.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -17,29 +18,31 @@ use protox::file::{File, FileResolver, GoogleFileResolver};
 use protox::{Compiler, Error};
 
 use super::bundled;
-use super::options::Notes;
-use crate::decode::registered::with_references;
+use super::options::SchemaNotes;
+use crate::decode::registry::with_references;
 
-/// A registry has no name for the file itself.
+/// The file name for the schema itself, which has no name in a registry.
 const OWN: &str = "(schema)";
 
-pub(super) struct Source {
-    /// The one whose messages the indexes of a record count.
+/// A compiled `.proto` file with its imports.
+pub(super) struct ProtoSource {
+    /// The file to whose messages the indexes in a record refer.
     pub(super) file: FileDescriptor,
-    pub(super) notes: Notes,
+    pub(super) notes: SchemaNotes,
     places: HashMap<String, usize>,
 }
 
-impl Source {
-    /// The error completes "the schema ...".
+impl ProtoSource {
+    /// Compiles a schema with its references. An error is the rest of a sentence that begins with "the
+    /// schema".
     pub(super) fn of(schema: &Registered) -> Result<Self, String> {
         let references = with_references(schema).into_iter().flat_map(|schema| &schema.references);
         let named: HashMap<&str, &Registered> =
             references.map(|(name, schema)| (name.as_str(), &**schema)).chain([(OWN, schema)]).collect();
         let texts = named.into_iter().map(|(name, schema)| (name.to_owned(), schema.text.clone())).collect();
-        let notes = Rc::<RefCell<Notes>>::default();
+        let notes = Rc::<RefCell<SchemaNotes>>::default();
         let missing = Rc::<RefCell<Vec<String>>>::default();
-        let files = Files { texts, notes: Rc::clone(&notes), missing: Rc::clone(&missing) };
+        let files = ImportResolver { texts, notes: Rc::clone(&notes), missing: Rc::clone(&missing) };
         let lacks_reference = || {
             missing.borrow().first().map(|name| {
                 format!(
@@ -62,14 +65,14 @@ impl Source {
         Ok(Self { file, notes: notes.take(), places })
     }
 
-    /// Among all messages.
+    /// Returns the index of a message in the list of all messages.
     pub(super) fn place(&self, message: &MessageDescriptor) -> usize {
         self.places[message.full_name()]
     }
 }
 
 fn unread(error: &Error, lacks_reference: Option<String>) -> String {
-    // Only its Debug has the line.
+    // Only the `Debug` form of the error has the line number.
     let (with_line, words) = (format!("{error:?}"), error.to_string());
     if error.is_parse() || error.is_io() {
         return format!(
@@ -86,15 +89,16 @@ fn unread(error: &Error, lacks_reference: Option<String>) -> String {
     }
 }
 
-struct Files {
+/// Gives the Protobuf compiler the text of each imported file.
+struct ImportResolver {
     texts: HashMap<String, String>,
-    notes: Rc<RefCell<Notes>>,
-    /// The imports that were not found. Each is replaced by an empty file, which is enough if it only declares
-    /// options, because options are removed before compiling.
+    notes: Rc<RefCell<SchemaNotes>>,
+    /// The imports that were not found. Each is replaced by an empty file, which is enough if it only
+    /// declares options, because options are removed before compiling.
     missing: Rc<RefCell<Vec<String>>>,
 }
 
-impl FileResolver for Files {
+impl FileResolver for ImportResolver {
     fn open_file(&self, name: &str) -> Result<File, Error> {
         let text = self.texts.get(name).cloned().or_else(|| bundled::text(name));
         let (mut file, is_text) = match (text.as_deref().and_then(serialized), text) {
@@ -108,7 +112,7 @@ impl FileResolver for Files {
                 file => (file?.into(), false),
             },
         };
-        // The library panics over any other.
+        // The library panics on any other syntax.
         if !matches!(file.syntax.as_deref(), None | Some("proto2" | "proto3")) {
             return Err(Error::new(std::io::Error::other(format!(
                 "{name} has the syntax {:?}",
@@ -121,7 +125,8 @@ impl FileResolver for Files {
     }
 }
 
-/// Clients in Python and .NET register a descriptor in base64, and a registry may hand out what it was given.
+/// Decodes a descriptor in base64. Python and .NET clients register that form, and a registry may return it
+/// unchanged.
 fn serialized(text: &str) -> Option<FileDescriptorProto> {
     FileDescriptorProto::decode(&*STANDARD.decode(text.trim()).ok()?).ok()
 }

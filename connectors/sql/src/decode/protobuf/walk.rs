@@ -1,56 +1,63 @@
-//! A message as JSON.
+//! Writes a Protobuf message as JSON.
 //!
-//! Invariant: of a scalar, a map's key and a oneof the last occurrence counts; those of a message merge, and those of a list follow each other. A field
-//! that the schema lacks is a member `#<number>`, so that it is unknown like any field without a column.
+//! Invariant: the last occurrence counts for a scalar, a map's key and a oneof. The occurrences of a message
+//! are merged, and those of a list are appended. A field that is not in the schema becomes the member
+//! `#<number>`, so that it is an unknown field like any other.
 
 use std::collections::BTreeMap;
 use std::slice::from_ref;
 
 use super::DEPTH_MAX;
 use super::known::UNKNOWN_NUMBER;
-use super::message::{Count, Field, Item, Message, Of, Shape};
-use super::wire::{Flaw, OTHER_TYPE, TOO_DEEP};
-use crate::decode::decoder::Value;
-use crate::decode::json::Refusal;
-use crate::decode::output::Output;
-use crate::decode::schema::{Kind, Schema};
+use super::message::{FieldOccurrence, FieldPresence, FieldType, JsonForm, MessageField, MessageType};
+use super::wire::{OTHER_TYPE, TOO_DEEP, WireError};
+use crate::decode::error::RecordError;
+use crate::decode::json_writer::JsonWriter;
+use crate::decode::schema::{Encoding, Schema};
+use crate::value::Value;
 
-type Done = Result<(), Refusal>;
+type WriteResult = Result<(), RecordError>;
 
-pub(super) struct Walk<'w, 'b> {
-    messages: &'b [Message],
-    out: &'w mut Output,
+/// The state of writing one Protobuf message as JSON.
+pub(super) struct ProtobufToJson<'w, 'b> {
+    messages: &'b [MessageType],
+    out: &'w mut JsonWriter<'b>,
     depth: usize,
-    /// No schema will explain what is written here.
+    /// Whether the current value is inside a document, where no [`Schema`] describes it.
     in_document: bool,
 }
 
-/// Takes the items of one field from the front of sorted ones.
+/// Removes the occurrences of one field from the front of a sorted list, and returns them.
 #[inline]
-pub(super) fn take<'i, 'b>(items: &mut &'i [Item<'b>], nth: usize) -> &'i [Item<'b>] {
+pub(super) fn take<'i, 'b>(items: &mut &'i [FieldOccurrence<'b>], nth: usize) -> &'i [FieldOccurrence<'b>] {
     items.split_off(..items.partition_point(|item| item.nth == nth)).unwrap_or_default()
 }
 
-impl<'w, 'b> Walk<'w, 'b> {
-    /// Within so many messages.
-    pub(super) fn new(messages: &'b [Message], out: &'w mut Output, depth: usize) -> Self {
+impl<'w, 'b> ProtobufToJson<'w, 'b> {
+    /// Begins writing at a `depth` of this many enclosing messages.
+    pub(super) fn new(messages: &'b [MessageType], out: &'w mut JsonWriter<'b>, depth: usize) -> Self {
         Self { messages, out, depth, in_document: false }
     }
 
-    pub(super) fn whole(&mut self, of: usize, bytes: &'b [u8]) -> Done {
+    pub(super) fn whole(&mut self, of: usize, bytes: &'b [u8]) -> WriteResult {
         let message = &self.messages[of];
-        self.message(message, &message.schema, &[Item { nth: 0, value: Value::Bytes(bytes) }], &|flaw| {
-            message.refuse(flaw)
-        })
+        self.message(
+            message,
+            &message.schema,
+            &[FieldOccurrence { nth: 0, value: Value::Bytes(bytes) }],
+            &|flaw| message.refuse(flaw),
+        )
     }
 
-    /// A field, of all its occurrences.
-    pub(super) fn field(&mut self, field: &'b Field, items: &[Item<'b>]) -> Done {
+    /// Writes the value of a field, given all its occurrences.
+    pub(super) fn field(&mut self, field: &'b MessageField, items: &[FieldOccurrence<'b>]) -> WriteResult {
         match (field.count, &field.of) {
-            (Count::Map, Of::Message(entry)) => self.map(field, &self.messages[*entry], items)?,
-            (Count::List, _) => self.list(field, items)?,
-            (Count::Optional, _) if items.is_empty() => self.out.value(Value::Null),
-            (Count::Required, _) if items.is_empty() => {
+            (FieldPresence::Map, FieldType::Message(entry)) => {
+                self.map(field, &self.messages[*entry], items)?
+            }
+            (FieldPresence::List, _) => self.list(field, items)?,
+            (FieldPresence::Optional, _) if items.is_empty() => self.out.value(Value::Null),
+            (FieldPresence::Required, _) if items.is_empty() => {
                 return Err(field.refuse("no value for a required field"));
             }
             _ => self.one(field, items)?,
@@ -58,36 +65,40 @@ impl<'w, 'b> Walk<'w, 'b> {
         self.out.check()
     }
 
-    fn one(&mut self, field: &'b Field, items: &[Item<'b>]) -> Done {
+    fn one(&mut self, field: &'b MessageField, items: &[FieldOccurrence<'b>]) -> WriteResult {
         match field.of {
-            Of::Scalar(_) => self.leaf(items.last().map_or(field.zero(), |item| item.value), &field.schema),
-            Of::Message(of) => {
+            FieldType::Scalar(_) => {
+                self.leaf(items.last().map_or(field.zero(), |item| item.value), &field.schema)
+            }
+            FieldType::Message(of) => {
                 self.message(&self.messages[of], &field.schema, items, &|flaw| field.refuse(flaw))
             }
         }
     }
 
-    fn leaf(&mut self, value: Value<'_>, schema: &Schema) -> Done {
-        let start = if let Value::Json(start, _) = value { start } else { self.out.len() };
+    fn leaf(&mut self, value: Value<'_>, schema: &Schema) -> WriteResult {
+        let start = self.out.len();
         self.out.value(value);
-        if self.in_document { self.out.explain(start, schema) } else { Ok(()) }
+        if self.in_document { self.out.rewrite_as_document(start, schema) } else { Ok(()) }
     }
 
     fn message(
         &mut self,
-        message: &'b Message,
+        message: &'b MessageType,
         schema: &Schema,
-        parts: &[Item<'b>],
-        refuse: &dyn Fn(Flaw) -> Refusal,
-    ) -> Done {
-        if let Shape::Known(known) = message.shape {
-            let value = known.read(message, parts.iter().map(Item::bytes), self.out).map_err(refuse)?;
+        parts: &[FieldOccurrence<'b>],
+        refuse: &dyn Fn(WireError) -> RecordError,
+    ) -> WriteResult {
+        if let JsonForm::Known(known) = message.shape {
+            let value = known
+                .read(message, parts.iter().map(FieldOccurrence::bytes), self.out.arena)
+                .map_err(refuse)?;
             return self.leaf(value, schema);
         }
         let mut within = self.within(message)?;
-        within.in_document |= matches!(schema.kind, Kind::Document);
+        within.in_document |= matches!(schema.encoding, Encoding::Document);
         let items = within.items(message, parts)?;
-        if message.shape == Shape::Object {
+        if message.shape == JsonForm::Object {
             return within.object(message, &items);
         }
         let field = message
@@ -97,20 +108,24 @@ impl<'w, 'b> Walk<'w, 'b> {
         within.field(field, &items)
     }
 
-    fn within(&mut self, message: &Message) -> Result<Walk<'_, 'b>, Refusal> {
+    fn within(&mut self, message: &MessageType) -> Result<ProtobufToJson<'_, 'b>, RecordError> {
         if self.depth == DEPTH_MAX {
             return Err(message.refuse(TOO_DEEP));
         }
-        Ok(Walk { out: self.out, depth: self.depth + 1, ..*self })
+        Ok(ProtobufToJson { out: self.out, depth: self.depth + 1, ..*self })
     }
 
-    /// Those that count, by field.
-    fn items(&mut self, message: &'b Message, parts: &[Item<'b>]) -> Result<Vec<Item<'b>>, Refusal> {
+    /// Returns the occurrences that no later field of a oneof replaces, sorted by field.
+    fn items(
+        &mut self,
+        message: &'b MessageType,
+        parts: &[FieldOccurrence<'b>],
+    ) -> Result<Vec<FieldOccurrence<'b>>, RecordError> {
         const REPLACED: usize = usize::MAX;
         let mut items = message.items(parts)?;
         let mut sides = BTreeMap::new();
         for item in items.iter_mut().rev() {
-            let Some(field @ Field { oneof: Some(oneof), .. }) = message.fields.get(item.nth) else {
+            let Some(field @ MessageField { oneof: Some(oneof), .. }) = message.fields.get(item.nth) else {
                 continue;
             };
             let side = sides.entry(oneof).or_insert(item.nth);
@@ -124,9 +139,9 @@ impl<'w, 'b> Walk<'w, 'b> {
         Ok(items)
     }
 
-    /// What a later value replaces must be whole all the same, or the record is damaged.
-    fn pass_over(&mut self, field: &'b Field, item: &Item<'b>) -> Done {
-        let Of::Message(of) = field.of else { return field.unpack(item, |_| Ok(())) };
+    /// Checks a value that a later one replaces. It must still be valid, or the record is damaged.
+    fn pass_over(&mut self, field: &'b MessageField, item: &FieldOccurrence<'b>) -> WriteResult {
+        let FieldType::Message(of) = field.of else { return field.unpack(item, |_| Ok(())) };
         let message = &self.messages[of];
         let mut within = self.within(message)?;
         let items = message.items(from_ref(item))?;
@@ -135,7 +150,7 @@ impl<'w, 'b> Walk<'w, 'b> {
         })
     }
 
-    fn object(&mut self, message: &'b Message, mut items: &[Item<'b>]) -> Done {
+    fn object(&mut self, message: &'b MessageType, mut items: &[FieldOccurrence<'b>]) -> WriteResult {
         self.out.raw("{");
         for (nth, field) in message.fields.iter().enumerate() {
             self.name(&field.name);
@@ -144,7 +159,9 @@ impl<'w, 'b> Walk<'w, 'b> {
         }
         for unknown in items.chunk_by(|one, other| one.nth == other.nth) {
             self.name(&format!("#{}", unknown[0].nth - message.fields.len()));
-            self.out.value(Value::Bytes(&unknown.iter().flat_map(Item::bytes).copied().collect::<Vec<_>>()));
+            self.out.value(Value::Bytes(
+                &unknown.iter().flat_map(FieldOccurrence::bytes).copied().collect::<Vec<_>>(),
+            ));
             self.out.raw(",");
         }
         self.out.close("}");
@@ -156,7 +173,7 @@ impl<'w, 'b> Walk<'w, 'b> {
         self.out.raw(":");
     }
 
-    fn list(&mut self, field: &'b Field, items: &[Item<'b>]) -> Done {
+    fn list(&mut self, field: &'b MessageField, items: &[FieldOccurrence<'b>]) -> WriteResult {
         self.out.raw("[");
         for item in items {
             field.unpack(item, |element| {
@@ -169,7 +186,12 @@ impl<'w, 'b> Walk<'w, 'b> {
         Ok(())
     }
 
-    fn map(&mut self, field: &'b Field, entry: &'b Message, items: &[Item<'b>]) -> Done {
+    fn map(
+        &mut self,
+        field: &'b MessageField,
+        entry: &'b MessageType,
+        items: &[FieldOccurrence<'b>],
+    ) -> WriteResult {
         let mut by_key = BTreeMap::new();
         for item in items {
             let key = key(entry, &entry.items(from_ref(item))?).map_err(|flaw| field.refuse(flaw))?;
@@ -177,8 +199,8 @@ impl<'w, 'b> Walk<'w, 'b> {
                 self.pass_over(field, replaced)?;
             }
         }
-        let in_document = self.in_document || matches!(field.schema.kind, Kind::Document);
-        let mut walk = Walk { out: self.out, in_document, ..*self };
+        let in_document = self.in_document || matches!(field.schema.encoding, Encoding::Document);
+        let mut walk = ProtobufToJson { out: self.out, in_document, ..*self };
         walk.out.raw("{");
         for (key, item) in by_key {
             let mut values = entry.items(from_ref(item))?;
@@ -192,8 +214,8 @@ impl<'w, 'b> Walk<'w, 'b> {
     }
 }
 
-/// The key of a map's entry, as the name of a member.
-fn key(entry: &Message, items: &[Item<'_>]) -> Result<String, Flaw> {
+/// Returns the key of a map's entry as the name of a JSON member.
+fn key(entry: &MessageType, items: &[FieldOccurrence<'_>]) -> Result<String, WireError> {
     if items.iter().any(|item| item.nth > 1) {
         return Err(UNKNOWN_NUMBER);
     }

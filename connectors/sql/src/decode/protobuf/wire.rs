@@ -1,19 +1,19 @@
-//! The bytes of a message, one tag and one value after the other.
+//! Reads the tags and values of Protobuf's wire format.
 //!
-//! Invariant: nothing is allocated, and each length is held against what is left.
+//! Invariant: nothing is allocated, and every length is checked against the remaining bytes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::DEPTH_MAX;
-use crate::decode::decoder::Value;
+use crate::value::Value;
 
-/// Completes "Protobuf with ...".
-pub(super) type Flaw = &'static str;
+/// Why bytes are not valid. It is the rest of a phrase that begins with "Protobuf with".
+pub(super) type WireError = &'static str;
 
-const CUT: Flaw = "a truncated value";
-pub(super) const OTHER_TYPE: Flaw = "a value whose type differs from the schema";
-pub(super) const TOO_DEEP: Flaw = "messages nested more than 100 levels deep";
+const CUT: WireError = "a truncated value";
+pub(super) const OTHER_TYPE: WireError = "a value whose type differs from the schema";
+pub(super) const TOO_DEEP: WireError = "messages nested more than 100 levels deep";
 
 const VARINT: u8 = 0;
 const EIGHT_BYTES: u8 = 1;
@@ -22,16 +22,16 @@ pub(super) const GROUP: u8 = 3;
 const GROUP_END: u8 = 4;
 const FOUR_BYTES: u8 = 5;
 
-/// What stands in front of each value.
+/// The field number and the wire type, which come before each value.
 #[derive(Clone, Copy)]
-pub(super) struct Tag {
+pub(super) struct FieldTag {
     pub(super) number: u32,
     /// The wire type.
     pub(super) form: u8,
 }
 
-/// A type that is no message.
-pub(super) enum Scalar {
+/// A Protobuf type that is not a message.
+pub(super) enum ScalarType {
     Int32,
     Int64,
     Uint32,
@@ -47,18 +47,18 @@ pub(super) enum Scalar {
     Bool,
     Text,
     Bytes,
-    Enum(Arc<Names>),
+    Enum(Arc<EnumNames>),
     /// The enum `google.protobuf.NullValue`.
     Null,
 }
 
-/// Of an enum.
-pub(super) struct Names {
+/// The names of the values of a Protobuf enum.
+pub(super) struct EnumNames {
     pub(super) first: String,
     pub(super) by_number: BTreeMap<i32, String>,
 }
 
-impl Scalar {
+impl ScalarType {
     pub(super) fn form(&self) -> u8 {
         match self {
             Self::Fixed32 | Self::Sfixed32 | Self::Float => FOUR_BYTES,
@@ -68,7 +68,7 @@ impl Scalar {
         }
     }
 
-    /// The value that takes no bytes.
+    /// Returns the default value, which serializers leave out.
     #[inline]
     pub(super) fn zero(&self) -> Value<'_> {
         match self {
@@ -92,12 +92,12 @@ pub(super) fn zigzag(number: u64) -> i64 {
     (number >> 1).cast_signed() ^ -(number & 1).cast_signed()
 }
 
-/// What is left to read.
-pub(super) struct Wire<'b>(pub(super) &'b [u8]);
+/// Reads from the remaining bytes of a Protobuf message.
+pub(super) struct ProtobufReader<'b>(pub(super) &'b [u8]);
 
-impl<'b> Wire<'b> {
+impl<'b> ProtobufReader<'b> {
     #[inline(always)]
-    pub(super) fn varint(&mut self) -> Result<u64, Flaw> {
+    pub(super) fn varint(&mut self) -> Result<u64, WireError> {
         if let [byte @ ..0x80, rest @ ..] = self.0 {
             self.0 = rest;
             return Ok(u64::from(*byte));
@@ -117,61 +117,62 @@ impl<'b> Wire<'b> {
     }
 
     #[inline(always)]
-    pub(super) fn tag(&mut self) -> Result<Tag, Flaw> {
+    pub(super) fn tag(&mut self) -> Result<FieldTag, WireError> {
         let tag = u32::try_from(self.varint()?)
             .ok()
             .filter(|tag| tag >> 3 != 0)
             .ok_or("an invalid field number")?;
-        Ok(Tag { number: tag >> 3, form: tag as u8 & 7 })
+        Ok(FieldTag { number: tag >> 3, form: tag as u8 & 7 })
     }
 
     #[inline(always)]
-    pub(super) fn delimited(&mut self) -> Result<&'b [u8], Flaw> {
+    pub(super) fn delimited(&mut self) -> Result<&'b [u8], WireError> {
         let length = usize::try_from(self.varint()?).map_err(|_| CUT)?;
         self.0.split_off(..length).ok_or(CUT)
     }
 
     #[inline(always)]
-    fn fixed<const N: usize>(&mut self) -> Result<[u8; N], Flaw> {
+    fn fixed<const N: usize>(&mut self) -> Result<[u8; N], WireError> {
         let (bytes, rest) = self.0.split_first_chunk().ok_or(CUT)?;
         self.0 = rest;
         Ok(*bytes)
     }
 
-    /// Reads into its place: a value that is returned goes through memory twice. Types of 32 bits are the low half of a varint.
+    /// Reads a scalar into `value`, because a returned value would be copied through memory twice. A 32-bit
+    /// type is the low half of a varint.
     #[inline(always)]
-    pub(super) fn scalar(&mut self, of: &'b Scalar, value: &mut Value<'b>) -> Result<(), Flaw> {
+    pub(super) fn scalar(&mut self, of: &'b ScalarType, value: &mut Value<'b>) -> Result<(), WireError> {
         match of {
-            Scalar::Int32 => *value = Value::Int((self.varint()? as i32).into()),
-            Scalar::Int64 => *value = Value::Int(self.varint()?.cast_signed()),
-            Scalar::Uint32 => *value = Value::Uint((self.varint()? as u32).into()),
-            Scalar::Uint64 => *value = Value::Uint(self.varint()?),
-            Scalar::Sint32 => *value = Value::Int(zigzag((self.varint()? as u32).into())),
-            Scalar::Sint64 => *value = Value::Int(zigzag(self.varint()?)),
-            Scalar::Fixed32 => *value = Value::Uint(u32::from_le_bytes(self.fixed()?).into()),
-            Scalar::Fixed64 => *value = Value::Uint(u64::from_le_bytes(self.fixed()?)),
-            Scalar::Sfixed32 => *value = Value::Int(i32::from_le_bytes(self.fixed()?).into()),
-            Scalar::Sfixed64 => *value = Value::Int(i64::from_le_bytes(self.fixed()?)),
-            Scalar::Float => *value = Value::Float(f32::from_le_bytes(self.fixed()?)),
-            Scalar::Double => *value = Value::Double(f64::from_le_bytes(self.fixed()?)),
-            Scalar::Bool => *value = Value::Bool(self.varint()? != 0),
-            Scalar::Text => {
+            ScalarType::Int32 => *value = Value::Int((self.varint()? as i32).into()),
+            ScalarType::Int64 => *value = Value::Int(self.varint()?.cast_signed()),
+            ScalarType::Uint32 => *value = Value::Uint((self.varint()? as u32).into()),
+            ScalarType::Uint64 => *value = Value::Uint(self.varint()?),
+            ScalarType::Sint32 => *value = Value::Int(zigzag((self.varint()? as u32).into())),
+            ScalarType::Sint64 => *value = Value::Int(zigzag(self.varint()?)),
+            ScalarType::Fixed32 => *value = Value::Uint(u32::from_le_bytes(self.fixed()?).into()),
+            ScalarType::Fixed64 => *value = Value::Uint(u64::from_le_bytes(self.fixed()?)),
+            ScalarType::Sfixed32 => *value = Value::Int(i32::from_le_bytes(self.fixed()?).into()),
+            ScalarType::Sfixed64 => *value = Value::Int(i64::from_le_bytes(self.fixed()?)),
+            ScalarType::Float => *value = Value::Float(f32::from_le_bytes(self.fixed()?)),
+            ScalarType::Double => *value = Value::Double(f64::from_le_bytes(self.fixed()?)),
+            ScalarType::Bool => *value = Value::Bool(self.varint()? != 0),
+            ScalarType::Text => {
                 *value =
                     Value::Text(str::from_utf8(self.delimited()?).map_err(|_| "a string that is not UTF-8")?)
             }
-            Scalar::Bytes => *value = Value::Bytes(self.delimited()?),
-            Scalar::Enum(names) => {
+            ScalarType::Bytes => *value = Value::Bytes(self.delimited()?),
+            ScalarType::Enum(names) => {
                 let number = self.varint()? as i32;
                 *value =
                     names.by_number.get(&number).map_or(Value::Int(number.into()), |name| Value::Text(name));
             }
-            Scalar::Null => *value = self.varint().map(|_| Value::Null)?,
+            ScalarType::Null => *value = self.varint().map(|_| Value::Null)?,
         }
         Ok(())
     }
 
-    /// Passes over a value of any type. Gives the bytes within one that may be a message.
-    pub(super) fn content(&mut self, tag: Tag, depth: usize) -> Result<&'b [u8], Flaw> {
+    /// Skips a value of any type. Returns its content if it may be a message.
+    pub(super) fn content(&mut self, tag: FieldTag, depth: usize) -> Result<&'b [u8], WireError> {
         match tag.form {
             VARINT => self.varint().map(|_| &[][..]),
             EIGHT_BYTES => self.0.split_off(..8).ok_or(CUT),
@@ -184,7 +185,7 @@ impl<'b> Wire<'b> {
         }
     }
 
-    fn group(&mut self, number: u32, depth: usize) -> Result<&'b [u8], Flaw> {
+    fn group(&mut self, number: u32, depth: usize) -> Result<&'b [u8], WireError> {
         let all = self.0;
         loop {
             let within = self.since(all);
@@ -196,7 +197,7 @@ impl<'b> Wire<'b> {
         }
     }
 
-    /// What was read since so much was left.
+    /// Returns the bytes that have been read since `earlier` was what remained.
     pub(super) fn since(&self, earlier: &'b [u8]) -> &'b [u8] {
         &earlier[..earlier.len() - self.0.len()]
     }

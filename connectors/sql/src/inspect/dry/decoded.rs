@@ -2,10 +2,10 @@
 
 use oncesink_engine::Record;
 
-use crate::decode::arena::Arena;
-use crate::decode::document::{Envelopes, Node};
-use crate::decode::key::Key;
-use crate::map::convert;
+use crate::decode::arena::RecordArena;
+use crate::decode::document::{DocumentDecoder, JsonNode};
+use crate::decode::key::RecordKey;
+use crate::map::convert::convert_for_document;
 
 /// The JSON that a mapping reads from Avro, Protobuf, JSON Schema or a Kafka Connect envelope.
 ///
@@ -23,20 +23,20 @@ pub struct Decoded {
 impl Decoded {
     /// Decodes a record. Call it within `Schemas::answer`, which fetches the schemas that it looks up.
     pub fn new(record: &Record<'_>) -> Self {
-        let arena = Arena::default();
-        let mut envelopes = Envelopes::new(true, &arena);
-        let key = Key::of(record, &mut envelopes).ok().and_then(|key| key.at(&[]));
-        let value = envelopes.value_of(record).and_then(Result::ok).map(|document| document.node);
+        let arena = RecordArena::default();
+        let mut envelopes = DocumentDecoder::new(true, &arena);
+        let key = RecordKey::decode(record, &mut envelopes).ok().and_then(|key| key.at(&[]));
+        let value = envelopes.value_of(record).and_then(Result::ok).map(|document| document.node());
         Self {
-            key: key.and_then(|key| readable(&key, record.key())),
-            value: value.and_then(|value| readable(&value, record.value())),
+            key: key.and_then(|key| readable(&key, record.key(), &arena)),
+            value: value.and_then(|value| readable(&value, record.value(), &arena)),
         }
     }
 }
 
 /// Returns the JSON of a key or value, unless that is the text which the record has already.
-fn readable(node: &Node<'_>, bytes: Option<&[u8]>) -> Option<String> {
+fn readable(node: &JsonNode<'_>, bytes: Option<&[u8]>, arena: &RecordArena) -> Option<String> {
     // A value that does not match its schema is shown as it is. The mapping reports the error.
-    let json = convert::document(node.raw, node.schema.as_deref()).unwrap_or(node.raw.into());
-    (Some(json.as_bytes()) != bytes.map(<[u8]>::trim_ascii)).then(|| json.into_owned())
+    let json = convert_for_document(node.raw, node.schema, arena).unwrap_or_else(|_| node.raw.to_owned());
+    (Some(json.as_bytes()) != bytes.map(<[u8]>::trim_ascii)).then_some(json)
 }

@@ -4,14 +4,13 @@
 use oncesink_engine::{Record, SinkError};
 
 use crate::compat::capability::Class;
-use crate::decode::arena::Arena;
+use crate::decode::arena::RecordArena;
 use crate::decode::json;
-use crate::map::cell::RowCell;
-use crate::map::convert::Converter;
+use crate::map::convert::ColumnConverter;
 use crate::plan::{Mapping, Mappings, Mode, Table, Takes};
-use crate::route::records::Records;
-use crate::route::topic::Action;
-use crate::value::{self, Form, Reading, iso};
+use crate::route::records::RecordReader;
+use crate::route::step::RowAction;
+use crate::value::{self, Form, Reading, Value, iso};
 
 /// One change that a record makes to a table.
 #[derive(Debug)]
@@ -29,8 +28,8 @@ pub struct Effect {
 impl<T: Table> Mappings<T> {
     pub(super) fn effects(&self, record: &Record<'_>) -> Result<Vec<Effect>, SinkError> {
         let mut effects = Vec::new();
-        let arena = Arena::default();
-        let outcome = Records::new(self.topic(record.topic())?, &arena).read(record, |step, row| {
+        let arena = RecordArena::default();
+        let outcome = RecordReader::new(self.topic(record.topic())?, &arena).read(record, |step, row| {
             let mapping = step.mapping;
             let mut effect = Effect {
                 table: name(mapping, record),
@@ -43,9 +42,9 @@ impl<T: Table> Mappings<T> {
                 let cells =
                     if mapping.merge.sums.contains(&index) { &mut effect.adds } else { &mut effect.cells };
                 cells.extend(
-                    row.cells[index]
-                        .as_ref()
-                        .map(|cell| (column.name.clone(), shown(cell, &mapping.converters[index]))),
+                    row.cells[index].map(|cell| {
+                        (column.name.clone(), shown(cell, &mapping.converters[index], row.arena))
+                    }),
                 );
             }
             effects.push(effect);
@@ -64,12 +63,12 @@ fn name<T: Table>(mapping: &Mapping<T>, record: &Record<'_>) -> String {
     mapping.section.table(record.topic()).map_or_else(|_| mapping.table.display(), |name| name.display())
 }
 
-fn verb<T: Table>(mapping: &Mapping<T>, action: Action) -> &'static str {
+fn verb<T: Table>(mapping: &Mapping<T>, action: RowAction) -> &'static str {
     match action {
         _ if mapping.is_statement() => "run",
-        Action::Write => mapping.mode.name(),
+        RowAction::Write => mapping.mode.name(),
         _ if mapping.section.soft.is_some() => "soft-delete",
-        Action::Truncate => "truncate",
+        RowAction::Truncate => "truncate",
         _ => "delete",
     }
 }
@@ -92,17 +91,17 @@ pub(super) fn unknown<T: Table>(mapping: &Mapping<T>) -> Vec<String> {
     asked.chain(types).chain(parsed).collect()
 }
 
-fn shown(cell: &RowCell<'_>, converter: &Converter) -> String {
-    let one = |raw: &str, form| understood(raw, form, converter).unwrap_or_else(|| raw.to_owned());
-    match (cell, cell.text(&converter.form)) {
+fn shown<'b>(cell: Value<'b>, converter: &ColumnConverter, arena: &'b RecordArena) -> String {
+    let one = |raw: &str, form: &Form| understood(raw, form, converter).unwrap_or_else(|| raw.to_owned());
+    match (cell, converter.json_and_form(cell, arena)) {
         (_, Some((raw, form))) if converter.detail.element.is_some() => {
             let elements: Vec<String> =
-                json::elements(raw).unwrap_or_default().iter().map(|raw| one(raw, form)).collect();
+                json::elements(raw).unwrap_or_default().iter().map(|raw| one(raw, &form)).collect();
             format!("[{}]", elements.join(","))
         }
-        (_, Some((raw, form))) => one(raw, form),
-        (RowCell::Bytes(bytes), _) => hexadecimal(bytes),
-        (RowCell::NonFinite(value), _) => format!("\"{value:?}\""),
+        (_, Some((raw, form))) => one(raw, &form),
+        (Value::RawBytes(bytes), _) => hexadecimal(bytes),
+        (Value::NonFinite(value), _) => format!("\"{value:?}\""),
         _ => "null".to_owned(),
     }
 }
@@ -112,7 +111,7 @@ fn hexadecimal(bytes: &[u8]) -> String {
 }
 
 /// Returns the JSON of a value as its column interprets it, or `None` if the value can be shown unchanged.
-fn understood(raw: &str, form: &Form, converter: &Converter) -> Option<String> {
+fn understood(raw: &str, form: &Form, converter: &ColumnConverter) -> Option<String> {
     let digits = converter.detail.digits;
     let trimmed = |time: String| time.trim_end_matches('0').trim_end_matches('.').to_owned();
     let text = match converter.class {

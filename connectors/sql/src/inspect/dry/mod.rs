@@ -23,7 +23,7 @@ pub use super::make::limits::FEWER_COLUMNS;
 use crate::compat::capability::Target;
 use crate::config::Way;
 use crate::plan::{Keys, Mappings, Planned, Section, Table, TableKeys, TableName};
-use crate::route::topic::Taker;
+use crate::route::topic::TableRoute;
 use crate::statement::Statement;
 
 /// The operations of a connector that need no database. The errors are messages for the user.
@@ -156,9 +156,9 @@ impl<T: Table> Declarer<T> {
         Ok(mappings)
     }
 
-    fn taker(&self, section: Section, tables: &[Declared], topic: &str) -> Result<Taker<T>, String> {
+    fn taker(&self, section: Section, tables: &[Declared], topic: &str) -> Result<TableRoute<T>, String> {
         if section.way == Way::Skip {
-            return Ok(Taker::Skip(section.when));
+            return Ok(TableRoute::Skip(section.when));
         }
         let declared = match &section.sql {
             Some(sql) => {

@@ -5,23 +5,23 @@ use std::sync::Arc;
 use oncesink_engine::{Reason, Record, command_hints};
 
 use crate::config::{Conversion, Place};
-use crate::decode::arena::Arena;
+use crate::decode::arena::RecordArena;
 use crate::inspect::dry::{Declared, Declarer};
 use crate::plan::{Mapping, Mode, Path, Section, Table, TableConfig, TableName, UnknownFields};
-use crate::route::topic::Taker;
-use crate::route::topic::{Action, Outcome, Step, Topic, Walker};
+use crate::route::step::{RecordResult, RowAction, RowStep};
+use crate::route::topic::{RecordRouter, TableRoute, TopicRoutes};
 
 impl<T: Table> Declarer<T> {
     /// Compiles a table mapping for an existing table.
-    pub(crate) fn onto(self, section: Section, table: Arc<T>) -> Result<Taker<T>, String> {
+    pub(crate) fn onto(self, section: Section, table: Arc<T>) -> Result<TableRoute<T>, String> {
         let mut mapping = Mapping::of(section, table)?;
         mapping.declarer = mapping.section.manages().then_some(self);
-        Ok(Taker::Write(Box::new(mapping)))
+        Ok(TableRoute::Write(Box::new(mapping)))
     }
 
     /// Compiles a table mapping for a table that does not exist yet. It uses a placeholder table with the
     /// right name and no columns.
-    pub(crate) fn before(self, section: Section, name: TableName) -> Result<Taker<T>, String> {
+    pub(crate) fn before(self, section: Section, name: TableName) -> Result<TableRoute<T>, String> {
         let TableConfig { delete, zone, unknown_fields, .. } = section.config.clone();
         let unknown_fields =
             Some(unknown_fields).filter(|word| *word == UnknownFields::Ignore).unwrap_or_default();
@@ -40,24 +40,24 @@ impl<T: Table> Declarer<T> {
                     Place::Record(Path::Value(path))
                         if !path.is_empty() && mapping.in_row(place).is_none() =>
                     {
-                        mapping.outer.ask(path)
+                        mapping.outer_projection.add(path)
                     }
                     _ => {}
                 }
             }
         }
         (mapping.absent, mapping.declarer) = (Some(name), Some(self));
-        Ok(Taker::Write(Box::new(mapping)))
+        Ok(TableRoute::Write(Box::new(mapping)))
     }
 }
 
-impl<T: Table> Step<'_, '_, T> {
+impl<T: Table> RowStep<'_, '_, T> {
     /// Returns whether this step would leave something in an empty table: a row, or the version of a soft
     /// delete.
     pub(super) fn needs_table(&self) -> bool {
         let section = &self.mapping.section;
-        let (Action::Delete, Some(_), Some(newer)) = (self.action, &section.soft, &section.newer) else {
-            return self.action == Action::Write;
+        let (RowAction::Delete, Some(_), Some(newer)) = (self.action, &section.soft, &section.newer) else {
+            return self.action == RowAction::Write;
         };
         let mut places = section
             .columns
@@ -73,15 +73,15 @@ impl<T: Table> Step<'_, '_, T> {
     /// Handles a step whose table does not exist. A delete succeeds, and a write is a bad record. If the row
     /// has a schema, the sink then creates the table and retries, so only rows without a schema stay bad.
     #[cold]
-    pub(crate) fn without_table(&self) -> Outcome {
+    pub(crate) fn without_table(&self) -> RecordResult {
         if !self.needs_table() {
             return Ok(());
         }
         let mut message = format!("table {} does not exist yet", self.mapping.table.display());
-        if self.row.is_none_or(|row| row.schema.is_none()) {
+        if self.row_schema().is_none() {
             message += &format!(", and create = true needs a schema, which this record lacks; {}", by_hand());
         }
-        Err(Box::new(self.mapping.bad(self.input.record, Reason::Rejected, message, None)))
+        Err(Box::new(self.mapping.bad_record(self.input.record, Reason::Rejected, message, None)))
     }
 }
 
@@ -92,18 +92,18 @@ fn by_hand() -> String {
     )
 }
 
-impl<T: Table> Topic<T> {
+impl<T: Table> TopicRoutes<T> {
     /// Returns a warning if the records have rows for mappings that need a schema, but none of those rows has
     /// one.
     pub(crate) fn without_schema(&self, records: &[Record<'_>]) -> Option<String> {
         let needs = |mapping: &Mapping<T>| mapping.absent.is_some() || mapping.section.adds_columns;
         self.mappings().find(|mapping| needs(mapping))?;
-        let arena = Arena::default();
-        let (mut walker, mut key, mut has_schema) = (Walker::new(self, &arena), None, false);
+        let arena = RecordArena::default();
+        let (mut router, mut key, mut has_schema) = (RecordRouter::new(self, &arena), None, false);
         for record in records {
-            let _ = walker.walk(record, &mut |step| {
-                if let Some(row) = step.row.filter(|_| needs(step.mapping)) {
-                    has_schema |= row.schema.is_some();
+            let _ = router.route(record, &mut |step| {
+                if step.location.is_some() && needs(step.mapping) {
+                    has_schema |= step.row_schema().is_some();
                     key = Some(if step.mapping.absent.is_some() {
                         "create = true"
                     } else {

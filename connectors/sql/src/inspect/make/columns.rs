@@ -5,7 +5,6 @@
 //! statement that the user reviews before running it.
 
 use std::collections::{HashMap, HashSet};
-use std::sync::Arc;
 
 use oncesink_engine::names;
 
@@ -13,10 +12,10 @@ use super::sql::{Layout, NewColumn};
 use super::types::Type;
 use crate::config::naming::Naming;
 use crate::config::{ColumnKeys, Conversion, Place, Way};
-use crate::decode::document::Node;
+use crate::decode::debezium::DELETED;
+use crate::decode::document::JsonNode;
 use crate::decode::json;
-use crate::map::flattened::DELETED;
-use crate::map::used::Used;
+use crate::map::projection::Projection;
 use crate::plan::{Column, Mode, Path, Section, UnknownFields};
 use crate::value::{Reading, Unit};
 
@@ -27,7 +26,7 @@ const COLUMNS_MAX: usize = 2000;
 const NAME_MAX: usize = 1000;
 
 /// Chooses the type for sampled values. The flag says that they are a column's values in change events.
-pub(super) type ByValue<'s> = &'s dyn Fn(&[Node<'_>], bool) -> Typed;
+pub(super) type ByValue<'s> = &'s dyn Fn(&[JsonNode<'_>], bool) -> Typed;
 
 /// A column type, and whether the column is an array of that type.
 type Typed = (Type, bool);
@@ -35,11 +34,11 @@ type Typed = (Type, bool);
 /// The rows, values and keys that a table mapping received, from which its columns are derived.
 pub(super) struct Given<'s> {
     pub(super) section: &'s Section,
-    pub(super) rows: Vec<Node<'s>>,
-    pub(super) values: Vec<Node<'s>>,
-    pub(super) keys: Vec<Node<'s>>,
+    pub(super) rows: Vec<JsonNode<'s>>,
+    pub(super) values: Vec<JsonNode<'s>>,
+    pub(super) keys: Vec<JsonNode<'s>>,
     /// The fields of a row that go to a column with another name, or to another table.
-    pub(super) elsewhere: Used,
+    pub(super) elsewhere: Projection,
     pub(super) by_value: Option<ByValue<'s>>,
 }
 
@@ -168,8 +167,8 @@ impl<'s> Given<'s> {
     }
 
     /// Returns whether the field paths in `used` cover every field of these values.
-    fn covers(&self, used: Option<&Used>, nodes: &[Node<'s>]) -> bool {
-        let Some(Used::Below(_)) = used else { return used.is_some() };
+    fn covers(&self, used: Option<&Projection>, nodes: &[JsonNode<'s>]) -> bool {
+        let Some(Projection::Below(_)) = used else { return used.is_some() };
         let fields = self.fields(nodes);
         !fields.is_empty() && fields.iter().all(|(name, nodes)| self.covers(below(used, name), nodes))
     }
@@ -199,7 +198,7 @@ impl<'s> Given<'s> {
 
     /// Returns the type of a column that has no field path in the configuration.
     fn by_name(&self, name: &String, key: &[String]) -> Option<Typed> {
-        let at = |roots: &[Node<'s>], is_of_source| {
+        let at = |roots: &[JsonNode<'s>], is_of_source| {
             let mut fields = self.fields(roots).into_iter().map(|(field, _)| field);
             self.at(roots, std::slice::from_ref(name), is_of_source).or_else(|| {
                 self.at(
@@ -268,12 +267,12 @@ impl<'s> Given<'s> {
         Some((of, false))
     }
 
-    fn at(&self, roots: &[Node<'s>], path: &[String], is_of_source: bool) -> Option<Typed> {
-        let below = |root: &Node<'s>| match &root.schema {
+    fn at(&self, roots: &[JsonNode<'s>], path: &[String], is_of_source: bool) -> Option<Typed> {
+        let below = |root: &JsonNode<'s>| match root.schema {
             Some(top) => {
-                let schema = path.iter().try_fold(top, |schema, name| schema.kind.field(name))?;
+                let schema = path.iter().try_fold(top, |schema, name| schema.field(name))?;
                 let raw = self.by_value.and_then(|_| json::below(root.raw, path)).unwrap_or("null");
-                Some(Node { raw, schema: Some(Arc::clone(schema)) })
+                Some(JsonNode { raw, schema: Some(schema) })
             }
             None => root.below(path),
         };
@@ -282,33 +281,31 @@ impl<'s> Given<'s> {
 
     /// Returns the column type for these values. `is_of_source` says that, in a change event, they come from
     /// a column of the source table and not from the event's metadata.
-    fn typed(&self, nodes: &[Node<'s>], is_of_source: bool) -> Option<Typed> {
+    fn typed(&self, nodes: &[JsonNode<'s>], is_of_source: bool) -> Option<Typed> {
         let is_debezium = self.section.is_debezium && is_of_source;
         match self.by_value {
             Some(by_value) => (!nodes.is_empty()).then(|| by_value(nodes, is_debezium)),
-            None => {
-                Some(Type::of_column(nodes.iter().rev().find_map(|node| node.schema.as_ref())?, is_debezium))
-            }
+            None => Some(Type::of_column(nodes.iter().rev().find_map(|node| node.schema)?, is_debezium)),
         }
     }
 
     /// Returns the fields of some objects in order of first appearance. It includes every field of their
     /// schemas, even those without a value.
-    fn fields(&self, objects: &[Node<'s>]) -> Vec<(String, Vec<Node<'s>>)> {
-        let (mut fields, mut places) = (Vec::<(String, Vec<Node<'s>>)>::new(), HashMap::new());
+    fn fields(&self, objects: &[JsonNode<'s>]) -> Vec<(String, Vec<JsonNode<'s>>)> {
+        let (mut fields, mut places) = (Vec::<(String, Vec<JsonNode<'s>>)>::new(), HashMap::new());
         let mut add = |name: &str, raw, schema| {
             let at = *places.entry(name.to_owned()).or_insert(fields.len());
             if at == fields.len() {
                 fields.push((name.to_owned(), Vec::new()));
             }
-            fields[at].1.push(Node { raw, schema });
+            fields[at].1.push(JsonNode { raw, schema });
         };
         for object in objects {
-            if let Some(schema) = &object.schema {
+            if let Some(schema) = object.schema {
                 let members = self.by_value.and_then(|_| json::fields(object.raw).ok());
                 let members: HashMap<_, _> = members.into_iter().flatten().collect();
                 for (name, of) in schema.fields().unwrap_or_default() {
-                    add(name, members.get(name.as_str()).copied().unwrap_or("null"), Some(Arc::clone(of)));
+                    add(name, members.get(name.as_str()).copied().unwrap_or("null"), Some(&**of));
                 }
             } else if self.by_value.is_some() {
                 json::fields(object.raw)
@@ -327,10 +324,10 @@ fn is_name(name: &str) -> bool {
     (1..=NAME_MAX).contains(&name.len()) && !name.contains(char::is_control)
 }
 
-fn below<'u>(used: Option<&'u Used>, field: &str) -> Option<&'u Used> {
+fn below<'u>(used: Option<&'u Projection>, field: &str) -> Option<&'u Projection> {
     match used? {
-        Used::All => used,
-        Used::Below(fields) => fields.get(field),
+        Projection::All => used,
+        Projection::Below(fields) => fields.get(field),
     }
 }
 

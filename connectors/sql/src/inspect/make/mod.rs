@@ -20,18 +20,18 @@ use oncesink_engine::{Class, Failure, Record};
 use self::columns::Given;
 use self::sql::Layout;
 use super::dry::Declarer;
-use crate::decode::arena::Arena;
+use crate::decode::arena::RecordArena;
 use crate::decode::schema::Schema;
-use crate::map::used::Used;
+use crate::map::projection::Projection;
 use crate::plan::{Mapping, Mappings, Table, TableName};
-use crate::route::topic::Taker;
-use crate::route::topic::{Step, Topic, Walker};
+use crate::route::step::RowStep;
+use crate::route::topic::{RecordRouter, TableRoute, TopicRoutes};
 
 /// A mapping with the table or the columns that it lacks for a record.
 type Need<'m, T> = (&'m Mapping<T>, Result<Layout, String>);
 
 /// The index of a table mapping, with the schemas of a row and of its record key.
-type Shape = (usize, [Option<Arc<Schema>>; 2]);
+type Shape = (usize, [Option<*const Schema>; 2]);
 
 impl<T: Table> Mappings<T> {
     /// Returns the tables of a topic that the sink may create or add columns to.
@@ -73,12 +73,12 @@ impl<T: Table> Mappings<T> {
     ) -> Option<(usize, Alteration, Self)> {
         let topic = self.topic(records.first()?.topic()).ok()?;
         let declarer = topic.mappings().find_map(|mapping| mapping.declarer)?;
-        let arena = Arena::default();
-        let (mut walker, mut seen) = (Walker::new(topic, &arena), Vec::new());
+        let arena = RecordArena::default();
+        let (mut router, mut seen) = (RecordRouter::new(topic, &arena), Vec::new());
         for (nth, record) in records.iter().enumerate() {
             let mut needs = Vec::new();
             // Errors are ignored here, because a bad record is reported when it is written.
-            let _ = walker.walk(record, &mut |step| {
+            let _ = router.route(record, &mut |step| {
                 if step.needs_table() && is_new(step, &mut seen) {
                     needs.extend(topic.need(step));
                 }
@@ -130,9 +130,9 @@ impl<T: Table> Mappings<T> {
 
     /// Returns a copy of the mappings in which `new` replaces the table with the same name.
     fn with(&self, new: &Arc<T>, declarer: Declarer<T>) -> Result<Self, String> {
-        let again = |taker: &Taker<T>| match taker {
-            Taker::Skip(when) => Ok(Taker::Skip(when.clone())),
-            Taker::Write(old) => match (old.section.clone(), &old.absent) {
+        let again = |taker: &TableRoute<T>| match taker {
+            TableRoute::Skip(when) => Ok(TableRoute::Skip(when.clone())),
+            TableRoute::Write(old) => match (old.section.clone(), &old.absent) {
                 (section, _) if !old.is_statement() && old.table.display() == new.display() => {
                     declarer.onto(section, Arc::clone(new))
                 }
@@ -149,14 +149,11 @@ impl<T: Table> Mappings<T> {
 }
 
 /// Returns whether a row has a schema that differs from those of the recent rows.
-fn is_new<T: Table>(step: &Step<'_, '_, T>, seen: &mut Vec<Shape>) -> bool {
+fn is_new<T: Table>(step: &RowStep<'_, '_, T>, seen: &mut Vec<Shape>) -> bool {
     const COMPARED: usize = 64;
     let key = step.input.key.as_ref().ok().and_then(|key| key.at(&[])?.schema);
-    let types = [step.row.and_then(|row| row.schema.clone()), key];
-    let addresses =
-        |types: &[Option<Arc<Schema>>; 2]| types.each_ref().map(|one| one.as_ref().map(Arc::as_ptr));
-    let is_same =
-        |(section, others): &Shape| *section == step.section && addresses(others) == addresses(&types);
+    let types = [step.row_schema(), key].map(|schema| schema.map(std::ptr::from_ref));
+    let is_same = |(section, others): &Shape| *section == step.section && *others == types;
     // If mappings share a record, it is always examined, because the fields that the others use can vary
     // between records.
     let is_new =
@@ -167,8 +164,8 @@ fn is_new<T: Table>(step: &Step<'_, '_, T>, seen: &mut Vec<Shape>) -> bool {
     is_new
 }
 
-impl<T: Table> Topic<T> {
-    fn need(&self, step: &Step<'_, '_, T>) -> Option<Need<'_, T>> {
+impl<T: Table> TopicRoutes<T> {
+    fn need(&self, step: &RowStep<'_, '_, T>) -> Option<Need<'_, T>> {
         let mapping = self.sections[step.section].mapping()?;
         if step.element > Some(0) || (mapping.absent.is_none() && !mapping.section.adds_columns) {
             return None;
@@ -183,34 +180,34 @@ impl<T: Table> Topic<T> {
         Some((mapping, columns.map(|columns| Layout { columns, ..Layout::default() })))
     }
 
-    fn gather<'s, 'b: 's>(&self, step: &Step<'_, 'b, T>, given: &mut Given<'s>) {
-        given.rows.extend(step.row.cloned());
-        given.values.extend(step.input.value.map(|value| value.node.clone()));
+    fn gather<'s, 'b: 's>(&self, step: &RowStep<'_, 'b, T>, given: &mut Given<'s>) {
+        given.rows.extend(step.row());
+        given.values.extend(step.input.value.map(|value| value.node()));
         given.keys.extend(step.input.key.as_ref().ok().and_then(|key| key.at(&[])));
         if !step.is_at_top() {
             return;
         }
         let takers = self.mappings().filter(|other| step.input.is_taken_by(other));
         for rows in takers.filter_map(|other| other.section.rows.as_ref()).filter(|rows| !rows.is_empty()) {
-            given.elsewhere.ask(rows);
+            given.elsewhere.add(rows);
         }
         // The metadata fields that a source adds to a flattened event are not columns of its table.
         let section = given.section;
         let members = step.input.value.filter(|_| section.is_debezium).and_then(|value| value.members().ok());
         for (name, _) in members.into_iter().flatten().filter(|(name, _)| section.is_event_field(name)) {
-            given.elsewhere.ask(&[name.to_string()]);
+            given.elsewhere.add(&[name.to_string()]);
         }
     }
 }
 
 /// Returns an empty sample for a mapping, in which only the configured field paths are marked as used.
 fn given<T: Table>(mapping: &Mapping<T>) -> Given<'_> {
-    let (section, mut elsewhere) = (&mapping.section, Used::default());
+    let (section, mut elsewhere) = (&mapping.section, Projection::default());
     for (name, keys) in &section.columns {
         let paths = keys.value.from.iter().filter_map(|place| mapping.in_row(place));
         paths
             .filter(|path| !path.is_empty() && *path != std::slice::from_ref(name))
-            .for_each(|path| elsewhere.ask(path));
+            .for_each(|path| elsewhere.add(path));
     }
     Given { section, rows: Vec::new(), values: Vec::new(), keys: Vec::new(), elsewhere, by_value: None }
 }

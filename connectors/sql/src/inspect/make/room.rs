@@ -9,27 +9,26 @@ use oncesink_engine::BadRecord;
 use super::types::{KEY_CHARACTERS, Type};
 use crate::compat::capability::{Class, Target};
 use crate::inspect::dry::DeclaredColumn;
-use crate::map::cell::encode_cell;
-use crate::map::row::RowReader;
+use crate::map::row::RowBuilder;
 use crate::plan::{Cell, Mapping, Table};
-use crate::route::topic::Step;
+use crate::route::step::RowStep;
 
-impl<T: Table> Step<'_, '_, T> {
+impl<T: Table> RowStep<'_, '_, T> {
     /// Appends the statement that widens the column to a bad record's message, if the sink manages the table.
     #[cold]
-    pub(crate) fn with_room(&self, row: &RowReader<'_>, mut bad: Box<BadRecord>) -> Box<BadRecord> {
+    pub(crate) fn with_room(&self, row: &RowBuilder<'_>, mut bad: Box<BadRecord>) -> Box<BadRecord> {
         let index =
             self.mapping.table.columns().iter().position(|column| Some(&column.name) == bad.column.as_ref());
         bad.message.extend(index.and_then(|index| self.room(row, index)));
         bad
     }
 
-    fn room(&self, row: &RowReader<'_>, index: usize) -> Option<String> {
-        let (mapping, declarer, cell) = (self.mapping, self.mapping.declarer?, row.cells[index].as_ref()?);
+    fn room(&self, row: &RowBuilder<'_>, index: usize) -> Option<String> {
+        let (mapping, declarer, cell) = (self.mapping, self.mapping.declarer?, row.cells[index]?);
         let (column, converter, target) =
             (&mapping.table.columns()[index], &mapping.converters[index], declarer.target);
-        encode_cell(mapping, self.input.record, index, column, cell, &mut Vec::new()).err()?;
-        let (raw, form) = cell.text(&converter.form)?;
+        row.encoded(self, index).err()?;
+        let (raw, form) = converter.json_and_form(cell, row.arena)?;
         let scale = DeclaredColumn::new("", &column.type_name, target).of.number(1).unwrap_or(0);
         let key = mapping.table.primary_key();
         let name = |of: Type| match converter.detail.element {
@@ -38,7 +37,7 @@ impl<T: Table> Step<'_, '_, T> {
             None => of.name(target),
         };
         let takes = |name: &String| {
-            declarer.of_one_column(name).encode(0, Cell::Json(raw), form, &mut Vec::new()).is_ok()
+            declarer.of_one_column(name).encode(0, Cell::Json(raw), &form, &mut Vec::new()).is_ok()
         };
         let name = wider(converter.class, scale).into_iter().map(name).find(takes)?;
         Some(statement(mapping, index, &name, target))

@@ -5,12 +5,12 @@ use oncesink_engine::Record;
 
 use super::{given, limits};
 use crate::config::Way;
-use crate::decode::arena::Arena;
-use crate::decode::document::Node;
+use crate::decode::arena::RecordArena;
+use crate::decode::document::JsonNode;
 use crate::inspect::dry::Declarer;
 use crate::plan::{Keys, Mapping, Mappings, Table, TableKeys, TableName};
-use crate::route::topic::Taker;
-use crate::route::topic::{Action, Topic, Walker};
+use crate::route::step::RowAction;
+use crate::route::topic::{RecordRouter, TableRoute, TopicRoutes};
 
 const SAMPLED: &str =
     "-- These records have no schema. The types fit the sampled values; other values may not fit.\n";
@@ -26,7 +26,7 @@ impl<T: Table> Declarer<T> {
         let mut takers = Vec::new();
         for (name, section) in keys.sections(topic) {
             let taker = match section.way {
-                Way::Skip => Ok(Taker::Skip(section.when)),
+                Way::Skip => Ok(TableRoute::Skip(section.when)),
                 _ => section.table(topic).and_then(|table| self.before(section, table)),
             };
             takers.push(taker.map_err(|why| format!("{name}: {why}"))?);
@@ -48,22 +48,22 @@ impl<T: Table> Declarer<T> {
     /// Returns the `CREATE TABLE` statement for one mapping, or `None` if no record has a row for it.
     fn create(
         self,
-        topic: &Topic<T>,
+        topic: &TopicRoutes<T>,
         mapping: &Mapping<T>,
         name: &TableName,
         records: &[Record<'_>],
     ) -> Result<Option<String>, String> {
-        let arena = Arena::default();
-        let by_value = |values: &[Node<'_>], is_debezium| self.type_of(values, is_debezium);
-        let (mut walker, mut given, mut bad) = (Walker::new(topic, &arena), given(mapping), None);
+        let arena = RecordArena::default();
+        let by_value = |values: &[JsonNode<'_>], is_debezium| self.type_of(values, is_debezium);
+        let (mut router, mut given, mut bad) = (RecordRouter::new(topic, &arena), given(mapping), None);
         given.by_value = Some(&by_value);
         for record in records {
-            let walked = walker.walk(record, &mut |step| {
-                if step.action == Action::Write && std::ptr::eq(step.mapping, mapping) {
+            let walked = router.route(record, &mut |step| {
+                if step.action == RowAction::Write && std::ptr::eq(step.mapping, mapping) {
                     // The walker detects a value that contains several objects through this error, so it must
                     // be returned.
-                    let read = step.input.value.filter(|_| step.is_at_top()).map(|value| value.members());
-                    read.transpose().map_err(|(reason, why)| record.bad_record(reason, why))?;
+                    let read = step.input.value.filter(|_| step.is_at_top()).map(|value| value.object());
+                    read.transpose().map_err(|error| error.into_bad_record(record))?;
                     topic.gather(step, &mut given);
                 }
                 Ok(())

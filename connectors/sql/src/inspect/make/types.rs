@@ -1,7 +1,7 @@
 //! Chooses the SQL type of a new column, for a type in a schema or for the values of a sample.
 
 use crate::compat::capability::Target;
-use crate::decode::schema::{self, Kind, Schema};
+use crate::decode::schema::{self, Encoding, Schema};
 use crate::value::Unit;
 
 /// The number of characters that fit into one MySQL index, whose limit is 3,072 bytes.
@@ -62,8 +62,8 @@ impl Type {
 
     /// Returns the type for a value with this schema. An array counts as JSON here.
     pub(crate) fn of(schema: &Schema, is_debezium: bool) -> Self {
-        use schema::Type as Of;
-        match (schema.of, &schema.kind) {
+        use schema::LogicalType as Of;
+        match (schema.logical_type, &schema.encoding) {
             (Of::Int16, _) => Self::Int16,
             (Of::Int32, _) => Self::Int32,
             (Of::Int64, _) => Self::Integer,
@@ -78,15 +78,15 @@ impl Type {
             (Of::VariableDecimal, _) => Self::AnyDecimal,
             (Of::Day, _) => Self::Date,
             (Of::TimeOfDay, _) => Self::Time,
-            (Of::Wall, _) => Self::Wall,
+            (Of::LocalTimestamp, _) => Self::Wall,
             // With time.precision.mode=connect, Debezium writes a local timestamp as if it were UTC.
-            (Of::Instant, Kind::Instant(_)) if is_debezium => Self::Wall,
+            (Of::Instant, Encoding::Instant(_)) if is_debezium => Self::Wall,
             (Of::Instant, _) => Self::Instant,
             (Of::TimeWithOffset, _) => Self::TimeWithOffset,
             (Of::Year, _) => Self::Year,
-            (Of::Span, Kind::Duration(Unit::Seconds)) => Self::Seconds,
-            (Of::Span, Kind::Duration(_)) => Self::CountedSpan,
-            (Of::Span, _) => Self::IsoSpan,
+            (Of::Interval, Encoding::Duration(Unit::Seconds)) => Self::Seconds,
+            (Of::Interval, Encoding::Duration(_)) => Self::CountedSpan,
+            (Of::Interval, _) => Self::IsoSpan,
             (Of::Uuid, _) => Self::Uuid,
             (Of::Bits(length @ 1..=4096), _) => Self::Bits(length),
             (Of::Bits(_), _) => Self::Bytes,

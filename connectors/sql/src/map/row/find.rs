@@ -1,211 +1,254 @@
-//! One cell, from its source.
+//! Finds the value of one column in its source, and converts it.
 
-use oncesink_engine::Reason;
+use oncesink_engine::{Reason, Record};
 
-use super::RowReader;
+use super::RowBuilder;
 use crate::compat::capability::Class;
 use crate::compat::column::{Table, Takes};
 use crate::config::Conversion;
-use crate::decode::document::Node;
-use crate::decode::json::{self, Refusal};
-use crate::decode::key::Key;
-use crate::map::cell::RowCell;
-use crate::map::convert::Writer;
+use crate::decode::debezium::invalid_delete_mark;
+use crate::decode::error::RecordError;
+use crate::decode::json;
+use crate::decode::key::RecordKey;
+use crate::decode::object::FieldValue;
+use crate::map::convert::ConversionContext;
 use crate::map::mapping::Mapping;
-use crate::map::source::Source;
-use crate::route::topic::{Action, Step};
-use crate::value::{self, Decimal, Form, Reading, Unit, unscaled};
+use crate::map::source::ColumnSource;
+use crate::route::step::{RowAction, RowStep};
+use crate::value::{self, Decimal, Reading, Unit, Value, unscaled};
 
-type Found<'b> = Result<Option<RowCell<'b>>, Refusal>;
+/// A converted value, or `None` if the record does not have it.
+type FoundValue<'b> = Result<Option<Value<'b>>, RecordError>;
 
-impl<'b> RowReader<'b> {
-    /// None where the record does not carry it.
+impl<'b> RowBuilder<'b> {
+    /// Returns the cell for a column that takes a top-level field of the row.
+    #[inline(always)]
+    pub(super) fn field_cell<T: Table>(
+        &mut self,
+        mapping: &Mapping<T>,
+        column: usize,
+        slot: usize,
+        context: ConversionContext<'_, 'b>,
+    ) -> Option<Value<'b>> {
+        let (field, converter) = (self.fields.values[slot].as_ref()?, &mapping.converters[column]);
+        if mapping.section.text.is_some() && self.schema.is_none() {
+            return Some(converter.convert_csv(field.value, self.arena));
+        }
+        // Debezium sends the field `__deleted` as a string.
+        if mapping.deleted_field == Some(slot) && converter.class == Class::Boolean {
+            return Some(Value::json_or_null(self.arena.json(field.value).trim_matches('"')));
+        }
+        if mapping.is_left_out(&field.value, self.arena) {
+            self.is_partial = true;
+            return None;
+        }
+        Some(converter.convert(field, context))
+    }
+
     pub(super) fn find<T: Table>(
         &mut self,
-        step: &Step<'_, 'b, T>,
-        index: usize,
-        source: &Source,
-    ) -> Found<'b> {
-        let (mapping, record, value) = (step.mapping, step.input.record, step.input.value);
-        let (column, converter) = (&mapping.table.columns()[index], &mapping.converters[index]);
-        let key = step.input.key.as_ref().unwrap_or(&Key::None);
-        let is_debezium = mapping.section.is_debezium;
-        let writer = if is_debezium { Writer::Debezium(value) } else { Writer::Anybody };
-        let cell = |node: Node<'b>| converter.cell(&node, writer);
-        let own = |raw: String| match converter.is_idle() {
-            true => RowCell::json(raw),
-            false => converter.cell(&Node { raw: &raw, schema: None }, Writer::Anybody).into_owned(),
-        };
-        // What has no types: bytes where the column takes bytes, else a string, or the count of a time that `times` explains.
-        let beside = |bytes: &'b [u8]| -> Result<RowCell<'b>, Refusal> {
-            Ok(match column.takes {
-                _ if converter.conversion == Some(Conversion::BigEndian) => {
-                    unscaled::big_endian(bytes).map_or_else(RowCell::unfit, own)
-                }
-                Takes::Bytes => RowCell::Bytes(bytes.into()),
-                Takes::Time if !converter.is_idle() && Decimal::parse(json::utf8(bytes)?).is_some() => {
-                    own(json::utf8(bytes)?.to_owned())
-                }
-                _ => own(json::string(json::utf8(bytes)?)),
-            })
-        };
-        // What the unit of a record's timestamp is, Kafka says.
-        let timestamp = || {
-            let reading = converter
-                .form
-                .reading
-                .or((column.takes == Takes::Time).then_some(Reading::Epoch(Unit::Milliseconds)));
-            Some(RowCell::read(
-                record.timestamp()?.to_string(),
-                Form { reading, zone: converter.form.zone.clone() },
-            ))
-        };
+        step: &RowStep<'_, 'b, T>,
+        column: usize,
+        source: &ColumnSource,
+    ) -> FoundValue<'b> {
+        let (mapping, record, value, arena) = (step.mapping, step.input.record, step.input.value, self.arena);
+        let (takes, converter) = (mapping.table.columns()[column].takes, &mapping.converters[column]);
+        let (key, context) = (step.input.key.as_ref().unwrap_or(&RecordKey::None), self.context(step));
+        let convert = |field: FieldValue<'b>| converter.convert(&field, context);
+        // The rules for Debezium apply only to the columns of its source table, and not to any metadata.
+        let convert_metadata =
+            |field: FieldValue<'b>| converter.convert(&field, ConversionContext::generic(arena));
         Ok(match source {
-            Source::Field(slot) if mapping.section.text.is_some() && self.schema.is_none() => {
-                self.reader.values[*slot].map(|raw| converter.csv_cell(raw))
-            }
-            // Debezium sends this field as a string.
-            Source::Field(slot)
-                if mapping.deleted_field == Some(*slot) && converter.class == Class::Boolean =>
-            {
-                self.reader.values[*slot].map(|raw| RowCell::json(raw.trim_matches('"')))
-            }
-            Source::Field(slot) => self.available(self.field(*slot), mapping).map(cell),
-            Source::Below(slot, path) => {
-                self.available(self.field(*slot), mapping).and_then(|field| field.below(path)).map(cell)
-            }
-            Source::Row => step.row.cloned().map(cell),
-            Source::Index => Some(RowCell::json(step.element.or(step.input.nth).unwrap_or(0).to_string())),
-            Source::Value(path) => match (value, path.first().map(String::as_str)) {
+            ColumnSource::Field(slot) => self.field_cell(mapping, column, *slot, context),
+            ColumnSource::Below(slot, path) => self
+                .available(self.fields.values[*slot], mapping)
+                .and_then(|field| field.below(path))
+                .map(convert),
+            ColumnSource::Row => step.row().map(|row| convert(row.into())),
+            ColumnSource::Index => Some(Value::Uint(step.element.or(step.input.nth).unwrap_or(0) as u64)),
+            ColumnSource::Value(path) => match (value, path.first().map(String::as_str)) {
                 (None, _) => None,
-                (Some(value), None) if column.takes == Takes::Bytes => {
+                (Some(value), None) if takes == Takes::Bytes => {
                     let whole = record.value().filter(|_| step.input.nth.is_none());
-                    Some(RowCell::Bytes(whole.unwrap_or(value.node.raw.as_bytes()).into()))
+                    Some(Value::RawBytes(whole.unwrap_or_else(|| value.node().raw.as_bytes())))
                 }
-                (Some(value), _) if mapping.outer_keys.contains(&index) => {
-                    match mapping.member_for_key(index, value.members()?)? {
-                        Some(name) => value.field(name)?.map(|node| converter.cell(&node, Writer::Anybody)),
-                        None => None,
-                    }
+                (Some(value), _) if mapping.outer_keys.contains(&column) => {
+                    let object = value.object()?;
+                    mapping
+                        .member_for_key(column, object.names())?
+                        .and_then(|name| object.get(name))
+                        .map(convert_metadata)
                 }
-                // Only these are columns of the source; the rest is what the event says of itself.
                 (Some(value), Some(name))
                     if matches!(name, "before" | "after")
                         || (step.is_at_top() && !name.starts_with("__")) =>
                 {
-                    self.available(value.at(path)?, mapping).map(cell)
+                    self.available(value.value_at(path)?, mapping).map(convert)
                 }
-                (Some(value), _) => value.at(path)?.map(|node| converter.cell(&node, Writer::Anybody)),
+                (Some(value), _) => value.value_at(path)?.map(convert_metadata),
             },
-            Source::Schema => value
-                .and_then(|value| value.node.schema.as_ref()?.name.as_deref())
-                .map(|name| RowCell::json(json::string(name))),
-            Source::KeyColumn { alone } => match key {
-                Key::Scalar(_) | Key::Text(_) if !alone => {
-                    let message =
-                        "the key is not a JSON object, but there are several key columns".to_owned();
-                    return Err((Reason::NoKey, message));
-                }
-                Key::Scalar(node) => Some(cell(node.clone())),
-                Key::Text(text) => Some(own(json::string(text))),
-                Key::Object(object) => match mapping.member_for_key(index, object.members()?)? {
-                    Some(name) => object.field(name)?.map(cell),
-                    None => None,
-                },
-                Key::None => None,
-            },
-            Source::Key(path) => match key.at(path) {
-                found if !path.is_empty() => found.map(cell),
-                Some(node)
-                    if column.takes == Takes::Json
-                        || (node.schema.is_some() && column.takes != Takes::Bytes) =>
-                {
-                    Some(cell(node))
-                }
-                _ => record.key().map(beside).transpose()?,
-            },
-            Source::KeyBytes => record.key().map(beside).transpose()?,
-            Source::Header(name) => record
-                .headers()
-                .find(name)
-                .map(|bytes| bytes.map_or(Ok(RowCell::Null), beside))
-                .transpose()?,
-            Source::Topic => Some(RowCell::json(json::string(record.topic()))),
-            Source::Partition => Some(RowCell::json(record.partition().to_string())),
-            Source::Offset => Some(RowCell::json(record.offset().to_string())),
-            Source::Timestamp => {
-                timestamp().map(|time| converter.day_only(time).unwrap_or_else(RowCell::unfit))
+            ColumnSource::SchemaName => {
+                value.and_then(|value| value.schema?.name.as_deref()).map(Value::Text)
             }
-            Source::Constant(raw) => Some(own(raw.clone())),
-            Source::Gone => Some(match (column.takes, self.is_deleted(step)?) {
-                (Takes::Time, true) => timestamp().ok_or((
-                    Reason::Rejected,
-                    "the record has no timestamp for the soft delete column".to_owned(),
-                ))?,
-                (Takes::Time, false) => RowCell::Null,
-                (Takes::Text, is_deleted) => RowCell::json(if is_deleted { "\"true\"" } else { "\"false\"" }),
-                (_, is_deleted) => RowCell::json(if is_deleted { "true" } else { "false" }),
+            ColumnSource::KeyColumn { alone } => match key {
+                RecordKey::Scalar(_) | RecordKey::Text(_) if !alone => {
+                    let message = "the key is not a JSON object, but there are several key columns";
+                    return Err(RecordError::new(Reason::NoKey, message));
+                }
+                RecordKey::Scalar(node) => Some(convert((*node).into())),
+                RecordKey::Text(text) => {
+                    Some(convert_metadata(FieldValue::without_schema(Value::Text(text))))
+                }
+                RecordKey::Object(key) => {
+                    let object = key.object()?;
+                    mapping
+                        .member_for_key(column, object.names())?
+                        .and_then(|name| object.get(name))
+                        .map(convert)
+                }
+                RecordKey::None => None,
+            },
+            ColumnSource::Key(path) => match key.at(path) {
+                found if !path.is_empty() => found.map(|node| convert(node.into())),
+                Some(node) if takes == Takes::Json || (node.schema.is_some() && takes != Takes::Bytes) => {
+                    Some(convert(node.into()))
+                }
+                _ => record.key().map(|bytes| self.convert_bytes(mapping, column, bytes)).transpose()?,
+            },
+            ColumnSource::KeyBytes => {
+                record.key().map(|bytes| self.convert_bytes(mapping, column, bytes)).transpose()?
+            }
+            ColumnSource::Header(name) => match record.headers().find(name) {
+                Some(Some(bytes)) => Some(self.convert_bytes(mapping, column, bytes)?),
+                Some(None) => Some(Value::Null),
+                None => None,
+            },
+            ColumnSource::Topic => Some(Value::Text(record.topic())),
+            ColumnSource::Partition => Some(Value::Int(record.partition().into())),
+            ColumnSource::Offset => Some(Value::Int(record.offset())),
+            ColumnSource::Timestamp => self
+                .timestamp(mapping, column, record)
+                .map(|time| converter.day_only(time, arena).unwrap_or_else(|fault| arena.invalid(fault))),
+            ColumnSource::Constant(raw) => {
+                Some(convert_metadata(FieldValue::without_schema(json::parse_value(arena.keep(raw)))))
+            }
+            ColumnSource::DeleteMark => Some(match (takes, self.is_deleted(step)?) {
+                (Takes::Time, true) => self.timestamp(mapping, column, record).ok_or_else(|| {
+                    RecordError::new(
+                        Reason::Rejected,
+                        "the record has no timestamp for the soft delete column",
+                    )
+                })?,
+                (Takes::Time, false) => Value::Null,
+                (Takes::Text, is_deleted) => Value::Quoted(if is_deleted { "\"true\"" } else { "\"false\"" }),
+                (_, is_deleted) => Value::Bool(is_deleted),
             }),
-            Source::First(sources) => self.first(step, index, sources)?,
-            Source::Joined(parts, separator) => self.joined(step, index, parts, separator)?,
+            ColumnSource::First(sources) => self.first(step, column, sources)?,
+            ColumnSource::Joined(parts, separator) => self.joined(step, column, parts, separator)?,
         })
     }
 
-    /// The result is null if a part is null or empty, and missing if a part is missing.
+    /// Converts a key or a header, which has no type. A binary column takes the bytes, and any other column
+    /// takes them as a string. If the option `times` is set, a time column takes digits as a count.
+    fn convert_bytes<T: Table>(
+        &self,
+        mapping: &Mapping<T>,
+        column: usize,
+        bytes: &'b [u8],
+    ) -> Result<Value<'b>, RecordError> {
+        let (converter, arena) = (&mapping.converters[column], self.arena);
+        let value = match mapping.table.columns()[column].takes {
+            _ if converter.conversion == Some(Conversion::BigEndian) => match unscaled::big_endian(bytes) {
+                Ok(digits) => json::parse_value(arena.keep(&digits)),
+                Err(fault) => return Ok(arena.invalid(fault)),
+            },
+            Takes::Bytes => return Ok(Value::RawBytes(bytes)),
+            Takes::Time if !converter.is_idle() && Decimal::parse(json::utf8(bytes)?).is_some() => {
+                json::parse_value(json::utf8(bytes)?)
+            }
+            _ => Value::Text(json::utf8(bytes)?),
+        };
+        Ok(converter.convert(&FieldValue::without_schema(value), ConversionContext::generic(arena)))
+    }
+
+    /// Returns the record's timestamp, which Kafka always counts in milliseconds.
+    fn timestamp<T: Table>(
+        &self,
+        mapping: &Mapping<T>,
+        column: usize,
+        record: &Record<'_>,
+    ) -> Option<Value<'b>> {
+        let is_time = mapping.table.columns()[column].takes == Takes::Time;
+        let reading =
+            mapping.converters[column].form.reading.or(is_time.then_some(Reading::Epoch(Unit::Milliseconds)));
+        Some(Value::Formatted {
+            json: self.arena.json(Value::Int(record.timestamp()?)),
+            reading,
+            uses_zone: true,
+        })
+    }
+
+    /// Joins several values into one text. The result is null if a part is null or empty, and missing if a
+    /// part is missing.
     fn joined<T: Table>(
         &mut self,
-        step: &Step<'_, 'b, T>,
-        index: usize,
-        parts: &[Source],
+        step: &RowStep<'_, 'b, T>,
+        column: usize,
+        parts: &[ColumnSource],
         separator: &str,
-    ) -> Found<'b> {
-        let mut texts = Vec::with_capacity(parts.len());
+    ) -> FoundValue<'b> {
+        let (mut texts, converter) = (Vec::with_capacity(parts.len()), &step.mapping.converters[column]);
         for part in parts {
-            let cell = self.find(step, index, part)?;
-            let Some((raw, _)) =
-                cell.as_ref().and_then(|cell| cell.text(&step.mapping.converters[index].form))
-            else {
+            let cell = self.find(step, column, part)?;
+            let Some((raw, _)) = cell.and_then(|cell| converter.json_and_form(cell, self.arena)) else {
                 return Ok(cell);
             };
             texts.push(match raw.as_bytes() {
-                b"\"\"" => return Ok(Some(RowCell::Null)),
+                b"\"\"" => return Ok(Some(Value::Null)),
                 [b'"' | b'{' | b'[', ..] => match value::text(raw) {
-                    Ok(text) => text.into_owned(),
-                    Err(fault) => return Ok(Some(RowCell::unfit(fault))),
+                    Ok(text) => text,
+                    Err(fault) => return Ok(Some(self.arena.invalid(fault))),
                 },
-                _ => raw.to_owned(),
+                _ => raw.into(),
             });
         }
-        Ok(Some(RowCell::json(json::string(&texts.join(separator)))))
+        Ok(Some(Value::Text(self.arena.keep(&texts.join(separator)))))
     }
 
     /// Returns whether a soft delete marks the row of this step.
-    fn is_deleted<T: Table>(&self, step: &Step<'_, 'b, T>) -> Result<bool, Refusal> {
+    fn is_deleted<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> Result<bool, RecordError> {
         let events = step.mapping.section.events;
-        match step.mapping.deleted_field.and_then(|slot| self.reader.values[slot]) {
-            _ if step.action == Action::Delete => Ok(true),
+        let mark = step.mapping.deleted_field.and_then(|slot| self.fields.values[slot]);
+        match mark.map(|field| self.arena.json(field.value)) {
+            _ if step.action == RowAction::Delete => Ok(true),
             _ if step.input.value.is_some_and(|value| events.writes_deleted_row(value)) => Ok(true),
             Some("true" | "\"true\"") => Ok(true),
             None | Some("null" | "false" | "\"false\"") => Ok(false),
-            Some(_) => Err((Reason::WrongType, "field \"__deleted\" is neither true nor false".to_owned())),
+            Some(_) => Err(invalid_delete_mark()),
         }
     }
 
-    fn first<T: Table>(&mut self, step: &Step<'_, 'b, T>, index: usize, sources: &[Source]) -> Found<'b> {
+    /// Returns the value of the first source that the record has.
+    fn first<T: Table>(
+        &mut self,
+        step: &RowStep<'_, 'b, T>,
+        column: usize,
+        sources: &[ColumnSource],
+    ) -> FoundValue<'b> {
         let was_partial = std::mem::take(&mut self.is_partial);
         let mut found = None;
         for (nth, source) in sources.iter().enumerate() {
-            found = match self.shared.iter().find(|(place, _)| *place == (index, nth)) {
-                Some((_, found)) => found.clone(),
+            found = match self.shared.iter().find(|(place, _)| *place == (column, nth)) {
+                Some((_, found)) => *found,
                 None => {
-                    let found = self.find(step, index, source)?;
-                    if step.element.is_some() && !source.is_of_row() {
-                        self.shared.push(((index, nth), found.clone()));
+                    let found = self.find(step, column, source)?;
+                    if step.element.is_some() && !source.is_in_row() {
+                        self.shared.push(((column, nth), found));
                     }
                     found
                 }
             };
-            // A value that the source left out is there all the same.
+            // A value that the source has left out still exists, so no later source may replace it.
             if found.is_some() || self.is_partial {
                 break;
             }
@@ -214,16 +257,14 @@ impl<'b> RowReader<'b> {
         Ok(found)
     }
 
-    fn field(&self, slot: usize) -> Option<Node<'b>> {
-        let nested = || self.reader.nested.get(slot).cloned().flatten();
-        let schema = self.schema.as_ref().and_then(|(_, slots)| nested().or_else(|| slots[slot].clone()));
-        Some(Node { raw: self.reader.values[slot]?, schema })
-    }
-
-    /// A value that the source left out is not carried.
-    fn available<T: Table>(&mut self, node: Option<Node<'b>>, mapping: &Mapping<T>) -> Option<Node<'b>> {
-        let is_left_out = mapping.is_left_out(node.as_ref()?.raw);
+    /// Returns a field unless it is the placeholder for a value that the source has left out.
+    fn available<T: Table>(
+        &mut self,
+        field: Option<FieldValue<'b>>,
+        mapping: &Mapping<T>,
+    ) -> Option<FieldValue<'b>> {
+        let is_left_out = mapping.is_left_out(&field?.value, self.arena);
         self.is_partial |= is_left_out;
-        node.filter(|_| !is_left_out)
+        field.filter(|_| !is_left_out)
     }
 }

@@ -1,4 +1,4 @@
-//! What single records come to. `reference` holds random ones against a library.
+//! Tests of single Protobuf records. The module `reference` compares random records with a library.
 
 mod reference;
 
@@ -8,7 +8,8 @@ use prost_reflect::prost::encoding::encode_varint;
 use serde_json::json;
 
 use super::*;
-use crate::decode::schema::Type;
+use crate::decode::arena::RecordArena;
+use crate::decode::schema::LogicalType;
 
 fn registered(text: &str, references: &[(&str, &str)]) -> Registered {
     let references = references.iter().map(|(name, text)| ((*name).to_owned(), registered(text, &[]).into()));
@@ -16,17 +17,18 @@ fn registered(text: &str, references: &[(&str, &str)]) -> Registered {
     Registered::new(Language::Protobuf, format!("{syntax}{text}"), references.collect())
 }
 
-fn compiled(text: &str) -> Box<dyn Compiled> {
+fn compiled(text: &str) -> Box<dyn CompiledSchema> {
     compile(&registered(text, &[])).unwrap()
 }
 
-/// The JSON of the first message, and whether there are typed fields too, which must say the same.
-fn both_ways(schema: &dyn Compiled, bytes: &[u8]) -> (Result<String, String>, bool) {
+/// Returns the JSON of the first message, and whether it can also be read as typed fields. Both must agree.
+fn both_ways(schema: &dyn CompiledSchema, bytes: &[u8]) -> (Result<String, String>, bool) {
     let (decoder, bytes) = schema.select(bytes, Some(&[0])).unwrap();
-    let mut out = Output::default();
+    let arena = RecordArena::default();
+    let mut out = JsonWriter::new(&arena);
     out.begin(bytes.len(), 4096);
-    let json = decoder.json(bytes, &mut out).map(|()| out.between(0, out.len()).unwrap().to_owned());
-    let json = json.map_err(|(_, message)| message);
+    let json = decoder.json(bytes, &mut out).map(|()| out.since(0).unwrap().to_owned());
+    let json = json.map_err(|error| error.to_string());
     assert!(
         json.as_ref()
             .err()
@@ -40,18 +42,13 @@ fn both_ways(schema: &dyn Compiled, bytes: &[u8]) -> (Result<String, String>, bo
     if decoder.fields(bytes, &mut values, &mut out).is_none() {
         return (json, false);
     }
-    let members = names.iter().zip(values).map(|((name, _), value)| {
-        let before = out.len();
-        out.value(value);
-        let (start, end) =
-            if let Value::Json(start, end) = value { (start, end) } else { (before, out.len()) };
-        format!("{}:{}", json!(name), out.between(start, end).unwrap())
-    });
+    let members =
+        names.iter().zip(values).map(|((name, _), value)| format!("{}:{}", json!(name), arena.json(value)));
     assert_eq!(Ok(format!("{{{}}}", members.collect::<Vec<_>>().join(","))), json);
     (json, true)
 }
 
-fn read(schema: &dyn Compiled, digits: &str) -> String {
+fn read(schema: &dyn CompiledSchema, digits: &str) -> String {
     both_ways(schema, &hex::decode(digits.replace(' ', "")).unwrap()).0.unwrap_or_else(|message| message)
 }
 
@@ -116,7 +113,10 @@ fn indexes_count_the_messages_of_the_text() {
         assert_eq!(name(indexes, None).as_deref(), expected, "{indexes:?}");
         assert_eq!(name(&[], Some(indexes)).as_deref(), expected, "{indexes:?}");
     }
-    assert_eq!(schema.select(&[2, 2], None).unwrap().0.schema().kind.field("m").unwrap().of, Type::Document);
+    assert_eq!(
+        schema.select(&[2, 2], None).unwrap().0.schema().field("m").unwrap().logical_type,
+        LogicalType::Document
+    );
 }
 
 #[test]
@@ -181,10 +181,10 @@ fn a_schema_as_connect_writes_it_has_its_types() {
         }"#,
     );
     let fields = schema.select(&[0], None).unwrap().0.schema().fields().unwrap();
-    let (fixed, any) = (Type::Decimal { precision: Some(9), scale: 2 }, Type::VariableDecimal);
+    let (fixed, any) = (LogicalType::Decimal { precision: Some(9), scale: 2 }, LogicalType::VariableDecimal);
     assert_eq!(
-        fields.iter().map(|(_, schema)| schema.of).collect::<Vec<_>>(),
-        [Type::Int16, fixed, any, any, Type::Document, Type::Array]
+        fields.iter().map(|(_, schema)| schema.logical_type).collect::<Vec<_>>(),
+        [LogicalType::Int16, fixed, any, any, LogicalType::Document, LogicalType::Array]
     );
     assert!(read(&*schema, "2a03 0a0161").contains(r#""map":{"a":null}"#));
 }
@@ -253,7 +253,7 @@ fn no_schema_takes_stack_or_time_out_of_proportion() {
         "{chain} message M200 {{ bool b = 1 [(confluent.field_meta) = {{ {option} }}]; }}"
     ));
     let top = schema.select(&[0], None).unwrap().0.schema();
-    assert_eq!(std::iter::successors(Some(top), |schema| schema.kind.field("a")).count(), 33);
+    assert_eq!(std::iter::successors(Some(&**top), |schema| schema.field("a")).count(), 33);
 }
 
 #[test]

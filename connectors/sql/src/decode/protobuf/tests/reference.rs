@@ -1,4 +1,5 @@
-//! Random schemas and random bytes, whole and damaged: both walks say what `DynamicMessage` does, and refuse what it refuses.
+//! Checks with random schemas and with valid and damaged bytes that decoding accepts and returns the same as
+//! `DynamicMessage`.
 
 use base64::prelude::*;
 use proptest::prelude::{ProptestConfig, proptest};
@@ -11,7 +12,7 @@ use serde_json::Value as Json;
 
 use super::*;
 
-/// The first twelve can be keys of maps.
+/// The scalar types. The first twelve can be the keys of maps.
 const TYPES: &str = "int32 int64 uint32 uint64 sint32 sint64 fixed32 fixed64 sfixed32 sfixed64 bool string float double bytes E A A B B B";
 
 fn schema(random: &mut StdRng) -> String {
@@ -36,7 +37,8 @@ fn schema(random: &mut StdRng) -> String {
     text
 }
 
-/// Fields in any order and any number of times, as no serializer writes them and every parser must take them.
+/// Encodes fields in any order and any number of times. No serializer does that, but every parser must accept
+/// it.
 fn message(of: &MessageDescriptor, random: &mut StdRng, room: usize) -> Vec<u8> {
     let fields = Vec::from_iter(of.fields());
     (0..random.random_range(0..=room))
@@ -73,7 +75,7 @@ fn field(of: &FieldDescriptor, random: &mut StdRng, room: usize) -> Vec<u8> {
     }
 }
 
-/// None with a float that is no number.
+/// Converts a value to JSON. Returns `None` if it contains a float that is not finite.
 fn json(value: &Dynamic, kind: &Kind) -> Option<Json> {
     Some(match value {
         Dynamic::Bool(value) => json!(value),
@@ -112,7 +114,7 @@ fn object(message: &DynamicMessage) -> Option<Json> {
     Some(object)
 }
 
-/// The library keeps unknown fields, but not their very bytes.
+/// Removes the bytes of unknown fields, because the library does not keep them exactly.
 fn without_unknown_bytes(json: &mut Json) {
     json.as_array_mut().into_iter().flatten().for_each(without_unknown_bytes);
     for (name, value) in json.as_object_mut().into_iter().flatten() {
@@ -123,7 +125,7 @@ fn without_unknown_bytes(json: &mut Json) {
     }
 }
 
-fn compare(ours: &dyn Compiled, theirs: &MessageDescriptor, bytes: &[u8], is_whole: bool) {
+fn compare(ours: &dyn CompiledSchema, theirs: &MessageDescriptor, bytes: &[u8], is_whole: bool) {
     let decoded = DynamicMessage::decode(theirs.clone(), bytes).map(|message| object(&message));
     if decoded == Ok(None) {
         return;

@@ -15,13 +15,13 @@ pub use self::names::toml_string;
 use self::sample::{Field, Sample, fields};
 use self::types::Choice;
 use super::Declarer;
-use crate::decode::arena::Arena;
-use crate::decode::document::Envelopes;
-use crate::decode::key::Key;
-use crate::decode::schema::Kind;
+use crate::decode::arena::RecordArena;
+use crate::decode::document::DocumentDecoder;
+use crate::decode::key::RecordKey;
+use crate::decode::schema::Encoding;
 use crate::inspect::make::sql::{Layout, NewColumn};
 use crate::inspect::make::types::Type;
-use crate::map::convert::Writer;
+use crate::map::convert::SourceKind;
 use crate::plan::{Table, TableName, snake_case};
 
 /// An object with more fields than this, or nested deeper than `DEPTH_MAX`, stays one JSON column, because
@@ -94,7 +94,7 @@ pub(super) fn propose<T: Table>(
     wish: &Wish<'_>,
     records: &[Record<'_>],
 ) -> Result<Proposal, String> {
-    let arena = Arena::default();
+    let arena = RecordArena::default();
     let sample = Sample::of(records, &arena)?;
     let mut draft = Draft::new(declarer, &sample, wish.snake_case);
     if let Some(name) = wish.ledger {
@@ -213,7 +213,7 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
     /// name takes one of them.
     fn place(&mut self, mut fields: Vec<Field<'b>>) {
         let Sample { is_debezium, has_envelopes, ref rows, .. } = *self.sample;
-        let writer = if is_debezium { Writer::Debezium(None) } else { Writer::Anybody };
+        let writer = if is_debezium { SourceKind::Debezium(None) } else { SourceKind::Generic };
         let root = if is_debezium { "row" } else { "value" };
         let is_flattened = is_debezium && !self.sample.is_whole();
         let mut left = fields.len();
@@ -290,24 +290,28 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
     fn beside_the_value(&mut self, records: &[Record<'_>]) {
         let keys: Vec<&Record<'_>> = records.iter().filter(|record| record.key().is_some()).collect();
         if self.primary.is_empty() && !keys.is_empty() {
-            let arena = Arena::default();
-            let mut envelopes = Envelopes::new(true, &arena);
-            let read: Option<Vec<Key<'_>>> = keys
+            let arena = RecordArena::default();
+            let mut envelopes = DocumentDecoder::new(true, &arena);
+            let read: Option<Vec<RecordKey<'_>>> = keys
                 .iter()
-                .map(|record| Key::of(record, &mut envelopes).ok())
-                .map(|key| key.filter(|key| !matches!(key, Key::Text(text) if text.contains('\0'))))
+                .map(|record| RecordKey::decode(record, &mut envelopes).ok())
+                .map(|key| key.filter(|key| !matches!(key, RecordKey::Text(text) if text.contains('\0'))))
                 .collect();
-            let is_struct = |key: &Key<'_>| {
+            let is_struct = |key: &RecordKey<'_>| {
                 key.members().is_some() && key.at(&[]).is_some_and(|node| node.schema.is_some())
             };
-            let type_of = |keys: Vec<Key<'_>>| {
+            let type_of = |keys: Vec<RecordKey<'_>>| {
                 let values: Vec<_> = keys.iter().filter_map(|key| key.at(&[])).collect();
                 if keys.iter().any(is_struct) {
                     Type::JsonText
                 } else if values.iter().all(|node| node.schema.is_none()) {
                     Type::Text
                 } else {
-                    match types::choose(self.declarer, &Field { path: Vec::new(), values }, Writer::Anybody) {
+                    match types::choose(
+                        self.declarer,
+                        &Field { path: Vec::new(), values },
+                        SourceKind::Generic,
+                    ) {
                         Choice { of, is_array: false, .. } => of,
                         _ => Type::JsonText,
                     }
@@ -399,7 +403,7 @@ impl Column {
 fn flattened(field: Field<'_>) -> Vec<Field<'_>> {
     let is_struct = field.present().all(|node| {
         node.raw.starts_with('{')
-            && node.schema.as_ref().is_none_or(|schema| matches!(schema.kind, Kind::Struct(_)))
+            && node.schema.is_none_or(|schema| matches!(schema.encoding, Encoding::Struct(_)))
     });
     if !is_struct || field.path.len() == DEPTH_MAX {
         return vec![field];

@@ -1,27 +1,28 @@
 //! Reads the rows from a sample of records as a sink would, and detects the records' format.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::Arc;
 
 use oncesink_engine::Record;
 
-use crate::decode::arena::Arena;
-use crate::decode::debezium::{Event, is_unavailable};
-use crate::decode::document::{Document, Envelopes, Node, may_be_envelope};
-use crate::decode::json::{self, Refusal};
-use crate::decode::key::Key;
+use crate::decode::arena::RecordArena;
+use crate::decode::debezium::{ChangeEvent, is_unavailable};
+use crate::decode::document::{Document, DocumentDecoder, JsonNode};
+use crate::decode::error::RecordError;
+use crate::decode::json::{self};
+use crate::decode::key::RecordKey;
+use crate::decode::may_be_envelope;
 
 /// The rows, keys and format of a sample of records from one topic.
 #[derive(Default)]
 pub(super) struct Sample<'b> {
     /// The record values that are objects.
-    pub(super) values: Vec<Node<'b>>,
+    pub(super) values: Vec<JsonNode<'b>>,
     /// The rows to write: the values themselves, or the rows inside change events.
-    pub(super) rows: Vec<Node<'b>>,
+    pub(super) rows: Vec<JsonNode<'b>>,
     /// The `before` rows of delete events.
-    pub(super) gone: Vec<Node<'b>>,
+    pub(super) gone: Vec<JsonNode<'b>>,
     /// The record key of each written or deleted row of a change event, if the key is an object.
-    keys: Vec<Option<Node<'b>>>,
+    keys: Vec<Option<JsonNode<'b>>>,
     /// The database, schema and table that each change event comes from.
     sources: BTreeSet<[Option<&'b str>; 3]>,
     pub(super) is_debezium: bool,
@@ -32,15 +33,16 @@ pub(super) struct Sample<'b> {
 
 impl<'b> Sample<'b> {
     /// Reads a sample, and skips the records that cannot be read. If no record has a row, the error says why.
-    pub(super) fn of(records: &[Record<'b>], arena: &'b Arena) -> Result<Self, String> {
-        let (mut sample, mut envelopes) = (Self::default(), Envelopes::new(true, arena));
+    pub(super) fn of(records: &[Record<'b>], arena: &'b RecordArena) -> Result<Self, String> {
+        let (mut sample, mut envelopes) = (Self::default(), DocumentDecoder::new(true, arena));
         let (mut read, mut refusal) = (Vec::new(), None);
         for record in records {
             match sample.objects(record, &mut envelopes) {
-                Ok(objects) => {
-                    read.push((objects, record.key().and_then(|_| Key::of(record, &mut envelopes).ok())))
-                }
-                Err((_, why)) => refusal = refusal.or(Some(why)),
+                Ok(objects) => read.push((
+                    objects,
+                    record.key().and_then(|_| RecordKey::decode(record, &mut envelopes).ok()),
+                )),
+                Err(error) => refusal = refusal.or(Some(error)),
             }
         }
         let all =
@@ -59,46 +61,46 @@ impl<'b> Sample<'b> {
     fn objects(
         &mut self,
         record: &Record<'b>,
-        envelopes: &mut Envelopes<'b>,
-    ) -> Result<Vec<Document<'b>>, Refusal> {
+        envelopes: &mut DocumentDecoder<'b>,
+    ) -> Result<Vec<Document<'b>>, RecordError> {
         let bytes = record.value().unwrap_or(b"null");
         let node = envelopes
             .value_of(record)
             .transpose()?
-            .map_or(Node { raw: "null", schema: None }, |value| value.node);
+            .map_or(JsonNode { raw: "null", schema: None }, |value| value.node());
         self.has_envelopes |= record.framed_value() == Ok(None)
             && may_be_envelope(bytes)
             && node.raw.len() < bytes.trim_ascii().len();
         self.is_registered |= matches!(record.framed_value(), Ok(Some(_)));
         self.has_tombstones |= node.raw == "null";
-        let nodes = match json::several(node.raw) {
-            Some(several) => several.into_iter().map(|raw| Node { raw, schema: None }).collect(),
+        let nodes = match json::split_concatenated(node.raw) {
+            Some(several) => several.into_iter().map(|raw| JsonNode { raw, schema: None }).collect(),
             None if node.raw == "null" => Vec::new(),
             None if node.raw.starts_with('[') => node.elements()?,
             None => vec![node],
         };
-        let object = |node: Node<'b>| {
-            let object = envelopes.payload(node.raw.as_bytes())?.unwrap_or(Document::new(node));
-            object.members()?;
+        let object = |node: JsonNode<'b>| {
+            let object = envelopes.payload(node.raw.as_bytes())?.unwrap_or_else(|| envelopes.document(node));
+            object.object()?;
             Ok(object)
         };
         nodes.into_iter().map(object).collect()
     }
 
-    fn add(&mut self, value: &Document<'b>, key: Option<&Key<'b>>) {
-        self.values.push(value.node.clone());
+    fn add(&mut self, value: &Document<'b>, key: Option<&RecordKey<'b>>) {
+        self.values.push(value.node());
         if !self.is_debezium {
-            return self.rows.push(value.node.clone());
+            return self.rows.push(value.node());
         }
-        match Event::read(value, key) {
-            Ok(Event::Row(row) | Event::Bare(row)) => self.rows.push(row),
-            Ok(Event::Delete(before)) => self.gone.extend(before),
+        match ChangeEvent::read(value, key) {
+            Ok(ChangeEvent::Row(row) | ChangeEvent::Bare(row)) => self.rows.push(value.row(row)),
+            Ok(ChangeEvent::Delete(before)) => self.gone.extend(before.map(|row| value.row(row))),
             _ => return,
         }
         self.keys.push(key.filter(|key| key.members().is_some()).and_then(|key| key.at(&[])));
         self.sources.insert(["db", "schema", "table"].map(|name| {
-            let whole = json::below(value.node.raw, &["source".to_owned(), name.to_owned()]);
-            whole.or_else(|| json::below(value.node.raw, &[format!("__{name}")]))
+            let whole = json::below(value.node().raw, &["source".to_owned(), name.to_owned()]);
+            whole.or_else(|| json::below(value.node().raw, &[format!("__{name}")]))
         }));
     }
 
@@ -114,7 +116,7 @@ impl<'b> Sample<'b> {
         if self.sources.len() > 1 {
             return Err("they come from several tables");
         }
-        let key = fields(&self.keys.iter().flatten().cloned().collect::<Vec<_>>());
+        let key = fields(&self.keys.iter().flatten().copied().collect::<Vec<_>>());
         if key.is_empty() || key.iter().any(|field| field.present().count() < self.keys.len()) {
             return Err("their keys are not all objects with the same fields");
         }
@@ -124,13 +126,13 @@ impl<'b> Sample<'b> {
 
 /// Returns whether a value is a change event. Returns `None` for heartbeats and similar messages, which may
 /// outnumber the other records.
-fn is_event<'b>(value: &Document<'b>, key: Option<&Key<'b>>) -> Option<bool> {
-    Some(match Event::read(value, key) {
-        Ok(Event::Other) => return None,
-        Ok(Event::Bare(row)) => {
-            let name = row.schema.as_ref().and_then(|schema| schema.name.as_deref());
-            let is_named =
-                name.is_some_and(|name| name.ends_with(".Value")) && key.and_then(Key::members).is_some();
+fn is_event<'b>(value: &Document<'b>, key: Option<&RecordKey<'b>>) -> Option<bool> {
+    Some(match ChangeEvent::read(value, key) {
+        Ok(ChangeEvent::Other) => return None,
+        Ok(ChangeEvent::Bare(row)) => {
+            let name = value.row(row).schema.and_then(|schema| schema.name.as_deref());
+            let is_named = name.is_some_and(|name| name.ends_with(".Value"))
+                && key.and_then(RecordKey::members).is_some();
             is_named || matches!(value.field("__op"), Ok(Some(_)))
         }
         event => event.is_ok(),
@@ -141,19 +143,19 @@ fn is_event<'b>(value: &Document<'b>, key: Option<&Key<'b>>) -> Option<bool> {
 #[derive(Clone)]
 pub(super) struct Field<'b> {
     pub(super) path: Vec<String>,
-    pub(super) values: Vec<Node<'b>>,
+    pub(super) values: Vec<JsonNode<'b>>,
 }
 
 impl<'b> Field<'b> {
     /// Returns the values other than nulls and Debezium's placeholders for unavailable values.
-    pub(super) fn present(&self) -> impl Iterator<Item = &Node<'b>> {
+    pub(super) fn present(&self) -> impl Iterator<Item = &JsonNode<'b>> {
         self.values.iter().filter(|node| node.raw != "null" && !is_unavailable(node.raw))
     }
 }
 
 /// Returns the fields of some objects in the order in which they first appear. The fields of a schema are
 /// included even if no object has a value for them.
-pub(super) fn fields<'b>(objects: &[Node<'b>]) -> Vec<Field<'b>> {
+pub(super) fn fields<'b>(objects: &[JsonNode<'b>]) -> Vec<Field<'b>> {
     let (mut fields, mut places) = (Vec::<Field<'b>>::new(), HashMap::<String, usize>::new());
     let mut add = |name: &str, raw, schema| {
         let at = places.get(name).copied().unwrap_or(fields.len());
@@ -161,19 +163,19 @@ pub(super) fn fields<'b>(objects: &[Node<'b>]) -> Vec<Field<'b>> {
             places.insert(name.to_owned(), at);
             fields.push(Field { path: vec![name.to_owned()], values: Vec::new() });
         }
-        fields[at].values.push(Node { raw, schema });
+        fields[at].values.push(JsonNode { raw, schema });
     };
     let mut last_schema = None;
     for object in objects {
-        let schema = object.schema.as_ref();
-        if last_schema != schema.map(Arc::as_ptr) {
-            last_schema = schema.map(Arc::as_ptr);
+        let schema = object.schema;
+        if last_schema != schema.map(std::ptr::from_ref) {
+            last_schema = schema.map(std::ptr::from_ref);
             for (name, of) in schema.and_then(|schema| schema.fields()).unwrap_or_default() {
-                add(name, "null", Some(Arc::clone(of)));
+                add(name, "null", Some(&**of));
             }
         }
         for (name, raw) in json::fields(object.raw).unwrap_or_default() {
-            add(&name, raw, schema.and_then(|schema| schema.kind.field(&name)).cloned());
+            add(&name, raw, schema.and_then(|schema| schema.field(&name)));
         }
     }
     fields

@@ -6,13 +6,13 @@
 
 use super::sample::Field;
 use crate::compat::capability::Target;
-use crate::decode::document::Node;
-use crate::decode::schema::Kind;
+use crate::decode::arena::RecordArena;
+use crate::decode::document::JsonNode;
+use crate::decode::schema::Encoding;
 use crate::inspect::dry::Declarer;
 use crate::inspect::make::types::Type;
-use crate::map::cell::RowCell;
-use crate::map::convert::{Converter, Writer};
-use crate::plan::{Cell, Table};
+use crate::map::convert::{ColumnConverter, ConversionContext, SourceKind};
+use crate::plan::Table;
 use crate::value::{self, Form, Unit};
 
 /// The type that is proposed for a column.
@@ -26,8 +26,8 @@ pub(super) struct Choice {
 impl<T: Table> Declarer<T> {
     /// Chooses a type for a mapping that already exists. The type must not need an `as` option, which the
     /// mapping lacks.
-    pub(crate) fn type_of(&self, values: &[Node<'_>], is_debezium: bool) -> (Type, bool) {
-        let writer = if is_debezium { Writer::Debezium(None) } else { Writer::Anybody };
+    pub(crate) fn type_of(&self, values: &[JsonNode<'_>], is_debezium: bool) -> (Type, bool) {
+        let writer = if is_debezium { SourceKind::Debezium(None) } else { SourceKind::Generic };
         let field = Field { path: Vec::new(), values: values.to_vec() };
         match choose(self, &field, writer) {
             Choice { of: Type::JsonText, .. } => declared(&field, writer).unwrap_or((Type::Json, false)),
@@ -59,14 +59,18 @@ impl Type {
 }
 
 /// Returns the type that `create` chooses for the field, if every value has a schema and they all agree.
-fn declared(field: &Field<'_>, writer: Writer<'_, '_>) -> Option<(Type, bool)> {
-    let schemas = field.values.iter().filter_map(|node| node.schema.as_deref());
-    let mut types = schemas.map(|schema| Type::of_column(schema, !matches!(writer, Writer::Anybody)));
+fn declared(field: &Field<'_>, writer: SourceKind<'_, '_>) -> Option<(Type, bool)> {
+    let schemas = field.values.iter().filter_map(|node| node.schema);
+    let mut types = schemas.map(|schema| Type::of_column(schema, !matches!(writer, SourceKind::Generic)));
     let first = types.next()?;
     (types.all(|other| other == first) && field.present().all(|node| node.schema.is_some())).then_some(first)
 }
 
-pub(super) fn choose<T: Table>(declarer: &Declarer<T>, field: &Field<'_>, writer: Writer<'_, '_>) -> Choice {
+pub(super) fn choose<T: Table>(
+    declarer: &Declarer<T>,
+    field: &Field<'_>,
+    writer: SourceKind<'_, '_>,
+) -> Choice {
     let target = declarer.target;
     let Some((of, is_array)) = declared(field, writer) else {
         let (of, remark) = widen(declarer, field, writer);
@@ -85,12 +89,14 @@ pub(super) fn choose<T: Table>(declarer: &Declarer<T>, field: &Field<'_>, writer
     Choice { of, is_array, remark }
 }
 
-fn counts_nanoseconds(node: &Node<'_>) -> bool {
+fn counts_nanoseconds(node: &JsonNode<'_>) -> bool {
     use Unit::Nanoseconds;
-    node.schema.as_ref().is_some_and(|schema| {
+    node.schema.is_some_and(|schema| {
         matches!(
-            schema.kind,
-            Kind::TimeOfDay(Nanoseconds) | Kind::Wall(Nanoseconds) | Kind::Instant(Nanoseconds)
+            schema.encoding,
+            Encoding::TimeOfDay(Nanoseconds)
+                | Encoding::LocalTimestamp(Nanoseconds)
+                | Encoding::Instant(Nanoseconds)
         )
     })
 }
@@ -99,7 +105,7 @@ fn counts_nanoseconds(node: &Node<'_>) -> bool {
 fn widen<T: Table>(
     declarer: &Declarer<T>,
     field: &Field<'_>,
-    writer: Writer<'_, '_>,
+    writer: SourceKind<'_, '_>,
 ) -> (Type, Option<String>) {
     let target = declarer.target;
     let told = field.values.iter().filter_map(|node| by_schema(node, writer));
@@ -134,16 +140,16 @@ fn both(one: Type, other: Type) -> Type {
 
 /// Returns the type that `create` would choose for the value's schema, but wider. Returns `None` for times in
 /// strings, because only the values show their precision.
-fn by_schema(node: &Node<'_>, writer: Writer<'_, '_>) -> Option<Type> {
-    let schema = node.schema.as_ref()?;
-    Some(match (Type::of(schema, !matches!(writer, Writer::Anybody)), &schema.kind) {
+fn by_schema(node: &JsonNode<'_>, writer: SourceKind<'_, '_>) -> Option<Type> {
+    let schema = node.schema?;
+    Some(match (Type::of(schema, !matches!(writer, SourceKind::Generic)), &schema.encoding) {
         // Time columns store at most microseconds, so the number itself is kept.
         (
             _,
-            Kind::TimeOfDay(Unit::Nanoseconds)
-            | Kind::Wall(Unit::Nanoseconds)
-            | Kind::Instant(Unit::Nanoseconds)
-            | Kind::Bits(_),
+            Encoding::TimeOfDay(Unit::Nanoseconds)
+            | Encoding::LocalTimestamp(Unit::Nanoseconds)
+            | Encoding::Instant(Unit::Nanoseconds)
+            | Encoding::Bits(_),
         ) => Type::Integer,
         (Type::Int16 | Type::Int32 | Type::Integer | Type::Uint32 | Type::Year | Type::CountedSpan, _) => {
             Type::Integer
@@ -153,8 +159,8 @@ fn by_schema(node: &Node<'_>, writer: Writer<'_, '_>) -> Option<Type> {
         (Type::Scaled(..) | Type::AnyDecimal, _) => Type::WideDecimal,
         (Type::Boolean, _) => Type::Boolean,
         (Type::Text, _) => Type::Text,
-        (_, Kind::Plain) => return None,
-        (of, kind) if of > Type::JsonText || matches!(kind, Kind::Unzoned) => Type::Text,
+        (_, Encoding::Plain) => return None,
+        (of, kind) if of > Type::JsonText || matches!(kind, Encoding::Unzoned) => Type::Text,
         (of, _) => of,
     })
 }
@@ -190,14 +196,17 @@ fn takes_all<T: Table>(
     declarer: &Declarer<T>,
     type_name: &str,
     field: &Field<'_>,
-    writer: Writer<'_, '_>,
+    writer: SourceKind<'_, '_>,
 ) -> bool {
     let table = declarer.of_one_column(type_name);
-    let converter = Converter::new(&table, 0, Form::default(), None);
-    field.present().all(|node| match converter.cell(node, writer) {
-        RowCell::NonFinite(value) => table.non_finite(0, value).is_some(),
-        cell => cell
-            .text(&converter.form)
-            .is_some_and(|(raw, form)| table.encode(0, Cell::Json(raw), form, &mut Vec::new()).is_ok()),
+    let converter = ColumnConverter::new(&table, 0, Form::default(), None);
+    let arena = RecordArena::default();
+    let context = match writer {
+        SourceKind::Generic => ConversionContext::generic(&arena),
+        SourceKind::Debezium(_) => ConversionContext { source: SourceKind::Debezium(None), arena: &arena },
+    };
+    field.present().all(|node| {
+        let value = converter.convert(&(*node).into(), context);
+        !value.is_null() && converter.encode(&table, 0, &value, &arena, &mut Vec::new()).is_ok()
     })
 }

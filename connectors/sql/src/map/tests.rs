@@ -1,4 +1,4 @@
-//! Records through the whole plan, into a table whose cells are their JSON.
+//! Tests that send records through the whole record path, into a table whose cells are their JSON.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -13,12 +13,12 @@ use crate::plan::{Cell, Column, Mapping, Mappings, Table, Takes, Typed};
 use crate::value::{Fault, Form};
 
 #[derive(Debug)]
-struct Texts {
+struct EchoTable {
     columns: Vec<Column>,
     typed: AtomicUsize,
 }
 
-impl Table for Texts {
+impl Table for EchoTable {
     fn display(&self) -> String {
         "t".to_owned()
     }
@@ -36,7 +36,7 @@ impl Table for Texts {
         Ok(())
     }
 
-    /// Leaves something behind of what it does not take.
+    /// Declines numbers from 2 on, and leaves bytes behind that the caller must remove.
     fn encode_typed(&self, _: usize, value: Typed<'_>, out: &mut Vec<u8>) -> bool {
         self.typed.fetch_add(1, Ordering::Relaxed);
         let Typed::Int(number) = value else { return false };
@@ -53,7 +53,7 @@ impl Table for Texts {
     }
 }
 
-/// From 1 on: records of these optional numbers. Then a bare number.
+/// Returns schemas with ids from 1: five records of optional numbers, and then a bare number.
 fn schemas() -> Schemas {
     let record = |fields: &str| {
         let fields: Value =
@@ -68,31 +68,31 @@ fn schemas() -> Schemas {
     )
 }
 
-type Sent = (Option<Vec<u8>>, Option<Vec<u8>>);
+type KeyAndValue = (Option<Vec<u8>>, Option<Vec<u8>>);
 
 fn avro(schema: u8, bytes: &[u8]) -> Option<Vec<u8>> {
     Some([&[0, 0, 0, 0, schema], bytes].concat())
 }
 
 #[derive(Debug, Default, PartialEq)]
-struct Outcome {
+struct EncodeOutcome {
     rows: Vec<String>,
-    /// Whatever else a connector is told.
+    /// Everything else that a connector receives.
     rest: String,
     bad: Vec<(i64, &'static str, String)>,
 }
 
-/// With the number of typed values.
-fn encode(section: &Value, records: &[Sent], schemas: &Schemas) -> (Outcome, usize) {
+/// Returns the outcome, and the number of typed values that the table was offered.
+fn encode(section: &Value, records: &[KeyAndValue], schemas: &Schemas) -> (EncodeOutcome, usize) {
     encode_with_headers(section, records, schemas, &[])
 }
 
 fn encode_with_headers(
     section: &Value,
-    records: &[Sent],
+    records: &[KeyAndValue],
     schemas: &Schemas,
     headers: &[(&str, &[u8])],
-) -> (Outcome, usize) {
+) -> (EncodeOutcome, usize) {
     let columns = ["id", "a", "b", "raw"].map(|name| Column {
         name: name.to_owned(),
         type_name: "any".to_owned(),
@@ -103,7 +103,7 @@ fn encode_with_headers(
         insertable: true,
         updatable: true,
     });
-    let table = Arc::new(Texts { columns: columns.into(), typed: AtomicUsize::new(0) });
+    let table = Arc::new(EchoTable { columns: columns.into(), typed: AtomicUsize::new(0) });
     let mut mappings = Mappings::default();
     mappings
         .add("t", Mapping::of(serde_json::from_value(section.clone()).unwrap(), Arc::clone(&table)).unwrap());
@@ -114,7 +114,7 @@ fn encode_with_headers(
     }
     let batch = Batch::new(vec![Part::whole(Arc::new(slice.build()))]);
     schemas.serve(batch.parts());
-    let mut outcome = Outcome::default();
+    let mut outcome = EncodeOutcome::default();
     match mappings.encode(&batch) {
         Ok(planned) => {
             outcome.rest = format!("{:?}", planned.written);
@@ -152,14 +152,7 @@ fn sections() -> Vec<Value> {
     ]
 }
 
-/// A `when` takes a section off the short way.
-fn through_json(section: &Value) -> Value {
-    let mut section = section.clone();
-    section["when"] = json!({"topic": "t"});
-    section
-}
-
-fn sent() -> impl Strategy<Value = Sent> {
+fn sent() -> impl Strategy<Value = KeyAndValue> {
     let key = select(vec![
         None,
         Some(b"1".to_vec()),
@@ -175,7 +168,7 @@ fn sent() -> impl Strategy<Value = Sent> {
     (key, prop_oneof![8 => value, 1 => Just(None), 4 => plain().prop_map(Some)])
 }
 
-/// Few shapes, so that most records meet one that is known.
+/// Generates JSON of only a few shapes, so that most records have a known one.
 fn plain() -> impl Strategy<Value = Vec<u8>> {
     let usual = select(vec![r#"{"id":%,"a":%}"#, r#"{ "b": %, "\u0061": % } "#]);
     let odd = select(vec![
@@ -201,15 +194,17 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 100, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_short_way_gives_what_the_way_through_json_does(section in select(sections()), mut records in prop::collection::vec(sent(), 60)) {
+    fn a_record_is_accepted_or_rejected_whatever_records_came_before_it(section in select(sections()), records in prop::collection::vec(sent(), 12)) {
         let schemas = schemas();
-        // Again without the bad ones, as a writer does.
-        for _ in 0..2 {
-            let (short, _) = encode(&section, &records, &schemas);
-            let (long, typed) = encode(&through_json(&section), &records, &schemas);
-            prop_assert_eq!((&short, typed), (&long, 0));
-            short.bad.iter().rev().for_each(|(offset, ..)| drop(records.remove(*offset as usize)));
+        let (together, _) = encode(&section, &records, &schemas);
+        let mut alone = Vec::new();
+        for (offset, record) in (0..).zip(&records) {
+            let (outcome, _) = encode(&section, std::slice::from_ref(record), &schemas);
+            alone.extend(outcome.bad.into_iter().map(|(_, code, message)| (offset, code, message)));
         }
+        // Only within a batch can an update find that its row has just been deleted.
+        let bad = Vec::from_iter(together.bad.into_iter().filter(|(_, code, _)| *code != "missing_row"));
+        prop_assert_eq!(bad, alone);
     }
 }
 
@@ -224,12 +219,43 @@ fn plain_rows_reach_the_connector_as_typed_values() {
 }
 
 #[test]
+fn nested_rows_conditions_and_change_events_reach_the_connector_as_typed_values() {
+    let event = br#"{"op":"c","source":{},"after":{"id":1,"a":1}}"#;
+    for (section, value) in [
+        (json!({"when": {"value.id": 1}}), avro(2, &[2, 2, 2, 2])),
+        (json!({"format": "debezium", "mode": "insert"}), avro(2, &[2, 2, 2, 2])),
+        (json!({"format": "debezium", "mode": "insert"}), Some(event.to_vec())),
+        (json!({"rows": "value.after"}), Some(event.to_vec())),
+    ] {
+        let (outcome, typed) = encode(&section, &[(None, value)], &schemas());
+        assert_eq!((outcome.rows, typed), (vec!["1|1".to_owned()], 2), "{section}");
+    }
+}
+
+#[test]
+fn a_field_without_a_column_or_in_conflict_with_the_key_is_rejected_in_every_format() {
+    let upsert = json!({"mode": "upsert", "key": ["id"], "delete": "tombstone"});
+    let json = |text: &str| Some(text.as_bytes().to_vec());
+    for (value, code) in [
+        (avro(4, &[2, 2, 2, 2]), "unknown_field"),
+        (json(r#"{"a":1,"x":1}"#), "unknown_field"),
+        (avro(2, &[2, 4, 2, 2]), "rejected"),
+        (json(r#"{"id":2,"a":1}"#), "rejected"),
+    ] {
+        // The second record has a list of fields that is already known.
+        let (outcome, _) = encode(&upsert, &vec![(json("1"), value); 2], &schemas());
+        assert_eq!(Vec::from_iter(outcome.bad.iter().map(|(_, code, _)| *code)), [code; 2]);
+    }
+}
+
+#[test]
 fn no_record_is_lost_where_decoded_text_is_let_go() {
     let schema = json!({"type": "record", "name": "R", "fields": [{"name": "a", "type": "string"}]});
     let schemas =
         Schemas::fixed([(Id::Number(1), Registered::new(Language::Avro, schema.to_string(), vec![]))]);
+    // The table declines typed text, so each value is printed into the arena.
     let records = vec![(None, avro(1, &[&[0x80, 0x80, 0x10][..], &[b'x'; 1 << 17]].concat())); 10];
-    assert_eq!(encode(&through_json(&json!({})), &records, &schemas).0.rows.len(), 10);
+    assert_eq!(encode(&json!({}), &records, &schemas).0.rows.len(), 10);
 }
 
 #[test]

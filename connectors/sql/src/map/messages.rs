@@ -1,24 +1,24 @@
-//! Words on records that are not what the file expects: fields without a column, and what other programs put around a row.
+//! Builds the messages about fields that have no column.
 //!
-//! Must not: quote a value. Names of fields are told.
+//! A message names fields, but never quotes a value.
 
 use oncesink_engine::names;
 
 use super::mapping::Mapping;
-use super::used::{LeftFields, places};
+use super::projection::{UnmappedFields, paths};
 use crate::compat::column::Table;
 use crate::compat::table_config::UnknownFields;
 use crate::config::naming::Naming;
 
-/// What is wrong with fields that have no column, and what helps, where it can be seen.
-pub(crate) fn without_column<T: Table>(left: &LeftFields<'_>, mapping: &Mapping<T>) -> String {
-    let places = places(left);
+/// Describes fields that have no column, and suggests a fix if the cause can be recognized.
+pub(crate) fn without_column<T: Table>(left: &UnmappedFields<'_>, mapping: &Mapping<T>) -> String {
+    let places = paths(left);
     let (what, has) = listed(&places, ("field", "fields"), ("has", "have"));
-    if mapping.is_statement() && !is_change(left) {
+    if mapping.is_statement() && !is_change_event(left) {
         return format!("{what} {has} no parameter in sql (unknown_fields = \"ignore\" drops such fields)");
     }
     let message = format!("{what} {has} no column in {}", mapping.table.display());
-    if is_change(left) {
+    if is_change_event(left) {
         return format!("{message}: this is a Debezium change event; set format = \"debezium\"");
     }
     message + &alike(&places, mapping)
@@ -35,7 +35,7 @@ pub(crate) fn near_miss<T: Table>(place: &str, column: &str, mapping: &Mapping<T
 }
 
 /// Returns the value of `names` with which a field would match a column that it does not match exactly.
-pub(crate) fn option(field: &str, column: &str) -> Option<&'static str> {
+pub(crate) fn naming_option(field: &str, column: &str) -> Option<&'static str> {
     let options = [(Naming::IgnoreCase, "ignore-case"), (Naming::SnakeCase, "snake-case")];
     options
         .into_iter()
@@ -43,7 +43,7 @@ pub(crate) fn option(field: &str, column: &str) -> Option<&'static str> {
         .map(|(_, word)| word)
 }
 
-/// `field "a"`, or `fields "a", "b"`, and the verb that goes with it.
+/// Returns `field "a"` or `fields "a", "b"`, and the form of the verb that agrees with it.
 fn listed<'w>(places: &[String], noun: (&str, &str), verb: (&'w str, &'w str)) -> (String, &'w str) {
     let shown: Vec<String> = places.iter().map(|place| names::field(place)).collect();
     let (noun, verb) = if shown.len() == 1 { (noun.0, verb.0) } else { (noun.1, verb.1) };
@@ -76,7 +76,7 @@ fn alike<T: Table>(places: &[String], mapping: &Mapping<T>) -> String {
     let entry = format!("columns.{column} = \"{root}.{place}\"");
     match filled_by {
         Some(option) => format!(" (column {column} is filled by {option} instead; {other_use})"),
-        // A dot may stand in a name, or between two.
+        // No field path can be suggested, because a dot may be part of a name or separate two names.
         None if place.contains(['.', '"']) => format!(" (it has {columns})"),
         None if section.config.by_name == Some(false) => {
             format!(" (it has {columns}, but by_name is false: write {entry})")
@@ -85,7 +85,7 @@ fn alike<T: Table>(places: &[String], mapping: &Mapping<T>) -> String {
             format!(" (column {column} is filled by another field; {other_use})")
         }
         None => {
-            let or_option = option(place, column).map(|option| format!(", or set names = {option:?}"));
+            let or_option = naming_option(place, column).map(|option| format!(", or set names = {option:?}"));
             let why = if mapping.matcher.is_exact() { "names are compared exactly: " } else { "" };
             format!(" (it has {columns}; {why}write {entry}{})", or_option.unwrap_or_default())
         }
@@ -96,7 +96,7 @@ fn folded(name: &str) -> String {
     name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
-/// Whether these are the fields of a change event.
-pub(crate) fn is_change(left: &LeftFields<'_>) -> bool {
+/// Returns whether these are the fields of a Debezium change event.
+pub(crate) fn is_change_event(left: &UnmappedFields<'_>) -> bool {
     ["before", "after", "op"].iter().all(|wanted| left.iter().any(|(name, _)| name == wanted))
 }

@@ -5,45 +5,48 @@
 
 use oncesink_engine::Reason;
 
-use super::cell::RowCell;
-use super::convert::{Converter, Writer, document};
+use super::{ColumnConverter, ConversionContext, Converted, convert_for_document};
 use crate::compat::capability::Class;
 use crate::config::Conversion;
-use crate::decode::schema::{Kind, Schema};
-use crate::value::{self, Fault, Form, Reading, unscaled};
+use crate::decode::schema::{Encoding, Schema};
+use crate::value::{self, Fault, Form, Reading, Value, unscaled};
 
-impl Converter {
+impl ColumnConverter {
     /// Converts a value for a column with [`Detail::is_parsed`](crate::plan::Detail::is_parsed).
-    pub(crate) fn parsed<'b>(
+    pub(super) fn parsed<'b>(
         &self,
         raw: &'b str,
         schema: Option<&Schema>,
-        writer: Writer<'_, '_>,
-    ) -> Result<RowCell<'b>, Fault> {
-        if value::is_null(raw) || self.form.reading.is_some() {
-            return Ok(RowCell::json(raw));
+        context: ConversionContext<'_, 'b>,
+    ) -> Converted<'b> {
+        if self.form.reading.is_some() {
+            return Ok(Value::Json(raw));
         }
-        let is_string = raw.starts_with('"');
-        let kind = schema.map(|schema| &schema.element().map_or(schema, |element| &**element).kind);
-        let may_be_encoded = is_string && !matches!(writer, Writer::Anybody);
+        let (arena, is_string) = (context.arena, raw.starts_with('"'));
+        let encoding = schema.map(|schema| &schema.element().map_or(schema, |element| &**element).encoding);
+        let may_be_encoded = is_string && context.source.is_debezium();
         let ambiguous = |what| Err(Fault::new(Reason::WrongType, what));
-        match (self.conversion, kind) {
-            (Some(Conversion::Decimal(scale)), None | Some(Kind::Plain | Kind::Bytes)) if is_string => {
-                Ok(RowCell::json(unscaled::decimal(raw, scale)?))
+        match (self.conversion, encoding) {
+            (Some(Conversion::Decimal(scale)), None | Some(Encoding::Plain | Encoding::Bytes))
+                if is_string =>
+            {
+                Ok(Value::Json(arena.keep(&unscaled::decimal(raw, scale)?)))
             }
-            (Some(Conversion::Number), None | Some(Kind::Plain)) => Ok(RowCell::json(raw)),
+            (Some(Conversion::Number), None | Some(Encoding::Plain)) => Ok(Value::Json(raw)),
             // With include.unknown.datatypes, Debezium sends the text of a value as bytes.
-            (_, Some(Kind::Bytes)) => Ok(RowCell::read(raw, read_as(Reading::Base64))),
+            (_, Some(Encoding::Bytes)) => {
+                Ok(Value::Formatted { json: raw, reading: Some(Reading::Base64), uses_zone: false })
+            }
             (_, None) if may_be_encoded && self.class == Class::Money && is_base64(raw) => ambiguous(
                 "a string that could be a decimal in base64 (set as = \"decimal:2\" if the source has \
                  decimal.handling.mode=precise, and otherwise as = \"number\")",
             ),
-            (_, None | Some(Kind::Plain))
+            (_, None | Some(Encoding::Plain))
                 if may_be_encoded && !self.detail.is_sent_as_text && is_encoded_text(raw) =>
             {
                 ambiguous("a string that could be encoded text (set as = \"base64\", \"hex\" or \"utf8\")")
             }
-            _ => document(raw, schema).map(RowCell::json),
+            _ => Ok(Value::json_or_null(arena.keep(&convert_for_document(raw, schema, arena)?))),
         }
     }
 }
@@ -52,12 +55,12 @@ fn read_as(reading: Reading) -> Form {
     Form { reading: Some(reading), zone: None }
 }
 
-/// Whether a string is base64 with the padding that Kafka Connect writes.
+/// Returns whether a string is base64 with the padding that Kafka Connect writes.
 fn is_base64(raw: &str) -> bool {
     raw.trim_matches('"').len().is_multiple_of(4) && value::bytes(raw, &read_as(Reading::Base64)).is_ok()
 }
 
-/// Whether a string decodes to printable text.
+/// Returns whether a string decodes to printable text.
 fn is_encoded_text(raw: &str) -> bool {
     let decodes = |reading| {
         let text = value::bytes(raw, &read_as(reading)).ok().and_then(|bytes| String::from_utf8(bytes).ok());

@@ -3,19 +3,30 @@
 
 use oncesink_engine::{Reason, Record};
 
-use super::json::{self, Refusal};
-use super::registered::Side;
+use super::error::RecordError;
+use super::json;
+use super::registry::RecordPart;
 
 /// All three settings are needed. With `as-confluent` alone the serializer writes a global id, which the
 /// registry's Confluent API takes for the content id of another schema.
 const APICURIO_FIX: &str = "Set apicurio.registry.headers.enabled=false and apicurio.registry.use-id=contentId \
                             in the producer, and with Apicurio 2 also apicurio.registry.as-confluent=true";
 
-/// Returns `None` for bytes that may be JSON, or were meant to be.
+/// Returns the error for a value that is not text. Returns `None` for bytes that may be JSON, or were meant
+/// to be.
 #[cold]
-pub(super) fn refusal(bytes: &[u8]) -> Option<Refusal> {
+pub(super) fn explain_binary(bytes: &[u8]) -> Option<RecordError> {
+    if let [0, a, b, c, d, ..] = bytes
+        && let id @ 1.. = i32::from_be_bytes([*a, *b, *c, *d])
+    {
+        let message = format!(
+            "not plain JSON: it begins with a schema id ({id}), as Avro, Protobuf and JSON Schema records do, \
+             but no schema registry is configured; set url in [schema_registry]"
+        );
+        return Some(RecordError { message, ..not_json(bytes, "") });
+    }
     let what = match bytes {
-        // The version of the frame, the compression, a UUID.
+        // A Glue frame has a version, a compression method and a UUID.
         [3, 0 | 5, ..] if bytes.len() >= 18 => {
             "it begins like a record of the AWS Glue Schema Registry, which is not supported. Let the producer use a \
              registry with Confluent's API"
@@ -33,30 +44,33 @@ pub(super) fn refusal(bytes: &[u8]) -> Option<Refusal> {
     Some(not_json(bytes, what))
 }
 
-fn not_json(bytes: &[u8], what: &str) -> Refusal {
-    let (reason, fault) = json::utf8(bytes).err().unwrap_or((Reason::InvalidJson, "not JSON".to_owned()));
-    (reason, format!("{fault}: {what}"))
+fn not_json(bytes: &[u8], what: &str) -> RecordError {
+    let error = json::utf8(bytes).err().unwrap_or_else(|| RecordError::new(Reason::InvalidJson, "not JSON"));
+    error.with_suffix(format_args!(": {what}"))
 }
 
-/// Refuses a binary key or value whose schema id is in one of Apicurio's headers. Its first bytes are data,
+/// Rejects a binary key or value whose schema id is in one of Apicurio's headers. Its first bytes are data,
 /// and must not be taken for a schema id or for text. JSON needs no schema, so it passes.
 #[inline]
-pub(crate) fn refuse_apicurio_header(record: &Record<'_>, side: Side) -> Result<(), Refusal> {
-    let (bytes, confluent, ids, encoding) = match side {
-        Side::Key => (
-            record.key(),
-            "__key_schema_id",
-            ["apicurio.key.globalId", "apicurio.key.contentId"],
-            "apicurio.key.encoding",
-        ),
-        Side::Value => (
-            record.value(),
+pub(super) fn refuse_apicurio_header(record: &Record<'_>, part: RecordPart) -> Result<(), RecordError> {
+    let bytes = if part == RecordPart::Key { record.key() } else { record.value() };
+    match bytes {
+        None | Some([b'{' | b'[', ..]) => Ok(()),
+        Some(bytes) => check_headers(record, part, bytes),
+    }
+}
+
+fn check_headers(record: &Record<'_>, part: RecordPart, bytes: &[u8]) -> Result<(), RecordError> {
+    let (confluent, ids, encoding) = match part {
+        RecordPart::Key => {
+            ("__key_schema_id", ["apicurio.key.globalId", "apicurio.key.contentId"], "apicurio.key.encoding")
+        }
+        RecordPart::Value => (
             "__value_schema_id",
             ["apicurio.value.globalId", "apicurio.value.contentId"],
             "apicurio.value.encoding",
         ),
     };
-    let Some(bytes) = bytes.filter(|bytes| !matches!(bytes, [b'{' | b'[', ..])) else { return Ok(()) };
     let headers = record.headers();
     let Some(name) = ids.into_iter().find(|name| headers.last(name).is_some()) else { return Ok(()) };
     // A small Avro number can look like a JSON digit.
@@ -82,14 +96,14 @@ mod tests {
             (b"\x0a\x03Oda", "names no schema"),
             (b"\xff\xfe{\0", "UTF-16"),
         ] {
-            assert!(refusal(bytes).unwrap().1.contains(expected), "{expected}");
+            assert!(explain_binary(bytes).unwrap().message.contains(expected), "{expected}");
         }
-        assert_eq!(refusal(b"\r\n\t{}"), None);
+        assert_eq!(explain_binary(b"\r\n\t{}"), None);
     }
 
     #[test]
     fn the_advice_for_apicurio_names_all_three_settings() {
-        let (_, message) = refusal(b"\0\0\0\0\0\0\0\0\x07a").unwrap();
+        let message = explain_binary(b"\0\0\0\0\0\0\0\0\x07a").unwrap().message;
         for setting in ["as-confluent=true", "headers.enabled=false", "use-id=contentId"] {
             assert!(message.contains(&format!("apicurio.registry.{setting}")), "{message}");
         }

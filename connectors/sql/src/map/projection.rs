@@ -1,0 +1,218 @@
+//! [`Projection`], the parts of a value that a mapping reads, and [`Unmapped`], the parts that it does not.
+//!
+//! Invariant: at any depth, each part of a value is either read or unmapped. A value is only parsed as deeply
+//! as the projection goes.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use oncesink_engine::names;
+
+use crate::decode::error::RecordError;
+use crate::decode::json::{check_unique, fields};
+use crate::value;
+
+/// The parts of a JSON value that are read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Projection {
+    /// The whole value is read.
+    All,
+    /// Only these fields are read, each as far as its own projection says.
+    Below(BTreeMap<String, Self>),
+}
+
+impl Default for Projection {
+    fn default() -> Self {
+        Self::Below(BTreeMap::new())
+    }
+}
+
+impl Projection {
+    /// Adds a path to the parts that are read.
+    pub(crate) fn add(&mut self, path: &[String]) {
+        match (self, path.split_first()) {
+            (Self::All, _) => {}
+            (whole, None) => *whole = Self::All,
+            (Self::Below(fields), Some((name, rest))) => fields.entry(name.clone()).or_default().add(rest),
+        }
+    }
+
+    /// Adds everything that another projection reads.
+    pub(crate) fn merge(&mut self, other: &Self) {
+        match (self, other) {
+            (Self::Below(own), Self::Below(others)) => {
+                others.iter().for_each(|(name, used)| own.entry(name.clone()).or_default().merge(used))
+            }
+            (whole, _) => *whole = Self::All,
+        }
+    }
+
+    /// Returns whether any part of this field is read.
+    pub(crate) fn reads(&self, field: &str) -> bool {
+        match self {
+            Self::All => true,
+            Self::Below(fields) => fields.contains_key(field),
+        }
+    }
+
+    /// Returns whether all of this field is read.
+    pub(crate) fn reads_whole(&self, field: &str) -> bool {
+        match self {
+            Self::All => true,
+            Self::Below(fields) => fields.get(field) == Some(&Self::All),
+        }
+    }
+
+    /// Returns what is not read of a value. Null leaves nothing, and any other value without fields is left
+    /// whole.
+    pub(crate) fn unmapped<'b>(&self, raw: &'b str) -> Result<Option<Unmapped<'b>>, RecordError> {
+        if *self == Self::All || value::is_null(raw) {
+            return Ok(None);
+        }
+        if !raw.starts_with('{') {
+            return Ok(Some(Unmapped::Whole(raw)));
+        }
+        // The syntax has already been checked as part of the whole record.
+        let left = self.unmapped_of(fields(raw).unwrap_or_default())?;
+        Ok((!left.is_empty()).then_some(Unmapped::Fields(left)))
+    }
+
+    /// Returns what is not read of an object with these fields.
+    pub(crate) fn unmapped_of<'b>(
+        &self,
+        fields: Vec<(Cow<'b, str>, &'b str)>,
+    ) -> Result<UnmappedFields<'b>, RecordError> {
+        let Self::Below(used) = self else { return Ok(Vec::new()) };
+        check_unique(&fields)?;
+        let mut left = Vec::new();
+        for (name, raw) in fields {
+            match used.get(name.as_ref()) {
+                None => left.push((name, Unmapped::Whole(raw))),
+                Some(used) => left.extend(used.unmapped(raw)?.map(|rest| (name, rest))),
+            }
+        }
+        Ok(left)
+    }
+}
+
+/// The fields that no column takes, or takes only in part.
+pub(crate) type UnmappedFields<'b> = Vec<(Cow<'b, str>, Unmapped<'b>)>;
+
+/// The part of a field that no column takes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Unmapped<'b> {
+    /// The whole value, as it was received.
+    Whole(&'b str),
+    /// An object without the parts that are read.
+    Fields(UnmappedFields<'b>),
+}
+
+/// Returns the paths of unmapped fields, with dots between the names. It returns at most one more than a
+/// message shows.
+pub(crate) fn paths(left: &[(Cow<'_, str>, Unmapped<'_>)]) -> Vec<String> {
+    let mut places = Vec::new();
+    add_paths(left, "", &mut places);
+    places
+}
+
+fn add_paths(left: &[(Cow<'_, str>, Unmapped<'_>)], above: &str, places: &mut Vec<String>) {
+    for (name, rest) in left {
+        if places.len() > names::SHOWN {
+            return;
+        }
+        let place = format!("{above}{name}");
+        match rest {
+            Unmapped::Whole(_) => places.push(place),
+            Unmapped::Fields(fields) => add_paths(fields, &format!("{place}."), places),
+        }
+    }
+}
+
+/// Writes unmapped fields as one JSON object, with their values as they were received.
+pub(crate) fn write_object(left: &[(Cow<'_, str>, Unmapped<'_>)], out: &mut String) {
+    out.push('{');
+    for (nth, (name, rest)) in left.iter().enumerate() {
+        if nth > 0 {
+            out.push(',');
+        }
+        out.push_str(&serde_json::Value::from(name.as_ref()).to_string());
+        out.push(':');
+        match rest {
+            Unmapped::Whole(raw) => out.push_str(raw),
+            Unmapped::Fields(fields) => write_object(fields, out),
+        }
+    }
+    out.push('}');
+}
+
+#[cfg(test)]
+mod tests {
+    use oncesink_engine::Reason;
+
+    use super::*;
+
+    fn used(paths: &[&str]) -> Projection {
+        let mut used = Projection::default();
+        for path in paths {
+            used.add(&path.split('.').map(str::to_owned).collect::<Vec<_>>());
+        }
+        used
+    }
+
+    #[test]
+    fn what_is_left_is_named_and_kept_at_any_depth() {
+        let raw =
+            r#"{"id":1,"name":"Zoe","address":{"city":"Ulm","geo":{"lat":1,"lon":2}},"tags":[{"a":1}]}"#;
+        for (read, places_left, object) in [
+            (
+                vec!["id"],
+                vec!["name", "address", "tags"],
+                r#"{"name":"Zoe","address":{"city":"Ulm","geo":{"lat":1,"lon":2}},"tags":[{"a":1}]}"#,
+            ),
+            (
+                vec!["id", "name", "tags", "address.geo.lat"],
+                vec!["address.city", "address.geo.lon"],
+                r#"{"address":{"city":"Ulm","geo":{"lon":2}}}"#,
+            ),
+            (vec!["id", "name", "address.geo", "address", "tags"], vec![], ""),
+            (vec!["id", "name.first", "address", "tags"], vec!["name"], r#"{"name":"Zoe"}"#),
+        ] {
+            let left = used(&read).unmapped(raw).unwrap();
+            let Some(Unmapped::Fields(left)) = left else {
+                assert_eq!((left, places_left.len()), (None, 0), "{read:?}");
+                continue;
+            };
+            let mut gathered = String::new();
+            write_object(&left, &mut gathered);
+            assert_eq!(
+                (paths(&left), gathered.as_str()),
+                (places_left.iter().map(|p| (*p).to_owned()).collect(), object),
+                "{read:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_value_without_fields_is_left_as_it_is_and_null_leaves_nothing() {
+        let used = used(&["a.b"]);
+        assert_eq!(used.unmapped("7").unwrap(), Some(Unmapped::Whole("7")));
+        assert_eq!((used.unmapped("null").unwrap(), used.unmapped("{}").unwrap()), (None, None));
+        let left = used.unmapped(r#"{"a":[1]}"#).unwrap();
+        assert_eq!(left, Some(Unmapped::Fields(vec![("a".into(), Unmapped::Whole("[1]"))])));
+        assert_eq!(used.unmapped(r#"{"a":{"b":1,"b":2}}"#).unwrap_err().into_parts().0, Reason::InvalidJson);
+    }
+
+    #[test]
+    fn no_more_places_are_made_than_told() {
+        let fields: Vec<String> = (0..1000).map(|nth| format!("\"f{nth}\":0")).collect();
+        let raw = format!("{{\"a\":{{{}}}}}", fields.join(","));
+        let Some(Unmapped::Fields(left)) = Projection::default().unmapped(&raw).unwrap() else {
+            panic!("nothing left")
+        };
+        assert_eq!(paths(&left), ["a"]);
+        let Some(Unmapped::Fields(left)) = used(&["a.x"]).unmapped(&raw).unwrap() else {
+            panic!("nothing left")
+        };
+        assert_eq!(paths(&left).len(), names::SHOWN + 1);
+    }
+}
