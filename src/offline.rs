@@ -3,12 +3,12 @@
 use oncesink::Record;
 use oncesink::config::SinkSection;
 use oncesink::plan::Keys;
-use oncesink::plan::dry::{Declared, Dry, Trial};
+use oncesink::plan::dry::{DeclaredTable, DryRun, OfflineConnector};
 
 use crate::exit::Failed;
 
 /// Returns the offline part of the bundled connector that a sink uses.
-pub(crate) fn connector(sink: &SinkSection) -> Result<&'static dyn Dry, Failed> {
+pub(crate) fn connector(sink: &SinkSection) -> Result<&'static dyn OfflineConnector, Failed> {
     let all = [oncesink_postgres::DRY, oncesink_mysql::DRY, oncesink_sqlite::DRY];
     let found = all.into_iter().find(|dry| sink.relay().is_none() && dry.target().kind() == sink.target.kind);
     found.ok_or_else(|| {
@@ -22,10 +22,10 @@ pub(crate) fn connector(sink: &SinkSection) -> Result<&'static dyn Dry, Failed> 
 /// Computes what records of one topic would do to the declared tables.
 pub(crate) fn trial(
     sink: &SinkSection,
-    tables: &[Declared],
+    tables: &[DeclaredTable],
     topic: &str,
     records: &[Record<'_>],
-) -> Result<Trial, Failed> {
+) -> Result<DryRun, Failed> {
     let trial = connector(sink)?.trial(&sink.sink_config::<Keys>()?, tables, topic, records);
     trial.map_err(|why| Failed::configuration(oncesink::Failure::fatal(why).of_sink(&sink.name).to_string()))
 }

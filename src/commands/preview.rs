@@ -5,7 +5,7 @@
 
 use oncesink::config::SinkSection;
 use oncesink::plan::Preview;
-use oncesink::plan::dry::Decoded;
+use oncesink::plan::dry::DecodedRecord;
 use oncesink::{BadRecord, Record, TopicPartition};
 use serde::{Serialize, Serializer};
 use serde_json::value::RawValue;
@@ -168,7 +168,7 @@ async fn show_all(
     let (_, previewed) = sample::previewed(context, sink, topic, records.to_vec())
         .await
         .map_err(|error| Failed::preflight(format!("{}: {}: {error}", sink.name, sink.target.shown())))?;
-    let decode = || records.iter().map(Decoded::new).collect::<Vec<_>>();
+    let decode = || records.iter().map(DecodedRecord::new).collect::<Vec<_>>();
     // A sink that copies bytes works without the registry. Its records are then shown as bytes.
     let decoded = sink.schemas.answer(records, decode).await.unwrap_or_else(|failure| {
         tracing::warn!("topic {topic}: showing the records without decoding them: {failure}");
@@ -184,7 +184,7 @@ async fn show_all(
 fn show(
     sink: &str,
     record: &Record<'_>,
-    decoded: Decoded,
+    decoded: DecodedRecord,
     target: &str,
     becomes: Result<Vec<(String, Preview)>, BadRecord>,
     sums: Vec<Vec<String>>,

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use oncesink::config::{Config, Environment, Known, Librdkafka};
-use oncesink::plan::dry::{self, Proposal, Wish};
+use oncesink::plan::dry::{self, ProposalRequest, TableProposal};
 use oncesink::{Part, Record, SinkError, SliceBuilder, TopicPartition};
 use oncesink_sqlite::DRY;
 use serde_json::value::RawValue;
@@ -72,14 +72,14 @@ impl DemoWorkload {
         entries.truncate(count);
         let part = part(&entries);
         let records: Vec<Record<'_>> = part.records().collect();
-        let wish = Wish {
+        let request = ProposalRequest {
             topic: RECORDS.name,
             taken: &[],
             ledger: Some(RECORDS.id),
             snake_case: false,
             offsets: false,
         };
-        let Proposal { sql, keys, format, .. } = DRY.propose(&wish, &records).map_err(wrong)?;
+        let TableProposal { sql, keys, format, .. } = DRY.propose(&request, &records).map_err(wrong)?;
         let section = format!("\n[sinks.{}.table]\n{keys}", RECORDS.name);
         let rows = single_row_values(&entries, &records, &sql, &section)?;
         let values = take_while_fitting(rows.iter().copied().cycle().take(count));

@@ -8,7 +8,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::fmt::Write;
 
 use oncesink_engine::SinkError;
-use oncesink_sql::plan::{Chosen, Same, Target};
+use oncesink_sql::plan::{EqualKeys, SelectedRows, Target};
 use sqlx::Row;
 
 use crate::catalog::{Collation, Kind, Table};
@@ -23,8 +23,8 @@ const ASK_BYTES: usize = 256 * 1024;
 ///
 /// # Errors
 /// Returns the classified database error.
-pub(crate) async fn ask(tx: &mut Tx, targets: &[Target<Table>], plan: &Plan) -> Result<Same, SinkError> {
-    let mut same = Same::default();
+pub(crate) async fn ask(tx: &mut Tx, targets: &[Target<Table>], plan: &Plan) -> Result<EqualKeys, SinkError> {
+    let mut same = EqualKeys::default();
     // Handle all writes to a target together, because keys from different writes may turn out equal.
     let uncertain: BTreeSet<usize> =
         plan.work.iter().filter(|work| is_uncertain(work)).map(|work| work.target).collect();
@@ -58,7 +58,7 @@ fn with_first<'k>(keys: &[&'k Vec<u8>]) -> Vec<[&'k Vec<u8>; 2]> {
     others.iter().map(|key| [*key, *first]).collect()
 }
 
-fn chosen(work: &Work) -> impl Iterator<Item = Chosen<'_>> {
+fn chosen(work: &Work) -> impl Iterator<Item = SelectedRows<'_>> {
     std::iter::once(work.changes.deletes()).chain(work.changes.groups()).chain(work.changes.updates())
 }
 

@@ -8,7 +8,7 @@ use std::fmt::Write;
 use futures_util::TryStreamExt;
 use oncesink_engine::{Batch, SinkError};
 use oncesink_sql::plan::capability::Class;
-use oncesink_sql::plan::{self, Chosen};
+use oncesink_sql::plan::{self, SelectedRows};
 use oncesink_sql::statement::{NAME, Statement};
 use sqlx::Executor;
 
@@ -50,7 +50,7 @@ pub(crate) async fn run(
     batch: &Batch,
     table: &Table,
     statement: &Statement,
-    chosen: Chosen<'_>,
+    chosen: SelectedRows<'_>,
 ) -> Result<(), SinkError> {
     let failed =
         |error| SinkError::from(oncesink_engine::Failure::from(error).context("the statement in sql"));

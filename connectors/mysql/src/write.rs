@@ -8,7 +8,7 @@
 use std::sync::Arc;
 
 use oncesink_engine::{Batch, Class, DataError, Failure, Reason, SinkError, Written};
-use oncesink_sql::plan::{self, Changes, Chosen, Group, Mode, RecordAt, Table as _};
+use oncesink_sql::plan::{self, Changes, Group, Mode, RecordAt, SelectedRows, Table as _};
 use oncesink_sql::statement::Statement;
 use sqlx::Arguments;
 use sqlx::mysql::MySqlArguments;
@@ -101,8 +101,8 @@ impl Writer<'_> {
         self.none_missing(batch, &missing)?;
         // Rows from different groups can conflict. The first must win, so keep the order of the records.
         let runs = if changes.groups().nth(1).is_some() { runs(changes) } else { Vec::new() };
-        let in_order = runs.iter().map(|(group, rows)| Chosen { group, rows, sources: &[] });
-        let chosen: Vec<Chosen<'_>> =
+        let in_order = runs.iter().map(|(group, rows)| SelectedRows { group, rows, sources: &[] });
+        let chosen: Vec<SelectedRows<'_>> =
             if runs.is_empty() { changes.groups().collect() } else { in_order.collect() };
         for chosen in chosen {
             let columns = &chosen.group.columns;
@@ -126,8 +126,11 @@ impl Writer<'_> {
                             run::rows_max(statement),
                         )?;
                 first = rows.end;
-                let some =
-                    Chosen { rows: &chosen.rows[rows.clone()], sources: &chosen.sources[rows], ..chosen };
+                let some = SelectedRows {
+                    rows: &chosen.rows[rows.clone()],
+                    sources: &chosen.sources[rows],
+                    ..chosen
+                };
                 run::run(self.tx, batch, &self.work.table, statement, some).await?;
             }
         }
@@ -145,7 +148,7 @@ impl Writer<'_> {
     /// Deletes rows by key. For many keys in a small table, the server prefers a table scan, which waits for
     /// every row that another transaction has locked. In that case each key gets its own statement, which
     /// locks only its row.
-    async fn delete(&mut self, chosen: Chosen<'_>) -> Result<(), SinkError> {
+    async fn delete(&mut self, chosen: SelectedRows<'_>) -> Result<(), SinkError> {
         const VERB: &str = "DELETE FROM";
         const BY_KEY: [&str; 5] = ["range", "const", "eq_ref", "ref", "system"];
         let Work { table, key, .. } = self.work;
@@ -174,7 +177,7 @@ impl Writer<'_> {
     /// the SQL for a number of rows.
     async fn each(
         &mut self,
-        chosen: Chosen<'_>,
+        chosen: SelectedRows<'_>,
         columns: &[usize],
         most: usize,
         verb: &str,
@@ -199,7 +202,7 @@ impl Writer<'_> {
 
     /// Updates rows one at a time, and returns the records whose key has no row. This way the server reports
     /// each match, and need not infer a common type for many values.
-    async fn update<'c>(&mut self, chosen: Chosen<'c>) -> Result<Vec<&'c RecordAt>, SinkError> {
+    async fn update<'c>(&mut self, chosen: SelectedRows<'c>) -> Result<Vec<&'c RecordAt>, SinkError> {
         const VERB: &str = "UPDATE";
         let Work { table, key, .. } = self.work;
         let changed: Vec<usize> =
@@ -216,8 +219,11 @@ impl Writer<'_> {
             let arguments = self.arguments(chosen, &columns, row..row + 1, VERB)?;
             let done = sqlx::query_with(&sql, arguments).execute(self.tx.sql()).await;
             if done.map_err(|error| self.failed(VERB, error))?.rows_affected() == 0 {
-                let one =
-                    Chosen { rows: &chosen.rows[row..=row], sources: &chosen.sources[row..=row], ..chosen };
+                let one = SelectedRows {
+                    rows: &chosen.rows[row..=row],
+                    sources: &chosen.sources[row..=row],
+                    ..chosen
+                };
                 // With a version condition, the row may exist and be newer.
                 missing.extend(if version.is_some() {
                     self.look(one).await?
@@ -230,7 +236,7 @@ impl Writer<'_> {
     }
 
     /// Returns the records whose keys have no row.
-    async fn look<'c>(&mut self, chosen: Chosen<'c>) -> Result<Vec<&'c RecordAt>, SinkError> {
+    async fn look<'c>(&mut self, chosen: SelectedRows<'c>) -> Result<Vec<&'c RecordAt>, SinkError> {
         const VERB: &str = "SELECT FROM";
         let Work { table, key, .. } = self.work;
         let sql = statement::look(table, key);
@@ -249,7 +255,7 @@ impl Writer<'_> {
     /// fits the limits on parameters and bytes.
     fn rows_of_next(
         &self,
-        chosen: Chosen<'_>,
+        chosen: SelectedRows<'_>,
         first: usize,
         columns: &[usize],
         most: usize,
@@ -299,7 +305,7 @@ impl Writer<'_> {
 
     fn arguments(
         &self,
-        chosen: Chosen<'_>,
+        chosen: SelectedRows<'_>,
         columns: &[usize],
         rows: std::ops::Range<usize>,
         verb: &str,
@@ -341,7 +347,7 @@ impl Writer<'_> {
 }
 
 /// Returns the value of a column in a row.
-fn cell<'c>(chosen: Chosen<'c>, row: usize, column: usize) -> Option<&'c [u8]> {
+fn cell<'c>(chosen: SelectedRows<'c>, row: usize, column: usize) -> Option<&'c [u8]> {
     let nth = chosen.group.columns.binary_search(&column).ok()?;
     chosen.cells(row).nth(nth).flatten()
 }

@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
 use oncesink_sql::plan::capability::Target;
-use oncesink_sql::plan::dry::Declarer;
+use oncesink_sql::plan::dry::TableFactory;
 use oncesink_sql::plan::{Config, Mappings, RecordAt, Section, TableName};
 use oncesink_sql::statement::Statement;
 use oncesink_sql::{Database, sink};
@@ -26,7 +26,7 @@ pub enum Postgres {}
 #[async_trait]
 impl Database for Postgres {
     const TARGET: Target = Target::Postgres;
-    const DECLARER: Declarer<Table> = catalog::declared::DECLARER;
+    const TABLE_FACTORY: TableFactory<Table> = catalog::declared::TABLE_FACTORY;
     type Tx = Tx;
     type Table = Table;
     type Plan = Plan;

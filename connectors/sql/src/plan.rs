@@ -2,16 +2,20 @@
 //!
 //! The options of the configuration file ([`Config`]) and the columns that a connector has read from its
 //! catalog ([`Table`]) are compiled into one [`Mapping`] for each table mapping. [`Mappings::encode`] turns a
-//! batch into encoded rows and deletes ([`Planned`]), which are folded by key if the write mode needs that.
+//! batch into encoded rows and deletes ([`EncodedBatch`]), which are folded by key if the write mode needs that.
 //! The connector writes them with its own statements. No value is altered on the way: a value that its column
 //! cannot hold exactly makes the record bad.
 
 pub use oncesink_engine::path::Path;
 pub use oncesink_engine::{Account, Met, Origin, Outlook, Preview};
 
-pub use crate::batch::changes::{Changes, Chosen, RecordAt};
-pub use crate::batch::encode::{Mappings, Planned, Target, missing_rows, none_unmatched};
-pub use crate::batch::equal_keys::Same;
+// These names were released, and must keep working.
+#[doc(hidden)]
+pub use self::{EncodedBatch as Planned, EqualKeys as Same, SelectedRows as Chosen};
+
+pub use crate::batch::changes::{Changes, RecordAt, SelectedRows};
+pub use crate::batch::encode::{EncodedBatch, Mappings, Target, missing_rows, none_unmatched};
+pub use crate::batch::equal_keys::EqualKeys;
 pub use crate::batch::merge::Merge;
 pub use crate::batch::rows::{Cells, Group, Groups, RowAt};
 #[doc(hidden)]

@@ -17,10 +17,12 @@ use oncesink_engine::{
 };
 
 use crate::compat::capability::Target;
-use crate::config::Way;
-use crate::inspect::dry::Declarer;
+use crate::config::WriteMode;
+use crate::inspect::dry::TableFactory;
 use crate::offsets::undo::{TracedTable, TracesRows};
-use crate::plan::{Changes, Config, Mappings, Mode, RecordAt, Same, Section, Table, TableKeys, TableName};
+use crate::plan::{
+    Changes, Config, EqualKeys, Mappings, Mode, RecordAt, Section, Table, TableKeys, TableName,
+};
 use crate::read_tables::ReadTables;
 use crate::route::topic::Taker;
 use crate::statement::Statement;
@@ -45,7 +47,7 @@ pub trait Database: Send + Sync + 'static {
     /// Identifies the database.
     const TARGET: Target;
     /// Builds the descriptions of tables that have not been created yet.
-    const DECLARER: Declarer<Self::Table>;
+    const TABLE_FACTORY: TableFactory<Self::Table>;
     /// The transaction that covers both rows and offsets.
     type Tx: Send;
     /// The description of a table, as read from the catalog.
@@ -298,7 +300,7 @@ impl<D: Database, C: TableKeys> TableSink<D, C> {
         for (_, topic, sections) in &mut found {
             for (name, section) in config.sections(topic) {
                 let wrong = |error: String| Failure::configuration(format!("{name}: {error}"));
-                let table = if section.way == Way::Skip {
+                let table = if section.write_mode == WriteMode::Skip {
                     sections.push(Taker::Skip(section.when));
                     continue;
                 } else if let Some(sql) = &section.sql {
@@ -321,12 +323,12 @@ impl<D: Database, C: TableKeys> TableSink<D, C> {
                     if section.creates
                         && let Some(vacant) = D::vacancy(tx, &table).await?
                     {
-                        sections.push(D::DECLARER.before(section, vacant).map_err(wrong)?);
+                        sections.push(D::TABLE_FACTORY.map_absent_table(section, vacant).map_err(wrong)?);
                         continue;
                     }
                     sink.tables.get(tx, (name.clone(), table), &section, before(topic)).await?
                 };
-                sections.push(D::DECLARER.onto(section, table).map_err(wrong)?);
+                sections.push(D::TABLE_FACTORY.map_table(section, table).map_err(wrong)?);
             }
         }
         // Restore the order of the topics, so that all writers write their tables in the same order.
@@ -457,7 +459,7 @@ impl<T: Table> Plan<T> {
     ///
     /// # Errors
     /// Returns all bad records of the batch.
-    pub fn of(mappings: &Mappings<T>, batch: &Batch, same: &Same) -> Result<Self, SinkError> {
+    pub fn of(mappings: &Mappings<T>, batch: &Batch, same: &EqualKeys) -> Result<Self, SinkError> {
         let planned = mappings.encode_same(batch, same)?;
         let work = planned.targets.into_iter().filter_map(|(index, changes)| {
             let target = mappings.targets().get(index)?;

@@ -7,7 +7,7 @@
 use oncesink_engine::names;
 
 use crate::compat::capability::{Class, Target};
-use crate::config::Conversion;
+use crate::config::ValueConversion;
 use crate::plan::{Column, Section, Takes};
 use crate::value::{Reading, Unit};
 
@@ -63,7 +63,7 @@ impl Statement {
     /// Parses and validates the statement of a section. The error is a message for the user.
     pub(crate) fn of(text: &str, section: &Section, target: Target) -> Result<Self, String> {
         let mut statement = Self::parse(text, target)?;
-        statement.needs_row = statement.verb == "UPDATE" && !section.may_miss;
+        statement.needs_row = statement.verb == "UPDATE" && !section.ignores_missing_row;
         let known = || statement.parameters.iter().map(|parameter| parameter.name.as_str());
         if let Some(name) = section.columns.keys().find(|name| !known().any(|known| known == *name)) {
             return Err(format!(
@@ -74,7 +74,7 @@ impl Statement {
         let by_name = section
             .config
             .by_name
-            .unwrap_or_else(|| !section.columns.values().any(|keys| keys.value.has_place()));
+            .unwrap_or_else(|| !section.columns.values().any(|keys| keys.value.has_source()));
         for Parameter { name, class, optional } in &mut statement.parameters {
             *optional = section.columns.get(name).is_some_and(|keys| keys.value.optional);
             *class = match section.columns.get(name).map(|keys| (keys.value.reading, keys.value.conversion)) {
@@ -84,8 +84,8 @@ impl Statement {
                          by_name = true to bind unmapped parameters to the fields of the same name"
                     ));
                 }
-                Some((Some(Reading::Epoch(Unit::Days)), _) | (_, Some(Conversion::Date))) => Class::Date,
-                Some((Some(Reading::Epoch(_)), _) | (_, Some(Conversion::Time))) => Class::Instant,
+                Some((Some(Reading::Epoch(Unit::Days)), _) | (_, Some(ValueConversion::Date))) => Class::Date,
+                Some((Some(Reading::Epoch(_)), _) | (_, Some(ValueConversion::Time))) => Class::Instant,
                 Some((Some(Reading::Base64 | Reading::Hex | Reading::Utf8), _)) => Class::Bytes,
                 _ => Class::Untyped,
             };

@@ -3,8 +3,8 @@
 use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
 use oncesink_sql::plan::capability::Target;
-use oncesink_sql::plan::dry::Declarer;
-use oncesink_sql::plan::{Config, Mappings, RecordAt, Same, Section, TableName};
+use oncesink_sql::plan::dry::TableFactory;
+use oncesink_sql::plan::{Config, EqualKeys, Mappings, RecordAt, Section, TableName};
 use oncesink_sql::statement::Statement;
 use oncesink_sql::{Database, sink};
 
@@ -28,7 +28,7 @@ pub enum Sqlite {}
 #[async_trait]
 impl Database for Sqlite {
     const TARGET: Target = Target::Sqlite;
-    const DECLARER: Declarer<Table> = catalog::declared::DECLARER;
+    const TABLE_FACTORY: TableFactory<Table> = catalog::declared::TABLE_FACTORY;
     type Tx = Tx;
     type Table = Table;
     type Plan = Plan;
@@ -64,7 +64,7 @@ impl Database for Sqlite {
     }
 
     fn plan(mappings: &Mappings<Table>, batch: &Batch) -> Result<Plan, SinkError> {
-        Plan::of(mappings, batch, &Same::default())
+        Plan::of(mappings, batch, &EqualKeys::default())
     }
 
     async fn write(

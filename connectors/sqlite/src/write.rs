@@ -5,7 +5,7 @@
 //! writes. This module keeps no state between batches.
 
 use oncesink_engine::{Batch, Class, Failure, SinkError, Written};
-use oncesink_sql::plan::{self, Changes, Chosen, Group, Mode, RecordAt, Table as _};
+use oncesink_sql::plan::{self, Changes, Group, Mode, RecordAt, SelectedRows, Table as _};
 use sqlx::sqlite::SqliteArguments;
 use sqlx::{Arguments, Row};
 
@@ -89,7 +89,7 @@ impl Writer<'_> {
             Some(statement::delete(table, key, merge.version, rows))
         })
         .await?;
-        let updates: Vec<Chosen<'_>> =
+        let updates: Vec<SelectedRows<'_>> =
             changes.groups().filter(|_| *mode == Mode::Update).chain(changes.updates()).collect();
         // Check that all keys exist before updating any row.
         self.all_there(batch, updates.clone()).await?;
@@ -103,8 +103,8 @@ impl Writer<'_> {
         }
         // Rows from different groups can conflict. The first must win, so keep the order of the records.
         let runs = if changes.groups().nth(1).is_some() { runs(changes) } else { Vec::new() };
-        let in_order = runs.iter().map(|(group, rows)| Chosen { group, rows, sources: &[] });
-        let chosen: Vec<Chosen<'_>> =
+        let in_order = runs.iter().map(|(group, rows)| SelectedRows { group, rows, sources: &[] });
+        let chosen: Vec<SelectedRows<'_>> =
             if runs.is_empty() { changes.groups().collect() } else { in_order.collect() };
         for chosen in chosen {
             let columns = &chosen.group.columns;
@@ -118,7 +118,7 @@ impl Writer<'_> {
     async fn all_there<'c>(
         &mut self,
         batch: &Batch,
-        chosen: impl IntoIterator<Item = Chosen<'c>>,
+        chosen: impl IntoIterator<Item = SelectedRows<'c>>,
     ) -> Result<(), SinkError> {
         let mut bad = Vec::new();
         for chosen in chosen {
@@ -132,7 +132,7 @@ impl Writer<'_> {
     /// the SQL for a number of rows.
     async fn each(
         &mut self,
-        chosen: Chosen<'_>,
+        chosen: SelectedRows<'_>,
         columns: &[usize],
         verb: &str,
         text: impl Fn(usize) -> Option<String>,
@@ -158,7 +158,7 @@ impl Writer<'_> {
     }
 
     /// Returns the records whose keys have no row.
-    async fn missing<'c>(&mut self, chosen: Chosen<'c>) -> Result<Vec<&'c RecordAt>, SinkError> {
+    async fn missing<'c>(&mut self, chosen: SelectedRows<'c>) -> Result<Vec<&'c RecordAt>, SinkError> {
         const VERB: &str = "SELECT FROM";
         let Work { table, key, .. } = self.work;
         let mut missing = Vec::new();
@@ -192,7 +192,7 @@ impl Writer<'_> {
 
     fn arguments<'c>(
         &self,
-        chosen: Chosen<'c>,
+        chosen: SelectedRows<'c>,
         columns: &[usize],
         rows: std::ops::Range<usize>,
         verb: &str,

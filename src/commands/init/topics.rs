@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use oncesink::config::{Config, KafkaSection};
 use oncesink::kafka::Monitor;
-use oncesink::plan::dry::{Proposal, Wish};
+use oncesink::plan::dry::{ProposalRequest, TableProposal};
 use oncesink::{Part, Record, Topics};
 use serde_json::{Value, json};
 
@@ -21,7 +21,7 @@ const UNNAMED_MAX: usize = 20;
 pub(super) struct SampledTopic {
     pub(super) name: Arc<str>,
     parts: Vec<Part>,
-    pub(super) proposal: Proposal,
+    pub(super) proposal: TableProposal,
 }
 
 impl SampledTopic {
@@ -30,7 +30,7 @@ impl SampledTopic {
     }
 
     pub(super) fn text(&self) -> String {
-        let Proposal { table, format, notes, .. } = &self.proposal;
+        let TableProposal { table, format, notes, .. } = &self.proposal;
         let notes: String = notes.iter().map(|note| format!("\n  note: {note}")).collect();
         format!(
             "{} -> table {table}: {format}; {} sampled{notes}",
@@ -40,7 +40,7 @@ impl SampledTopic {
     }
 
     pub(super) fn json(&self) -> Value {
-        let Proposal { table, format, notes, .. } = &self.proposal;
+        let TableProposal { table, format, notes, .. } = &self.proposal;
         json!({ "topic": &*self.name, "table": table, "format": format, "sampled": self.records().len(), "notes": notes })
     }
 }
@@ -73,8 +73,9 @@ pub(super) async fn sample_and_propose(
                 Err("its records refer to schemas in a schema registry; add --registry URL".to_owned())
             }
             _ => {
-                let wish = Wish { topic: &name, taken: &taken, ledger: None, snake_case, offsets };
-                let propose = || dry.propose(&wish, &records);
+                let request =
+                    ProposalRequest { topic: &name, taken: &taken, ledger: None, snake_case, offsets };
+                let propose = || dry.propose(&request, &records);
                 sink.schemas
                     .answer(&records, propose)
                     .await

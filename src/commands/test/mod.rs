@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use oncesink::config::{Config, Environment, Known, SinkSection};
-use oncesink::plan::dry::{self, Declared};
+use oncesink::plan::dry::{self, DeclaredTable};
 use oncesink::{BadRecord, Part, Record, SinkError};
 use serde_json::json;
 
@@ -91,7 +91,7 @@ pub(crate) fn run(
 
 fn map_records(
     sink: &SinkSection,
-    tables: &[Declared],
+    tables: &[DeclaredTable],
     parts: &[Part],
 ) -> Result<MappingTestResults, Failed> {
     // This does not contact the schema registry. It only reveals which records would need a schema from it.

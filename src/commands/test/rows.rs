@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use oncesink::SinkError;
-use oncesink::plan::dry::Effect;
+use oncesink::plan::dry::RowEffect;
 use oncesink::value::{self, Decimal};
 use serde_json::json;
 use serde_json::value::RawValue;
@@ -24,7 +24,7 @@ pub(super) struct MappedRecord {
 }
 
 impl MappedRecord {
-    pub(super) fn new(effects: Result<Vec<Effect>, SinkError>) -> Result<Self, Failed> {
+    pub(super) fn new(effects: Result<Vec<RowEffect>, SinkError>) -> Result<Self, Failed> {
         let (text, why) = match effects.as_deref() {
             Ok([one]) => (effect_json(one), None),
             Ok(all) => (format!("[{}]", all.iter().map(effect_json).collect::<Vec<_>>().join(",")), None),
@@ -58,7 +58,7 @@ impl MappedRecord {
     }
 }
 
-fn effect_json(effect: &Effect) -> String {
+fn effect_json(effect: &RowEffect) -> String {
     let members = |cells: &[(String, String)]| {
         cells.iter().map(|(name, value)| format!("{}:{value}", json!(name))).collect::<Vec<_>>().join(",")
     };

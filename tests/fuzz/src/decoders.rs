@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use oncesink::plan::{Chosen, Mode, Planned, Section};
+use oncesink::plan::{EncodedBatch, Mode, Section, SelectedRows};
 use oncesink::store::Store;
 use oncesink::{Batch, Part, Reason, Record, Sink, SinkError, SliceBuilder, TopicPartition};
 
@@ -58,7 +58,12 @@ fn part<'l>(lines: impl Iterator<Item = &'l [u8]>) -> Part {
 }
 
 /// What must hold of a batch, whatever is in it.
-fn check<S: Store, K: Sink<S>>(tables: &K, planned: Result<Planned, SinkError>, batch: &Batch, mode: Mode) {
+fn check<S: Store, K: Sink<S>>(
+    tables: &K,
+    planned: Result<EncodedBatch, SinkError>,
+    batch: &Batch,
+    mode: Mode,
+) {
     assert_eq!(tables.encode(batch).is_ok(), planned.is_ok());
     let mut bad = Vec::new();
     match planned {
@@ -90,7 +95,7 @@ fn check<S: Store, K: Sink<S>>(tables: &K, planned: Result<Planned, SinkError>, 
 }
 
 /// Each row has a cell for each of its columns, and nothing behind them.
-fn whole(chosen: Chosen<'_>) {
+fn whole(chosen: SelectedRows<'_>) {
     for (nth, row) in chosen.rows.iter().enumerate() {
         let cells: Vec<Option<&[u8]>> = chosen.cells(nth).collect();
         assert_eq!(cells.len(), chosen.group.columns.len());

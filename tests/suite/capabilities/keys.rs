@@ -1,7 +1,7 @@
 //! Modes and keys of the file: each is asked for as the table says that it goes, and as it says that it does not.
 
 use oncesink::plan::Mode;
-use oncesink::plan::capability::{self, Choice, Goes, Holds, Target};
+use oncesink::plan::capability::{self, Choice, OptionRule, Support, Target};
 
 use super::trial::{Outcome, attempt};
 use crate::behaviour::World;
@@ -13,19 +13,19 @@ const TABLE: &str =
 fn least(mode: Mode) -> String {
     let rules = capability::rules(mode);
     let mut keys = format!(r#""mode":"{}""#, mode.name());
-    if rules.key == Goes::Must {
+    if rules.key == OptionRule::Must {
         keys.push_str(r#","key":["id"]"#);
     }
-    if rules.delete == Goes::Must {
+    if rules.delete == OptionRule::Must {
         keys.push_str(r#","delete":"none""#);
     }
     keys
 }
 
-fn agrees(outcome: &Outcome, goes: Goes, context: &str) {
+fn agrees(outcome: &Outcome, goes: OptionRule, context: &str) {
     match goes {
-        Goes::Must | Goes::May => assert_eq!(*outcome, Ok(()), "{context}"),
-        Goes::Not => assert!(outcome.is_err(), "{context}: taken"),
+        OptionRule::Must | OptionRule::May => assert_eq!(*outcome, Ok(()), "{context}"),
+        OptionRule::Not => assert!(outcome.is_err(), "{context}: taken"),
     }
 }
 
@@ -38,8 +38,8 @@ pub(super) async fn modes<W: World>(target: Target) {
         let record = format!(r#"{{"id":{id},"v":5}}"#);
         let outcome = attempt(&world, &least(*mode), Some((&id.to_string(), &record))).await;
         match capability::mode(*mode).on(target) {
-            Holds::Yes | Holds::With(_) => assert_eq!(outcome, Ok(()), "{mode:?}"),
-            Holds::No(why) | Holds::Absent(why) => {
+            Support::Yes | Support::With(_) => assert_eq!(outcome, Ok(()), "{mode:?}"),
+            Support::No(why) | Support::Absent(why) => {
                 let told = outcome.expect_err(mode.name());
                 assert!(told.contains(why), "{mode:?}: {told}");
                 continue;
@@ -53,24 +53,25 @@ pub(super) async fn modes<W: World>(target: Target) {
         assert_eq!(world.rows("SELECT id, v FROM t ORDER BY id").await, expected, "{mode:?}");
 
         let bare = format!(r#""mode":"{}""#, mode.name());
-        if rules.key == Goes::Must {
+        if rules.key == OptionRule::Must {
             assert!(
                 attempt(&world, &format!(r#"{bare},"delete":"none""#), None).await.is_err(),
                 "{mode:?} without key"
             );
         }
-        if rules.delete == Goes::Must {
+        if rules.delete == OptionRule::Must {
             assert!(
                 attempt(&world, &format!(r#"{bare},"key":["id"]"#), None).await.is_err(),
                 "{mode:?} without delete"
             );
         }
         let with = |key: &str| {
-            let delete = if rules.delete == Goes::Must { r#","delete":"none""# } else { "" };
+            let delete = if rules.delete == OptionRule::Must { r#","delete":"none""# } else { "" };
             format!(r#"{bare},"key":["id"]{delete}{key}"#)
         };
         agrees(&attempt(&world, &with(""), None).await, rules.key, &format!("{mode:?} with key"));
-        let keyed = if rules.key == Goes::Not { bare.clone() } else { format!(r#"{bare},"key":["id"]"#) };
+        let keyed =
+            if rules.key == OptionRule::Not { bare.clone() } else { format!(r#"{bare},"key":["id"]"#) };
         let tombstone = format!(r#"{keyed},"delete":"tombstone""#);
         agrees(&attempt(&world, &tombstone, None).await, rules.tombstone, &tombstone);
     }
@@ -114,8 +115,8 @@ pub(super) async fn choices<W: World>(target: Target) {
         }
         let outcome = attempt(&world, &keys, None).await;
         match capability::option(*choice).on(target) {
-            Holds::Yes | Holds::With(_) => assert_eq!(outcome, Ok(()), "{choice:?}"),
-            Holds::No(why) | Holds::Absent(why) => {
+            Support::Yes | Support::With(_) => assert_eq!(outcome, Ok(()), "{choice:?}"),
+            Support::No(why) | Support::Absent(why) => {
                 let told = outcome.expect_err(choice.name());
                 assert!(told.contains(why), "{choice:?}: {told}");
             }

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use oncesink::plan::Mode;
-use oncesink::plan::capability::{self, Choice, Class, Goes, Holds, Row, Target};
+use oncesink::plan::capability::{self, Choice, Class, OptionRule, Row, Support, Target};
 
 use crate::behaviour;
 
@@ -92,10 +92,12 @@ fn capitalized(text: &str) -> String {
 }
 
 /// Returns the explanation of a cell as a sentence, if it has one.
-fn note(holds: Holds) -> Option<String> {
+fn note(holds: Support) -> Option<String> {
     match holds {
-        Holds::Yes => None,
-        Holds::With(why) | Holds::No(why) | Holds::Absent(why) => Some(format!("{}.", capitalized(why))),
+        Support::Yes => None,
+        Support::With(why) | Support::No(why) | Support::Absent(why) => {
+            Some(format!("{}.", capitalized(why)))
+        }
     }
 }
 
@@ -121,11 +123,11 @@ fn comparison(text: &mut String, heading: &str, rows: &[(String, Row)]) {
     }
 }
 
-const fn requirement(goes: Goes) -> &'static str {
+const fn requirement(goes: OptionRule) -> &'static str {
     match goes {
-        Goes::Must => "Required",
-        Goes::May => "Optional",
-        Goes::Not => "Not allowed",
+        OptionRule::Must => "Required",
+        OptionRule::May => "Optional",
+        OptionRule::Not => "Not allowed",
     }
 }
 
@@ -137,8 +139,11 @@ fn modes(text: &mut String) {
     text.push_str("| Mode | `key` | `delete` | Tombstones can delete rows |\n|---|---|---|---|\n");
     for mode in Mode::ALL {
         let rules = capability::rules(*mode);
-        let cells =
-            [requirement(rules.key), requirement(rules.delete), yes_or_no(rules.tombstone != Goes::Not)];
+        let cells = [
+            requirement(rules.key),
+            requirement(rules.delete),
+            yes_or_no(rules.tombstone != OptionRule::Not),
+        ];
         let _ = writeln!(text, "| `{}` | {} |", mode.name(), cells.join(" | "));
     }
     text.push_str(OTHER_MODES);

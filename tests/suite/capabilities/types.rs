@@ -1,6 +1,6 @@
 //! The classes of column types: a value of each type, in a row and as a key.
 
-use oncesink::plan::capability::{self, Class, Holds, Target};
+use oncesink::plan::capability::{self, Class, Support, Target};
 
 use super::sample::Sample;
 use super::trial::attempt;
@@ -34,11 +34,11 @@ pub(super) async fn written<W: World>(target: Target) {
         let record = format!(r#"{{"id":1,"c":{}}}"#, sample.value);
         let outcome = attempt(&world, &columns(&sample), Some(("k", &record))).await;
         match capability::written(class).on(target) {
-            Holds::Yes | Holds::With(_) => {
+            Support::Yes | Support::With(_) => {
                 assert_eq!(outcome, Ok(()), "{name}");
                 assert_eq!(world.rows("SELECT count(*) FROM t WHERE c IS NOT NULL").await, ["1"], "{name}");
             }
-            Holds::No(why) | Holds::Absent(why) => {
+            Support::No(why) | Support::Absent(why) => {
                 let told = outcome.expect_err(name);
                 assert!(told.contains("bad record") && told.contains(why), "{name}: {told}");
                 // As long as no record brings a value, the column is in nobody's way.
@@ -66,11 +66,11 @@ pub(super) async fn as_key<W: World>(target: Target) {
         let record = format!(r#"{{"id":1,"c":{}}}"#, sample.value);
         let outcome = attempt(&world, keys.trim_end_matches(','), Some(("k", &record))).await;
         match holds {
-            Holds::Yes | Holds::With(_) => {
+            Support::Yes | Support::With(_) => {
                 assert_eq!(outcome, Ok(()), "{name}");
                 assert_eq!(world.rows("SELECT count(*) FROM t WHERE c IS NOT NULL").await, ["1"], "{name}");
             }
-            Holds::No(why) | Holds::Absent(why) => {
+            Support::No(why) | Support::Absent(why) => {
                 let told = outcome.expect_err(name);
                 assert!(told.contains("key column") && told.contains(why), "{name}: {told}");
             }

@@ -3,15 +3,15 @@
 
 use oncesink_sql::plan::Takes;
 use oncesink_sql::plan::capability::Target;
-use oncesink_sql::plan::dry::{Declared, DeclaredType, Declarer, Dry};
+use oncesink_sql::plan::dry::{DeclaredTable, DeclaredType, OfflineConnector, TableFactory};
 
 use super::{Kind, Table, Unique};
 use crate::value::Wire;
 
 /// The MySQL type rules for commands that map records without a database.
-pub const DRY: &dyn Dry = &DECLARER;
+pub const DRY: &dyn OfflineConnector = &TABLE_FACTORY;
 
-pub(crate) const DECLARER: Declarer<Table> = Declarer { target: Target::Mysql, table, extended };
+pub(crate) const TABLE_FACTORY: TableFactory<Table> = TableFactory { target: Target::Mysql, table, extended };
 
 fn extended(table: &Table, more: Table) -> Table {
     let mut table = table.clone();
@@ -21,7 +21,7 @@ fn extended(table: &Table, more: Table) -> Table {
     table
 }
 
-fn table(declared: &Declared) -> Table {
+fn table(declared: &DeclaredTable) -> Table {
     let unique = declared.keys().map(|(name, columns)| Unique {
         name,
         columns: columns.into_iter().map(Some).collect(),

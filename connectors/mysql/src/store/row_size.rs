@@ -3,7 +3,7 @@
 //!
 //! Invariant: the size is never overestimated, so that `check` accepts every table that the server accepts.
 
-use oncesink_sql::plan::dry::{Declared, DeclaredType};
+use oncesink_sql::plan::dry::{DeclaredTable, DeclaredType};
 
 /// The most that MySQL keeps of a value within the row, if the value can be moved to another page.
 const INLINE_MAX: usize = 40;
@@ -19,7 +19,7 @@ pub(super) struct Server {
 
 impl Server {
     /// Returns the size of the largest row and the limit, if the server refuses the table.
-    pub(super) fn excess(self, table: &Declared, is_new: bool) -> Option<(usize, usize)> {
+    pub(super) fn excess(self, table: &DeclaredTable, is_new: bool) -> Option<(usize, usize)> {
         let limit = (self.page_size.saturating_sub(132) / 2).min(16_383);
         // The header has the record header, the transaction id and the undo pointer. A table without a key
         // also gets a row id.

@@ -1,16 +1,17 @@
 //! Builds the description of a table from its declaration, without reading the catalog of a server.
 
 use oncesink_sql::plan::capability::Target;
-use oncesink_sql::plan::dry::{Declared, DeclaredType, Declarer, Dry};
+use oncesink_sql::plan::dry::{DeclaredTable, DeclaredType, OfflineConnector, TableFactory};
 
 use super::kind::BUILT_IN;
 use super::{Currency, Kind, NumericBounds, Parsed, Syntax, Table, Type};
 use crate::value;
 
 /// The Postgres type rules for commands that map records without a database.
-pub const DRY: &dyn Dry = &DECLARER;
+pub const DRY: &dyn OfflineConnector = &TABLE_FACTORY;
 
-pub(crate) const DECLARER: Declarer<Table> = Declarer { target: Target::Postgres, table, extended };
+pub(crate) const TABLE_FACTORY: TableFactory<Table> =
+    TableFactory { target: Target::Postgres, table, extended };
 
 fn extended(table: &Table, more: Table) -> Table {
     let mut table = table.clone();
@@ -19,7 +20,7 @@ fn extended(table: &Table, more: Table) -> Table {
     table
 }
 
-fn table(declared: &Declared) -> Table {
+fn table(declared: &DeclaredTable) -> Table {
     let mut table = Table {
         schema: declared.schema.clone().unwrap_or_else(|| "public".to_owned()),
         name: declared.name.clone(),

@@ -1,6 +1,6 @@
 //! Passes rows to a statement as a FROM item, either as binary arrays for UNNEST or as a VALUES list.
 
-use oncesink_sql::plan::Chosen;
+use oncesink_sql::plan::SelectedRows;
 
 use super::{Bound, Parameter, Prepared, Statement, UNNEST_CHUNK, VALUES_PARAMETERS_MAX, VALUES_ROWS_MAX};
 use crate::catalog::{Table, Type};
@@ -57,7 +57,7 @@ impl Source {
 /// with an array column are passed as VALUES.
 pub(super) fn usual<'c>(
     table: &'c Table,
-    chosen: Chosen<'c>,
+    chosen: SelectedRows<'c>,
     columns: &'c [usize],
 ) -> Box<dyn Iterator<Item = Source> + 'c> {
     at_most(table, chosen, columns, usize::MAX)
@@ -66,7 +66,7 @@ pub(super) fn usual<'c>(
 /// Like [`usual`], but with at most `rows` rows in each source.
 pub(super) fn at_most<'c>(
     table: &'c Table,
-    chosen: Chosen<'c>,
+    chosen: SelectedRows<'c>,
     columns: &'c [usize],
     rows: usize,
 ) -> Box<dyn Iterator<Item = Source> + 'c> {
@@ -85,7 +85,7 @@ pub(super) fn at_most<'c>(
 /// Splits the chosen rows into UNNEST sources of at most `chunk` rows. None of the columns may be an array.
 pub(super) fn arrays<'c>(
     table: &'c Table,
-    chosen: Chosen<'c>,
+    chosen: SelectedRows<'c>,
     columns: &'c [usize],
     chunk: usize,
 ) -> impl Iterator<Item = Source> + 'c {
@@ -108,7 +108,7 @@ pub(super) fn arrays<'c>(
 }
 
 /// Returns statements that only parse the values of one column, and write nothing.
-pub(crate) fn parse_only(table: &Table, chosen: Chosen<'_>, column: usize) -> Vec<Bound> {
+pub(crate) fn parse_only(table: &Table, chosen: SelectedRows<'_>, column: usize) -> Vec<Bound> {
     let Some(cast) = table.cast(column) else { return Vec::new() };
     // The modifier of a column is checked too, such as the dimensions of a vector.
     let name = if table.statement.is_some() { &cast.sql } else { &table.columns[column].type_name };
@@ -144,7 +144,12 @@ fn unnest(table: &Table, columns: &[usize]) -> String {
 
 /// Builds the source `(VALUES ($1, $2), ...)`. It needs no casts for binary values, because each parameter
 /// has its own type.
-fn values(table: &Table, chosen: Chosen<'_>, columns: &[usize], rows: std::ops::Range<usize>) -> Source {
+fn values(
+    table: &Table,
+    chosen: SelectedRows<'_>,
+    columns: &[usize],
+    rows: std::ops::Range<usize>,
+) -> Source {
     let (mut lines, mut parameters, mut bytes) = (Vec::with_capacity(rows.len()), Vec::new(), Vec::new());
     for row in rows.clone() {
         let first = parameters.len();
@@ -172,7 +177,7 @@ fn values(table: &Table, chosen: Chosen<'_>, columns: &[usize], rows: std::ops::
 }
 
 /// Returns the position of a column within the rows of its group.
-fn nth(chosen: Chosen<'_>, column: usize) -> usize {
+fn nth(chosen: SelectedRows<'_>, column: usize) -> usize {
     chosen.group.columns.binary_search(&column).unwrap_or(usize::MAX)
 }
 

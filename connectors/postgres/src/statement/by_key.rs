@@ -4,7 +4,7 @@
 //! statistics, and is not safe against concurrent inserts.
 
 use oncesink_sql::plan::text_version::{self, Dialect};
-use oncesink_sql::plan::{Chosen, Merge, Mode, Takes, Target};
+use oncesink_sql::plan::{Merge, Mode, SelectedRows, Takes, Target};
 
 use super::{Bound, Statement, array, stage};
 use crate::catalog::Table;
@@ -17,7 +17,7 @@ const UNNEST_ROWS_MAX: usize = 1000;
 const FILTER_STEPS_MAX: usize = 250_000;
 
 /// Returns the statements that delete the rows with these keys. A key without a row is not an error.
-pub(super) fn deletes(target: &Target<Table>, merge: &Merge, chosen: Chosen<'_>) -> Vec<Statement> {
+pub(super) fn deletes(target: &Target<Table>, merge: &Merge, chosen: SelectedRows<'_>) -> Vec<Statement> {
     let table = &*target.table;
     if chosen.is_empty() {
         return Vec::new();
@@ -79,7 +79,7 @@ fn joined_rows_max(target: &Target<Table>) -> usize {
 pub(super) fn upsert(
     target: &Target<Table>,
     merge: &Merge,
-    chosen: Chosen<'_>,
+    chosen: SelectedRows<'_>,
     nth: usize,
     statements: &mut Vec<Statement>,
 ) {
@@ -130,7 +130,7 @@ fn on_conflict(target: &Target<Table>, merge: &Merge, columns: &[usize]) -> Stri
 }
 
 /// Selects the positions of the keys that have a row in the table `t`. Returns `None` if there are no keys.
-pub(super) fn probe(table: &Table, key: &[usize], chosen: Chosen<'_>) -> Option<Statement> {
+pub(super) fn probe(table: &Table, key: &[usize], chosen: SelectedRows<'_>) -> Option<Statement> {
     let source = array::arrays(table, chosen, key, usize::MAX).next()?;
     let sql = format!(
         "SELECT k.\"oncesink place\" FROM {} AS k ({}, \"oncesink place\") JOIN {} AS t ON {} ORDER BY 1",
@@ -146,7 +146,7 @@ pub(super) fn probe(table: &Table, key: &[usize], chosen: Chosen<'_>) -> Option<
 pub(super) fn update(
     target: &Target<Table>,
     merge: &Merge,
-    chosen: Chosen<'_>,
+    chosen: SelectedRows<'_>,
     nth: usize,
     statements: &mut Vec<Statement>,
 ) {

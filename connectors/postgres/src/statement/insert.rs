@@ -3,7 +3,7 @@
 
 use std::fmt::Write;
 
-use oncesink_sql::plan::{Changes, Chosen, Group};
+use oncesink_sql::plan::{Changes, Group, SelectedRows};
 
 use super::{Bound, Parameter, Prepared, Statement, VALUES_PARAMETERS_MAX, VALUES_ROWS_MAX, array};
 use crate::catalog::{Table, Type};
@@ -20,7 +20,7 @@ const UNNEST_ROWS_MAX: usize = 200;
 const GROUPS_MAX: usize = 16;
 
 pub(super) fn plan(table: &Table, changes: &Changes, statements: &mut Vec<Statement>) {
-    let groups: Vec<Chosen<'_>> = changes.groups().collect();
+    let groups: Vec<SelectedRows<'_>> = changes.groups().collect();
     if groups.len() > GROUPS_MAX {
         return values(table, &groups, statements);
     }
@@ -57,7 +57,7 @@ pub(super) fn into(table: &Table, columns: &[usize]) -> String {
 }
 
 /// Returns the complete binary COPY stream for the chosen rows.
-pub(super) fn copy_bytes(chosen: Chosen<'_>) -> Vec<u8> {
+pub(super) fn copy_bytes(chosen: SelectedRows<'_>) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(COPY_HEADER.len() + chosen.group.bytes().len() + COPY_TRAILER.len());
     bytes.extend_from_slice(COPY_HEADER);
     if chosen.len() == chosen.group.len() && chosen.rows.is_sorted() {
@@ -70,7 +70,7 @@ pub(super) fn copy_bytes(chosen: Chosen<'_>) -> Vec<u8> {
 }
 
 /// Adds INSERT statements with VALUES for rows with any columns, one group after another.
-fn values(table: &Table, groups: &[Chosen<'_>], statements: &mut Vec<Statement>) {
+fn values(table: &Table, groups: &[SelectedRows<'_>], statements: &mut Vec<Statement>) {
     let shapes = groups.iter().map(|chosen| chosen.group.columns.as_slice());
     let rows = groups.iter().flat_map(|chosen| chosen.rows.iter().map(|row| (chosen.group, *row)));
     each_row(table, shapes, rows, "", statements);
@@ -83,7 +83,7 @@ pub(super) fn in_order(
     clause: &'static str,
     statements: &mut Vec<Statement>,
 ) {
-    let groups: Vec<Chosen<'_>> = changes.groups().collect();
+    let groups: Vec<SelectedRows<'_>> = changes.groups().collect();
     let shapes = groups.iter().map(|chosen| chosen.group.columns.as_slice());
     each_row(table, shapes, changes.in_order(), clause, statements);
 }

@@ -15,7 +15,7 @@ pub(crate) use insert::{COPY_HEADER, COPY_TRAILER};
 
 use std::ops::Range;
 
-use oncesink_sql::plan::{Changes, Chosen, Mode, RecordAt, Target};
+use oncesink_sql::plan::{Changes, Mode, RecordAt, SelectedRows, Target};
 
 use crate::catalog::Table;
 use crate::run;
@@ -99,7 +99,7 @@ pub(crate) fn plan(target: &Target<Table>, changes: &Changes, nth: usize) -> Vec
         Mode::Update => {}
     }
     // Check that all keys exist before updating any row.
-    let updates: Vec<Chosen<'_>> =
+    let updates: Vec<SelectedRows<'_>> =
         changes.groups().filter(|_| target.mode == Mode::Update).chain(changes.updates()).collect();
     statements.extend(updates.iter().filter_map(|chosen| by_key::probe(table, &target.key, *chosen)));
     for chosen in updates {
@@ -112,7 +112,7 @@ pub(crate) fn plan(target: &Target<Table>, changes: &Changes, nth: usize) -> Vec
 pub(crate) fn parsed_columns<'c>(
     table: &'c Table,
     changes: &'c Changes,
-) -> impl Iterator<Item = (Chosen<'c>, usize)> {
+) -> impl Iterator<Item = (SelectedRows<'c>, usize)> {
     let all = changes.groups().chain(changes.updates()).chain([changes.deletes()]);
     all.filter(|chosen| !chosen.is_empty()).flat_map(move |chosen| {
         let columns = chosen.group.columns.iter().copied();
@@ -121,7 +121,7 @@ pub(crate) fn parsed_columns<'c>(
 }
 
 /// Returns the statements that run the custom statement for each chosen row.
-fn runs(table: &Table, chosen: Chosen<'_>) -> Vec<Statement> {
+fn runs(table: &Table, chosen: SelectedRows<'_>) -> Vec<Statement> {
     let columns = &chosen.group.columns;
     if columns.is_empty() {
         let load = Bound::plain(run::load(0, &format!("generate_series(1, {})", chosen.len())));

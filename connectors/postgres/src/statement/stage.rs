@@ -3,7 +3,7 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use oncesink_sql::plan::Chosen;
+use oncesink_sql::plan::SelectedRows;
 
 use super::Statement;
 use super::insert::copy_bytes;
@@ -18,7 +18,7 @@ use crate::quote;
 /// that the server parses are staged as text too.
 pub(super) fn statement(
     table: &Table,
-    chosen: Chosen<'_>,
+    chosen: SelectedRows<'_>,
     nth: usize,
     merge: impl FnOnce(&str) -> String,
 ) -> Statement {

@@ -8,7 +8,7 @@ use std::ops::Range;
 use hashbrown::HashTable;
 
 #[derive(Debug, Default)]
-pub(crate) struct ByKey<V> {
+pub(crate) struct BytesMap<V> {
     bytes: Vec<u8>,
     /// The entries in insertion order, each with the range of its key in `bytes`.
     entries: Vec<(Range<usize>, V)>,
@@ -18,7 +18,7 @@ pub(crate) struct ByKey<V> {
     hasher: RandomState,
 }
 
-impl<V: Default> ByKey<V> {
+impl<V: Default> BytesMap<V> {
     pub(crate) fn has(&self, key: &[u8]) -> bool {
         self.find(self.hasher.hash_one(key), key).is_some()
     }
@@ -70,7 +70,7 @@ mod tests {
 
         #[test]
         fn it_is_a_sorted_map(keys in prop::collection::vec(prop::collection::vec(0..4_u8, 0..5), 0..300)) {
-            let (mut ours, mut sorted) = (ByKey::<Vec<usize>>::default(), BTreeMap::<_, Vec<usize>>::new());
+            let (mut ours, mut sorted) = (BytesMap::<Vec<usize>>::default(), BTreeMap::<_, Vec<usize>>::new());
             for (nth, key) in keys.iter().enumerate() {
                 prop_assert_eq!(ours.has(key), sorted.contains_key(key));
                 ours.entry(key).push(nth);

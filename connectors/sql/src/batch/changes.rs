@@ -15,14 +15,14 @@ pub struct RecordAt {
 /// A selection of rows from a group. The source records of each row are kept only if an error may have to
 /// name them.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Picked {
+pub(crate) struct RowSelection {
     pub(crate) rows: Vec<usize>,
     pub(crate) sources: Vec<Vec<RecordAt>>,
 }
 
-impl Picked {
-    fn of<'c>(&'c self, group: &'c Group) -> Chosen<'c> {
-        Chosen { group, rows: &self.rows, sources: &self.sources }
+impl RowSelection {
+    fn in_group<'c>(&'c self, group: &'c Group) -> SelectedRows<'c> {
+        SelectedRows { group, rows: &self.rows, sources: &self.sources }
     }
 }
 
@@ -34,11 +34,11 @@ impl Picked {
 pub struct Changes {
     pub(crate) groups: Groups,
     /// The rows to write, indexed by group.
-    pub(crate) rows: Vec<Picked>,
-    pub(crate) updates: Vec<Picked>,
-    pub(crate) deletes: (Group, Picked),
+    pub(crate) rows: Vec<RowSelection>,
+    pub(crate) updates: Vec<RowSelection>,
+    pub(crate) deletes: (Group, RowSelection),
     /// The deleted rows that earlier records of the batch updated, with those records.
-    pub(crate) before: Picked,
+    pub(crate) before: RowSelection,
     pub(crate) order: Vec<RowAt>,
     pub(crate) truncate: Option<RecordAt>,
     pub(crate) merge: Merge,
@@ -47,7 +47,7 @@ pub struct Changes {
 
 /// The rows of a group that are to be written.
 #[derive(Clone, Copy, Debug)]
-pub struct Chosen<'c> {
+pub struct SelectedRows<'c> {
     /// The group that holds the encoded rows.
     pub group: &'c Group,
     /// The indices of the rows within the group, in the order in which they are written.
@@ -56,7 +56,7 @@ pub struct Chosen<'c> {
     pub sources: &'c [Vec<RecordAt>],
 }
 
-impl<'c> Chosen<'c> {
+impl<'c> SelectedRows<'c> {
     /// Returns the cells of the `nth` row.
     pub fn cells(&self, nth: usize) -> super::rows::Cells<'c> {
         self.group.cells(self.rows.get(nth).copied().unwrap_or(usize::MAX))
@@ -75,13 +75,13 @@ impl<'c> Chosen<'c> {
 
 impl Changes {
     /// Returns empty changes, for which the caller then selects rows from `groups`.
-    pub(crate) fn none(groups: Groups) -> Self {
+    pub(crate) fn empty(groups: Groups) -> Self {
         Self {
-            rows: vec![Picked::default(); groups.groups().len()],
-            updates: vec![Picked::default(); groups.groups().len()],
+            rows: vec![RowSelection::default(); groups.groups().len()],
+            updates: vec![RowSelection::default(); groups.groups().len()],
             groups,
-            deletes: (Group::new(Vec::new(), 0), Picked::default()),
-            before: Picked::default(),
+            deletes: (Group::new(Vec::new(), 0), RowSelection::default()),
+            before: RowSelection::default(),
             order: Vec::new(),
             truncate: None,
             merge: Merge::default(),
@@ -91,12 +91,12 @@ impl Changes {
 
     /// Returns changes that write every row of every group in record order. `order` is the order across all
     /// groups, and `sources` belongs to the rows of the first group. Both may be empty.
-    pub(crate) fn all(groups: Groups, order: Vec<RowAt>, mut sources: Vec<Vec<RecordAt>>) -> Self {
-        let rows = groups
-            .groups()
-            .iter()
-            .map(|group| Picked { rows: (0..group.len()).collect(), sources: std::mem::take(&mut sources) });
-        Self { rows: rows.collect(), order, is_one_each: true, ..Self::none(groups) }
+    pub(crate) fn from_all_rows(groups: Groups, order: Vec<RowAt>, mut sources: Vec<Vec<RecordAt>>) -> Self {
+        let rows = groups.groups().iter().map(|group| RowSelection {
+            rows: (0..group.len()).collect(),
+            sources: std::mem::take(&mut sources),
+        });
+        Self { rows: rows.collect(), order, is_one_each: true, ..Self::empty(groups) }
     }
 
     /// Removes the truncate and the deletes, and returns them as separate changes.
@@ -105,7 +105,7 @@ impl Changes {
             truncate: self.truncate.take(),
             before: std::mem::take(&mut self.before),
             merge: self.merge.clone(),
-            ..Self::none(Groups::default())
+            ..Self::empty(Groups::default())
         };
         std::mem::swap(&mut taken.deletes, &mut self.deletes);
         taken
@@ -130,8 +130,8 @@ impl Changes {
 
     /// Returns the deleted rows that earlier records of the batch updated. Those updates require the rows to
     /// exist, so the connector must check for them before it runs the deletes.
-    pub fn changed_before_deletes(&self) -> Chosen<'_> {
-        self.before.of(&self.deletes.0)
+    pub fn changed_before_deletes(&self) -> SelectedRows<'_> {
+        self.before.in_group(&self.deletes.0)
     }
 
     /// Returns the rows of all groups in record order.
@@ -144,27 +144,27 @@ impl Changes {
 
     /// Returns the keys of the rows to delete, before any row is written. The group has the key columns and
     /// the [`Merge::version`] column, which is null for a delete without a version.
-    pub fn deletes(&self) -> Chosen<'_> {
-        self.deletes.1.of(&self.deletes.0)
+    pub fn deletes(&self) -> SelectedRows<'_> {
+        self.deletes.1.in_group(&self.deletes.0)
     }
 
     /// Returns the rows to write after the deletes, grouped by the columns that they have values for.
-    pub fn groups(&self) -> impl Iterator<Item = Chosen<'_>> {
+    pub fn groups(&self) -> impl Iterator<Item = SelectedRows<'_>> {
         self.chosen(&self.rows)
     }
 
     /// Returns the rows that must be written as in `update` mode although the mode is `upsert`. Their keys
     /// differ from those in [`Changes::groups`]. If such a row does not exist, its source records are bad
     /// records. A soft delete has no source records, so its row may be missing.
-    pub fn updates(&self) -> impl Iterator<Item = Chosen<'_>> {
+    pub fn updates(&self) -> impl Iterator<Item = SelectedRows<'_>> {
         self.chosen(&self.updates)
     }
 
-    fn chosen<'c>(&'c self, picked: &'c [Picked]) -> impl Iterator<Item = Chosen<'c>> {
+    fn chosen<'c>(&'c self, picked: &'c [RowSelection]) -> impl Iterator<Item = SelectedRows<'c>> {
         picked
             .iter()
             .zip(self.groups.groups())
-            .map(|(picked, group)| picked.of(group))
+            .map(|(picked, group)| picked.in_group(group))
             .filter(|chosen| !chosen.is_empty())
     }
 

@@ -10,8 +10,8 @@ use std::sync::Arc;
 use oncesink_engine::{BadRecord, Batch, Class, Failure, Reason, SinkError, Written};
 
 use super::changes::{Changes, RecordAt};
-use super::equal_keys::Same;
-use super::stages::Stages;
+use super::equal_keys::EqualKeys;
+use super::stages::StageBuilder;
 use crate::compat::column::Table;
 use crate::compat::table_config::Mode;
 use crate::map::mapping::Mapping;
@@ -34,7 +34,7 @@ pub struct Mappings<T> {
     pub(crate) by_topic: BTreeMap<String, Topic<T>>,
     targets: Vec<Target<T>>,
     /// Present if the mappings write to the scratch tables of a verification.
-    pub(crate) usages: Option<crate::inspect::scratch::Usages>,
+    pub(crate) usages: Option<crate::inspect::scratch::ScratchUsages>,
 }
 
 impl<T> Default for Mappings<T> {
@@ -102,18 +102,18 @@ impl<T: Table> Mappings<T> {
     /// # Errors
     /// Returns all bad records of the batch, or a `StaleCatalog` failure for a topic that did not exist when
     /// the sink was opened.
-    pub fn encode(&self, batch: &Batch) -> Result<Planned, SinkError> {
-        self.encode_same(batch, &Same::default())
+    pub fn encode(&self, batch: &Batch) -> Result<EncodedBatch, SinkError> {
+        self.encode_same(batch, &EqualKeys::default())
     }
 
     /// Encodes a batch, and treats the keys in `same` as equal because the database does.
     ///
     /// # Errors
     /// Returns the same errors as [`Mappings::encode`].
-    pub fn encode_same(&self, batch: &Batch, same: &Same) -> Result<Planned, SinkError> {
-        let mut stages = Stages::new(self.targets.len(), batch, same);
+    pub fn encode_same(&self, batch: &Batch, same: &EqualKeys) -> Result<EncodedBatch, SinkError> {
+        let mut stages = StageBuilder::new(self.targets.len(), batch, same);
         for (index, part) in batch.parts().iter().enumerate().filter(|(_, part)| !part.is_empty()) {
-            stages.part(self.topic(&part.topic_partition().topic)?, index, part);
+            stages.encode_part(self.topic(&part.topic_partition().topic)?, index, part);
         }
         stages.finish(batch).map(|planned| self.confine_to_scratch(planned))
     }
@@ -126,7 +126,7 @@ pub fn missing_rows<'r>(
     table: &str,
     records: impl Iterator<Item = &'r RecordAt>,
 ) -> Vec<BadRecord> {
-    without_rows(batch, table, format!("no row of {table} has this key"), records)
+    missing_row_errors(batch, table, format!("no row of {table} has this key"), records)
 }
 
 /// Checks that the custom `UPDATE` statement of every record matched a row. `records` are those for which it
@@ -139,11 +139,11 @@ pub fn none_unmatched<'r>(
     records: impl Iterator<Item = &'r RecordAt>,
 ) -> Result<(), SinkError> {
     let message = "the UPDATE in sql matches no row (set missing_row = \"ignore\" to allow that)";
-    let bad = without_rows(batch, crate::statement::NAME, message.to_owned(), records);
+    let bad = missing_row_errors(batch, crate::statement::NAME, message.to_owned(), records);
     if bad.is_empty() { Ok(()) } else { Err(SinkError::Bad(bad)) }
 }
 
-fn without_rows<'r>(
+fn missing_row_errors<'r>(
     batch: &Batch,
     table: &str,
     message: String,
@@ -171,7 +171,7 @@ fn not_opened(topic: &str) -> Failure {
 
 /// An encoded batch: the changes that the sink's `write` method has to apply.
 #[derive(Debug)]
-pub struct Planned {
+pub struct EncodedBatch {
     /// The changes in the order in which they must be written, each with the index of its target in
     /// [`Mappings::targets`]. A target appears more than once if its records cannot be folded into one change
     /// per key.

@@ -10,15 +10,15 @@ use super::rows::Group;
 use crate::compat::column::Table;
 
 /// Maps a key to the representative of the keys that are equal to it.
-type Keys = HashMap<Box<[u8]>, Box<[u8]>>;
+type KeyRepresentatives = HashMap<Box<[u8]>, Box<[u8]>>;
 
 /// The keys of a batch that the database considers equal although their bytes differ, for each target.
 #[derive(Debug, Default)]
-pub struct Same {
-    by_target: HashMap<usize, Keys>,
+pub struct EqualKeys {
+    by_target: HashMap<usize, KeyRepresentatives>,
 }
 
-impl Same {
+impl EqualKeys {
     /// Records that `key` equals `other`, which represents both. The keys must come from [`Target::key_of`].
     pub fn add(&mut self, target: usize, key: &[u8], other: &[u8]) {
         self.by_target.entry(target).or_default().insert(key.into(), other.into());

@@ -7,88 +7,88 @@
 
 use oncesink_engine::Counts;
 
-use super::by_key::ByKey;
+use super::by_key::BytesMap;
 use super::changes::{Changes, RecordAt};
-use super::merge::Version;
+use super::merge::RowVersion;
 use super::rows::{Group, Groups, RowAt};
 use crate::compat::column::{Cell, Table};
 use crate::compat::table_config::Mode;
 use crate::map::mapping::Mapping;
 use crate::map::row::RowReader;
-use crate::value::{self, Form, Sum};
+use crate::value::{self, DecimalSum, Form};
 
 /// What a write does if its row does not exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Need {
+pub(crate) enum RowOp {
     /// The row is inserted.
-    Make,
+    Upsert,
     /// The record is a bad record.
-    Must,
+    Update,
     /// Nothing is written.
-    IfThere,
+    UpdateIfExists,
 }
 
 /// How a record has been counted, so that the count can be corrected if the record is collapsed.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Counted {
+pub(crate) struct CountedRecord {
     pub(crate) part: usize,
     pub(crate) deletes: bool,
 }
 
 /// One write or delete to fold into the change of its key.
-pub(crate) struct Entry<'e, 'b, T> {
+pub(crate) struct FoldInput<'e, 'b, T> {
     pub(crate) key: &'e [u8],
     pub(crate) from: RecordAt,
     /// `None` if the record has other steps, in which case it counts as written even if this step is
     /// collapsed.
-    pub(crate) counted: Option<Counted>,
+    pub(crate) counted: Option<CountedRecord>,
     pub(crate) mapping: &'e Mapping<T>,
     pub(crate) row: &'e RowReader<'b>,
 }
 
 /// The result of folding one step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Folded {
-    In,
+pub(crate) enum FoldOutcome {
+    Merged,
     /// The combined effect of this step and earlier ones depends on the table's content, so the step needs a
     /// new stage. The fold is unchanged.
-    Apart,
+    NeedsNewStage,
     /// The step updates a row that an earlier step deleted.
-    Gone,
+    RowDeleted,
 }
 
 /// The net change that the records with one key make.
 #[derive(Debug, Default)]
-struct Net {
+struct NetChange {
     /// The delete that runs first: its index in the group of deletes, and whether it has a version.
     deleted: Option<(usize, bool)>,
     /// The row that is written after the delete, with the count of the last record that contributed to it.
-    put: Option<(RowAt, Need, Option<Counted>)>,
+    put: Option<(RowAt, RowOp, Option<CountedRecord>)>,
     /// Whether an earlier record has created the row, so that later updates are sure to find it.
-    is_made: bool,
+    is_created: bool,
     /// The remaining state. It is boxed because plain upserts do not need it.
-    more: Option<Box<More>>,
+    more: Option<Box<NetChangeExtras>>,
 }
 
 #[derive(Debug, Default)]
-struct More {
+struct NetChangeExtras {
     /// The records in `put` that are bad records if the row does not exist.
     sources: Vec<RecordAt>,
     /// The records that updated the row before it was deleted. They also require the row to have existed.
     sources_before: Vec<RecordAt>,
-    version: Option<Version>,
+    version: Option<RowVersion>,
     /// For each `add` column, the running total and, once there are several amounts, the encoded total.
-    sums: Vec<(Option<Sum>, Vec<u8>)>,
+    sums: Vec<(Option<DecimalSum>, Vec<u8>)>,
     /// The earlier rows that `put` does not overwrite completely. They are merged once at the end, because a
     /// large value would otherwise be copied for each small change after it.
-    beneath: Vec<RowAt>,
-    /// The rows to write under [`Rule::All`], which does not use `put`.
+    earlier_rows: Vec<RowAt>,
+    /// The rows to write under [`FoldRule::All`], which does not use `put`.
     rows: Vec<RowAt>,
 }
 
 /// How several rows with the same key are combined.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Rule {
+enum FoldRule {
     /// A later row overwrites the columns that it has values for.
     Last,
     /// The first row wins, and later ones are dropped.
@@ -99,25 +99,25 @@ enum Rule {
 
 /// Folds the writes and deletes of one target by key, in the order in which they arrive.
 #[derive(Debug)]
-pub(crate) struct Fold {
-    by_key: ByKey<Net>,
+pub(crate) struct KeyFolder {
+    by_key: BytesMap<NetChange>,
     deletes: Group,
-    rule: Rule,
+    rule: FoldRule,
 }
 
-impl Fold {
+impl KeyFolder {
     /// Returns `None` if the mapping does not write by key.
-    pub(crate) fn of<T: Table>(mapping: &Mapping<T>) -> Option<Self> {
+    pub(crate) fn new<T: Table>(mapping: &Mapping<T>) -> Option<Self> {
         let rule = match mapping.mode {
-            Mode::Upsert | Mode::Update => Rule::Last,
-            Mode::InsertIgnore if !mapping.key.is_empty() => Rule::First,
-            Mode::Insert if mapping.replaces() => Rule::All,
+            Mode::Upsert | Mode::Update => FoldRule::Last,
+            Mode::InsertIgnore if !mapping.key.is_empty() => FoldRule::First,
+            Mode::Insert if mapping.replaces() => FoldRule::All,
             Mode::InsertIgnore | Mode::Insert => return None,
         };
         let mut columns: Vec<usize> = mapping.key.iter().copied().chain(mapping.merge.version).collect();
         // Every group has its columns in table order, regardless of their order in the configuration.
         columns.sort_unstable();
-        Some(Self { by_key: ByKey::default(), deletes: Group::new(columns, 0), rule })
+        Some(Self { by_key: BytesMap::default(), deletes: Group::new(columns, 0), rule })
     }
 
     pub(crate) fn has(&self, key: &[u8]) -> bool {
@@ -132,77 +132,86 @@ impl Fold {
     /// Folds a written row into the change of its key.
     pub(crate) fn put<T: Table>(
         &mut self,
-        entry: &Entry<'_, '_, T>,
+        entry: &FoldInput<'_, '_, T>,
         row: RowAt,
-        need: Need,
+        op: RowOp,
         groups: &Groups,
         counts: &mut [Counts],
-    ) -> Folded {
+    ) -> FoldOutcome {
         let net = self.by_key.entry(entry.key);
         let (mapping, version) = (entry.mapping, &entry.row.version);
         match (self.rule, net.put) {
-            (Rule::All, _) => net.more().rows.push(row),
-            (_, None) if need == Need::Must && matches!(net.deleted, Some((_, false))) => {
-                return Folded::Gone;
+            (FoldRule::All, _) => net.more().rows.push(row),
+            (_, None) if op == RowOp::Update && matches!(net.deleted, Some((_, false))) => {
+                return FoldOutcome::RowDeleted;
             }
             (_, None) => {
                 net.add(entry);
-                net.set((row, need, entry.counted), version);
+                net.set((row, op, entry.counted), version);
             }
-            (Rule::First, Some(_)) => collapse(counts, entry.counted),
-            (Rule::Last, Some((earlier, needed, counted))) => {
+            (FoldRule::First, Some(_)) => collapse(counts, entry.counted),
+            (FoldRule::Last, Some((earlier, earlier_op, counted))) => {
                 let covers = covers(groups, row, earlier);
                 let is_older = match (version, net.more.as_ref().and_then(|more| more.version.as_ref())) {
                     (None, None) => false,
                     // The stored version may lie between these two. In that case nothing of the earlier row
                     // may be written, so the later row has to cover it.
-                    (Some(new), Some(old)) if need == needed && (new < old || covers) => new < old,
-                    _ => return Folded::Apart,
+                    (Some(new), Some(old)) if op == earlier_op && (new < old || covers) => new < old,
+                    _ => return FoldOutcome::NeedsNewStage,
                 };
-                if (needed == Need::IfThere && !covers) || !net.add(entry) {
-                    return Folded::Apart;
+                if (earlier_op == RowOp::UpdateIfExists && !covers) || !net.add(entry) {
+                    return FoldOutcome::NeedsNewStage;
                 }
                 collapse(counts, if is_older { entry.counted } else { counted });
                 if !is_older {
                     // The earlier row is also kept if its key is spelled differently, because a row keeps the
                     // spelling with which it was inserted.
-                    if !covers || (needed != Need::IfThere && groups.differ(earlier, row, &mapping.key)) {
-                        net.more().beneath.push(earlier);
+                    if !covers
+                        || (earlier_op != RowOp::UpdateIfExists && groups.differ(earlier, row, &mapping.key))
+                    {
+                        net.more().earlier_rows.push(earlier);
                     }
                     net.set(
-                        (row, if needed == Need::IfThere { need } else { needed }, entry.counted),
+                        (
+                            row,
+                            if earlier_op == RowOp::UpdateIfExists { op } else { earlier_op },
+                            entry.counted,
+                        ),
                         version,
                     );
                 }
             }
         }
-        net.is_made |= need == Need::Make;
-        if need == Need::Must && !net.is_made {
+        net.is_created |= op == RowOp::Upsert;
+        if op == RowOp::Update && !net.is_created {
             net.more().sources.push(entry.from);
         }
-        Folded::In
+        FoldOutcome::Merged
     }
 
     /// Folds a delete into the change of its key. `cells` are the encoded values of the delete columns.
     pub(crate) fn delete<T>(
         &mut self,
-        entry: &Entry<'_, '_, T>,
+        entry: &FoldInput<'_, '_, T>,
         cells: &[Option<Vec<u8>>],
         counts: &mut [Counts],
-    ) -> Folded {
+    ) -> FoldOutcome {
         let net = self.by_key.entry(entry.key);
         let has_version = entry.row.version.is_some();
         if (has_version && net.put.is_some()) || matches!(net.deleted, Some((_, true))) {
-            return Folded::Apart;
+            return FoldOutcome::NeedsNewStage;
         }
         if let Some((_, _, counted)) = net.put.take() {
             collapse(counts, counted);
         }
         if let Some(more) = &mut net.more {
             more.sources_before.append(&mut more.sources);
-            **more = More { sources_before: std::mem::take(&mut more.sources_before), ..More::default() };
+            **more = NetChangeExtras {
+                sources_before: std::mem::take(&mut more.sources_before),
+                ..NetChangeExtras::default()
+            };
         }
-        net.is_made = false;
+        net.is_created = false;
         if net.deleted.is_some() {
             collapse(counts, entry.counted);
         } else {
@@ -210,13 +219,13 @@ impl Fold {
             cells.iter().for_each(|cell| self.deletes.cell(cell.as_deref()));
             net.deleted = Some((self.deletes.len() - 1, has_version));
         }
-        Folded::In
+        FoldOutcome::Merged
     }
 
     /// Returns the net changes. They are sorted by key, so that transactions that write the same keys lock
     /// them in the same order.
     pub(crate) fn finish<T: Table>(self, mapping: &Mapping<T>, groups: Groups) -> Changes {
-        let mut changes = Changes::none(groups);
+        let mut changes = Changes::empty(groups);
         changes.deletes.0 = self.deletes;
         for net in self.by_key.into_sorted() {
             let mut more = net.more.map(|more| *more).unwrap_or_default();
@@ -228,26 +237,26 @@ impl Fold {
                 }
             }
             more.rows.iter().for_each(|at| changes.rows[at.group].rows.push(at.row));
-            let Some((mut at, need, _)) = net.put else { continue };
-            if !more.beneath.is_empty() {
-                more.beneath.push(at);
-                at = changes.groups.merge(mapping.table.columns().len(), &more.beneath, &mapping.key);
+            let Some((mut at, op, _)) = net.put else { continue };
+            if !more.earlier_rows.is_empty() {
+                more.earlier_rows.push(at);
+                at = changes.groups.merge(mapping.table.columns().len(), &more.earlier_rows, &mapping.key);
                 for picked in [&mut changes.rows, &mut changes.updates] {
                     picked.resize_with(changes.groups.groups().len(), Default::default);
                 }
             }
             if more.sums.iter().any(|(_, cell)| !cell.is_empty()) {
-                at = changes.groups.with(at, |column| {
+                at = changes.groups.copy_row_with(at, |column| {
                     Some(&more.sums[mapping.merge.sums.iter().position(|sum| *sum == column)?].1)
                 });
             }
-            let picked = if need == Need::Make || mapping.mode == Mode::Update {
+            let picked = if op == RowOp::Upsert || mapping.mode == Mode::Update {
                 &mut changes.rows
             } else {
                 &mut changes.updates
             };
             picked[at.group].rows.push(at.row);
-            if need != Need::Make {
+            if op != RowOp::Upsert {
                 picked[at.group].sources.push(more.sources);
             }
         }
@@ -255,12 +264,12 @@ impl Fold {
     }
 }
 
-impl Net {
-    fn more(&mut self) -> &mut More {
+impl NetChange {
+    fn more(&mut self) -> &mut NetChangeExtras {
         self.more.get_or_insert_default()
     }
 
-    fn set(&mut self, put: (RowAt, Need, Option<Counted>), version: &Option<Version>) {
+    fn set(&mut self, put: (RowAt, RowOp, Option<CountedRecord>), version: &Option<RowVersion>) {
         self.put = Some(put);
         if version.is_some() {
             self.more().version.clone_from(version);
@@ -269,13 +278,14 @@ impl Net {
 
     /// Adds a row's amounts to the running totals. Returns false and changes nothing if a total does not fit
     /// its column, because it may still fit once it is added to the stored value.
-    fn add<T: Table>(&mut self, entry: &Entry<'_, '_, T>) -> bool {
+    fn add<T: Table>(&mut self, entry: &FoldInput<'_, '_, T>) -> bool {
         let (columns, form) = (&entry.mapping.merge.sums, Form::default());
         if !columns.iter().any(|column| entry.row.carries(*column)) {
             return true;
         }
-        let amount =
-            |column: usize| Sum::of(&value::number(entry.row.cells[column].as_ref()?.text(&form)?.0).ok()?);
+        let amount = |column: usize| {
+            DecimalSum::parse(&value::number(entry.row.cells[column].as_ref()?.text(&form)?.0).ok()?)
+        };
         let sums = &mut self.more().sums;
         if sums.is_empty() {
             sums.extend(columns.iter().map(|column| (amount(*column), Vec::new())));
@@ -299,8 +309,8 @@ fn covers(groups: &Groups, later: RowAt, earlier: RowAt) -> bool {
 }
 
 /// Recounts a written or deleted record as collapsed into another one.
-fn collapse(counts: &mut [Counts], counted: Option<Counted>) {
-    let Some(Counted { part, deletes }) = counted else { return };
+fn collapse(counts: &mut [Counts], counted: Option<CountedRecord>) {
+    let Some(CountedRecord { part, deletes }) = counted else { return };
     let counts = &mut counts[part];
     *(if deletes { &mut counts.deleted } else { &mut counts.records }) -= 1;
     counts.collapsed += 1;

@@ -10,7 +10,7 @@ use oncesink_engine::Reason;
 use super::text_version;
 use crate::compat::capability::Class;
 use crate::compat::column::{NonFinite, Table};
-use crate::config::Place;
+use crate::config::FieldPath;
 use crate::map::cell::RowCell;
 use crate::map::convert::Converter;
 use crate::map::mapping::{Mapping, column_of};
@@ -30,7 +30,7 @@ pub struct Merge {
 }
 
 impl Merge {
-    pub(crate) fn of<T: Table>(mapping: &Mapping<T>) -> Result<Self, String> {
+    pub(crate) fn from_mapping<T: Table>(mapping: &Mapping<T>) -> Result<Self, String> {
         let mut merge = Self::default();
         for (name, keys) in mapping.section.columns.iter().filter(|(_, keys)| keys.value.add) {
             let column = column_of(&*mapping.table, "columns", name)?;
@@ -40,7 +40,7 @@ impl Merge {
                 Some("add needs a numeric column")
             };
             merge.sums.push(
-                changing(mapping, column, why)
+                check_updatable(mapping, column, why)
                     .map_err(|error| keys.mistake(&format!("columns.{name}: {error}")))?,
             );
         }
@@ -61,7 +61,7 @@ impl Merge {
                 } else {
                     None
                 };
-                changing(mapping, column, why)
+                check_updatable(mapping, column, why)
             });
             merge.version =
                 Some(column.map_err(|error| newer.mistake(&format!("newer = {:?}: {error}", newer.value)))?);
@@ -83,7 +83,11 @@ fn is_binlog_offset<T: Table>(mapping: &Mapping<T>, column: usize) -> bool {
 
 /// Checks that records can update a column, and returns its index. `against` is a reason to refuse it that
 /// the caller has found.
-fn changing<T: Table>(mapping: &Mapping<T>, index: usize, against: Option<&str>) -> Result<usize, String> {
+fn check_updatable<T: Table>(
+    mapping: &Mapping<T>,
+    index: usize,
+    against: Option<&str>,
+) -> Result<usize, String> {
     let column = &mapping.table.columns()[index];
     let why = match against {
         _ if mapping.converters[index].detail.element.is_some() => "use a column that holds a single value",
@@ -102,14 +106,14 @@ fn changing<T: Table>(mapping: &Mapping<T>, index: usize, against: Option<&str>)
 /// Returns the column that `newer` refers to, either by its name or by the field path that is mapped to it.
 fn version_column<T: Table>(mapping: &Mapping<T>, word: &str) -> Result<usize, String> {
     let named = column_of(&*mapping.table, "it is not a field path", word);
-    let (Err(_), Ok(place)) = (&named, Place::try_from(word.to_owned())) else { return named };
+    let (Err(_), Ok(place)) = (&named, FieldPath::try_from(word.to_owned())) else { return named };
     if let Some((name, _)) = mapping.section.columns.iter().find(|(_, keys)| keys.value.from.contains(&place))
     {
         return column_of(&*mapping.table, "columns", name);
     }
     let names = match &place {
         // In a flattened event, the top-level fields are those of the row.
-        Place::Record(Path::Value(names)) if mapping.section.is_debezium && names.len() == 1 => {
+        FieldPath::Record(Path::Value(names)) if mapping.section.is_debezium && names.len() == 1 => {
             Some(&names[..])
         }
         place => mapping.in_row(place),
@@ -130,7 +134,7 @@ fn version_column<T: Table>(mapping: &Mapping<T>, word: &str) -> Result<usize, S
 
 /// The version of a record, at the precision with which its column stores it.
 #[derive(Clone, Debug, PartialEq, PartialOrd)]
-pub(crate) enum Version {
+pub(crate) enum RowVersion {
     Least,
     /// A decimal number in a form that sorts correctly: 1, the number of integer digits, and then all digits,
     /// each multiplied by the sign.
@@ -156,8 +160,8 @@ impl PartialOrd for TextVersion {
     }
 }
 
-impl Version {
-    pub(crate) fn of(cell: &RowCell<'_>, converter: &Converter) -> Result<Self, Fault> {
+impl RowVersion {
+    pub(crate) fn from_cell(cell: &RowCell<'_>, converter: &Converter) -> Result<Self, Fault> {
         let (raw, form) = match (cell.text(&converter.form), cell) {
             (Some(text), _) => text,
             (_, RowCell::NonFinite(NonFinite::Infinity)) => return Ok(Self::Greatest),
@@ -193,7 +197,7 @@ impl Version {
 
     /// Returns whether this is the placeholder that Debezium puts in `before` for a NOT NULL column that is
     /// missing from the source's log.
-    pub(crate) fn is_filler(&self) -> bool {
+    pub(crate) fn is_placeholder(&self) -> bool {
         match self {
             Self::Text(text) => text.0.is_empty(),
             _ => [Self::Digits(vec![0]), Self::Float(0.0), Self::Time(0)].contains(self),

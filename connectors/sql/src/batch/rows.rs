@@ -17,8 +17,8 @@ pub struct Group {
 }
 
 impl Group {
-    pub(crate) fn new(columns: Vec<usize>, room: usize) -> Self {
-        Self { columns, bytes: Vec::with_capacity(room), starts: Vec::new() }
+    pub(crate) fn new(columns: Vec<usize>, capacity: usize) -> Self {
+        Self { columns, bytes: Vec::with_capacity(capacity), starts: Vec::new() }
     }
 
     /// Returns the number of rows, including those that later rows supersede.
@@ -140,13 +140,13 @@ pub struct Groups {
     /// The group of the previous row, which is usually that of the next row too.
     last: usize,
     /// The number of bytes to reserve in the first group, which is usually the only one.
-    room: usize,
+    capacity: usize,
 }
 
 impl Groups {
     /// Returns an empty collection whose first group will reserve this many bytes.
-    pub(crate) fn with_room(room: usize) -> Self {
-        Self { room, ..Self::default() }
+    pub(crate) fn with_capacity(capacity: usize) -> Self {
+        Self { capacity, ..Self::default() }
     }
 
     /// Returns the groups, in the order in which their first rows arrived.
@@ -160,7 +160,11 @@ impl Groups {
 
     /// Returns the index of the group for a row with the `carried` columns, and creates the group if needed.
     /// `columns` is the number of columns in the table.
-    pub(crate) fn of(&mut self, columns: usize, carried: impl Iterator<Item = usize> + Clone) -> usize {
+    pub(crate) fn index_for(
+        &mut self,
+        columns: usize,
+        carried: impl Iterator<Item = usize> + Clone,
+    ) -> usize {
         if self.groups.get(self.last).is_some_and(|last| carried.clone().eq(last.columns.iter().copied())) {
             return self.last;
         }
@@ -177,10 +181,10 @@ impl Groups {
 
     /// Returns the index of the group for a slice of columns, which is faster to compare than an iterator.
     #[inline]
-    pub(crate) fn of_these(&mut self, columns: usize, carried: &[usize]) -> usize {
+    pub(crate) fn index_for_slice(&mut self, columns: usize, carried: &[usize]) -> usize {
         match self.groups.get(self.last) {
             Some(last) if last.columns == carried => self.last,
-            _ => self.of(columns, carried.iter().copied()),
+            _ => self.index_for(columns, carried.iter().copied()),
         }
     }
 
@@ -189,8 +193,8 @@ impl Groups {
             return *index;
         }
         let columns = (0..self.present.len() * 64).filter(|column| self.is_present(*column)).collect();
-        let room = std::mem::take(&mut self.room);
-        self.groups.push(Group::new(columns, room));
+        let capacity = std::mem::take(&mut self.capacity);
+        self.groups.push(Group::new(columns, capacity));
         self.index.insert(self.present.as_slice().into(), self.groups.len() - 1);
         self.groups.len() - 1
     }
@@ -211,7 +215,11 @@ impl Groups {
     }
 
     /// Appends a copy of a row in which the cells that `other` returns are replaced.
-    pub(crate) fn with<'c>(&mut self, at: RowAt, other: impl Fn(usize) -> Option<&'c [u8]>) -> RowAt {
+    pub(crate) fn copy_row_with<'c>(
+        &mut self,
+        at: RowAt,
+        other: impl Fn(usize) -> Option<&'c [u8]>,
+    ) -> RowAt {
         let group = &mut self.groups[at.group];
         let old = group.cells(at.row).rest.to_vec();
         group.begin_row();
@@ -232,7 +240,7 @@ impl Groups {
         }
         let cells: Vec<_> =
             cells.into_iter().map(|(column, cell)| (column, cell.map(<[u8]>::to_vec))).collect();
-        let at = self.of(columns, cells.iter().map(|(column, _)| *column));
+        let at = self.index_for(columns, cells.iter().map(|(column, _)| *column));
         let group = &mut self.groups[at];
         group.begin_row();
         cells.iter().for_each(|(_, cell)| group.cell(cell.as_deref()));
@@ -245,7 +253,7 @@ mod tests {
     use super::*;
 
     fn put(groups: &mut Groups, cells: &[(usize, Option<&[u8]>)]) -> RowAt {
-        let group = groups.of(70, cells.iter().map(|(column, _)| *column));
+        let group = groups.index_for(70, cells.iter().map(|(column, _)| *column));
         let into = groups.group_mut(group);
         into.begin_row();
         cells.iter().for_each(|(_, cell)| into.cell(*cell));

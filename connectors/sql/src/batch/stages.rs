@@ -11,9 +11,9 @@ use oncesink_engine::schemas::Framed;
 use oncesink_engine::{BadRecord, Batch, Counts, Part, Reason, Record, SinkError, Written};
 
 use super::changes::{Changes, RecordAt};
-use super::encode::{Planned, append_key};
-use super::equal_keys::Same;
-use super::fold::{Counted, Entry, Fold, Folded, Need};
+use super::encode::{EncodedBatch, append_key};
+use super::equal_keys::EqualKeys;
+use super::fold::{CountedRecord, FoldInput, FoldOutcome, KeyFolder, RowOp};
 use super::rows::{Groups, RowAt};
 use crate::compat::column::Table;
 use crate::compat::table_config::Mode;
@@ -26,14 +26,14 @@ use crate::route::records::Records;
 use crate::route::topic::{Action, Outcome, Step, Topic};
 
 /// The approximate number of bytes of encoded row per byte of Avro or Protobuf.
-const DENSITY: usize = 2;
+const ROW_BYTES_PER_BINARY_BYTE: usize = 2;
 
 /// The changes that the current stage has collected for one target.
-struct Work<'m, T> {
+struct TargetStage<'m, T> {
     mapping: &'m Mapping<T>,
     groups: Groups,
     /// `None` if the rows are not folded by key.
-    fold: Option<Fold>,
+    fold: Option<KeyFolder>,
     /// The order of the rows across groups. It is kept for `insert-ignore` if no key shows which rows
     /// conflict.
     order: Vec<RowAt>,
@@ -44,9 +44,9 @@ struct Work<'m, T> {
     has_deletes: bool,
 }
 
-impl<'m, T: Table> Work<'m, T> {
-    fn new(mapping: &'m Mapping<T>, room: usize) -> Self {
-        let (groups, fold) = (Groups::with_room(room), Fold::of(mapping));
+impl<'m, T: Table> TargetStage<'m, T> {
+    fn new(mapping: &'m Mapping<T>, capacity: usize) -> Self {
+        let (groups, fold) = (Groups::with_capacity(capacity), KeyFolder::new(mapping));
         Self {
             mapping,
             groups,
@@ -62,13 +62,13 @@ impl<'m, T: Table> Work<'m, T> {
     fn finish(self) -> Changes {
         let changes = match self.fold {
             Some(fold) => fold.finish(self.mapping, self.groups),
-            None => Changes::all(self.groups, self.order, self.sources),
+            None => Changes::from_all_rows(self.groups, self.order, self.sources),
         };
         Changes { truncate: self.truncate, merge: self.mapping.merge.clone(), ..changes }
     }
 
     /// Returns whether these changes certainly do not affect the row with this key.
-    fn spares(&self, mapping: &Mapping<T>, key: &[u8]) -> bool {
+    fn leaves_row_alone(&self, mapping: &Mapping<T>, key: &[u8]) -> bool {
         let is_comparable = self.mapping.key == mapping.key
             && mapping.key.iter().all(|column| mapping.table.knows_equal_keys(*column));
         is_comparable
@@ -79,60 +79,60 @@ impl<'m, T: Table> Work<'m, T> {
 }
 
 /// Encodes the records of a batch and sorts their changes into stages.
-pub(crate) struct Stages<'m, T> {
+pub(crate) struct StageBuilder<'m, T> {
     /// The changes of the current stage, indexed by target.
-    open: Vec<Option<Work<'m, T>>>,
+    open: Vec<Option<TargetStage<'m, T>>>,
     /// The topic of the current stage, if it has several table mappings, whose order then matters.
     ordered: Option<&'m Topic<T>>,
     done: Vec<(usize, Changes)>,
-    same: &'m Same,
+    same: &'m EqualKeys,
     /// The number of bytes to reserve for the first target, which is usually the only one.
-    room: usize,
+    capacity: usize,
     /// The record counts of each batch part. `rows` has the number of rows that each part produced.
     counts: Vec<Counts>,
     rows: Vec<usize>,
     /// Whether any record had more than one step.
-    has_several: bool,
+    has_multi_step_record: bool,
     /// Whether a bad record has left some of its steps in the stage. Errors that those steps may have caused
     /// in other records are not reported.
-    is_spoilt: bool,
+    has_partial_record: bool,
     bad: Vec<BadRecord>,
     /// A buffer for the key of the current step.
     key: Vec<u8>,
 }
 
-impl<'m, T: Table> Stages<'m, T> {
-    pub(crate) fn new(targets: usize, batch: &Batch, same: &'m Same) -> Self {
+impl<'m, T: Table> StageBuilder<'m, T> {
+    pub(crate) fn new(targets: usize, batch: &Batch, same: &'m EqualKeys) -> Self {
         let parts = batch.parts().len();
         Self {
             open: (0..targets).map(|_| None).collect(),
             ordered: None,
             done: Vec::new(),
             same,
-            room: batch.bytes(),
+            capacity: batch.bytes(),
             counts: vec![Counts::default(); parts],
             rows: vec![0; parts],
-            has_several: false,
-            is_spoilt: false,
+            has_multi_step_record: false,
+            has_partial_record: false,
             bad: Vec::new(),
             key: Vec::new(),
         }
     }
 
     /// Encodes the records of one batch part. Each record is counted once, according to its first step.
-    pub(crate) fn part(&mut self, topic: &'m Topic<T>, index: usize, part: &Part) {
+    pub(crate) fn encode_part(&mut self, topic: &'m Topic<T>, index: usize, part: &Part) {
         let ordered = Some(topic).filter(|topic| topic.mappings().nth(1).is_some());
         if ordered.map(std::ptr::from_ref) != self.ordered.map(std::ptr::from_ref) {
             self.end_stage();
             self.ordered = ordered;
         }
         let mut records = part.records();
-        while self.some(topic, index, &mut records) {}
+        while self.encode_chunk(topic, index, &mut records) {}
     }
 
     /// Encodes records until the arena of decoded text is full and should be freed. Returns whether records
     /// may remain.
-    fn some<'b>(
+    fn encode_chunk<'b>(
         &mut self,
         topic: &'m Topic<T>,
         index: usize,
@@ -144,26 +144,26 @@ impl<'m, T: Table> Stages<'m, T> {
             let Some(record) = part.next() else { return false };
             if let Ok(framed) = record.framed_value()
                 && let Some(straight) = straight.get_or_insert_with(|| Straight::new(topic, &arena))
-                && self.straight(straight, topic.targets[0], index, &record, framed).is_some()
+                && self.try_fast_path(straight, topic.targets[0], index, &record, framed).is_some()
             {
                 continue;
             }
             let mut steps = 0;
             let outcome = records.read(&record, |step, row| {
                 match step.action {
-                    _ if steps > 0 => self.has_several = true,
+                    _ if steps > 0 => self.has_multi_step_record = true,
                     Action::Delete | Action::Truncate => self.counts[index].deleted += 1,
                     _ => self.counts[index].records += 1,
                 }
                 self.rows[index] += usize::from(step.action == Action::Write);
-                self.step(topic, step, row, RecordAt { part: index, offset: record.offset() })?;
+                self.add_step(topic, step, row, RecordAt { part: index, offset: record.offset() })?;
                 steps += 1;
                 Ok(())
             });
             match outcome {
                 Ok(()) => self.counts[index].skipped += usize::from(steps == 0),
                 Err(bad) => {
-                    self.is_spoilt |= steps > 0;
+                    self.has_partial_record |= steps > 0;
                     self.bad.push(*bad);
                 }
             }
@@ -174,7 +174,7 @@ impl<'m, T: Table> Stages<'m, T> {
     /// Encodes a record on the fast path. Returns `None`, and leaves no trace, if the record needs the
     /// general path.
     #[inline(never)]
-    fn straight<'b>(
+    fn try_fast_path<'b>(
         &mut self,
         straight: &mut Straight<'m, 'b, T>,
         target: usize,
@@ -183,9 +183,9 @@ impl<'m, T: Table> Stages<'m, T> {
         framed: Option<Framed<'b>>,
     ) -> Option<()> {
         let mapping = straight.mapping;
-        let density = if framed.is_some() { DENSITY } else { 1 };
+        let density = if framed.is_some() { ROW_BYTES_PER_BINARY_BYTE } else { 1 };
         let work = self.open[target]
-            .get_or_insert_with(|| Work::new(mapping, density * std::mem::take(&mut self.room)));
+            .get_or_insert_with(|| TargetStage::new(mapping, density * std::mem::take(&mut self.capacity)));
         let at = straight.row(record, framed, &mut work.groups)?;
         work.has_rows = true;
         self.counts[part].records += 1;
@@ -193,10 +193,10 @@ impl<'m, T: Table> Stages<'m, T> {
             key_of(mapping, &work.groups, at, &mut self.key);
             self.same.replace(target, &mut self.key);
             let (from, counted) =
-                (RecordAt { part, offset: record.offset() }, Some(Counted { part, deletes: false }));
-            let entry = Entry { key: &self.key, from, counted, mapping, row: &straight.beside };
-            let need = if mapping.mode == Mode::Update { Need::Must } else { Need::Make };
-            if fold.put(&entry, at, need, &work.groups, &mut self.counts) != Folded::In {
+                (RecordAt { part, offset: record.offset() }, Some(CountedRecord { part, deletes: false }));
+            let entry = FoldInput { key: &self.key, from, counted, mapping, row: &straight.beside };
+            let op = if mapping.mode == Mode::Update { RowOp::Update } else { RowOp::Upsert };
+            if fold.put(&entry, at, op, &work.groups, &mut self.counts) != FoldOutcome::Merged {
                 work.groups.group_mut(at.group).drop_row();
                 self.counts[part].records -= 1;
                 return None;
@@ -208,7 +208,7 @@ impl<'m, T: Table> Stages<'m, T> {
         Some(())
     }
 
-    pub(crate) fn finish(mut self, batch: &Batch) -> Result<Planned, SinkError> {
+    pub(crate) fn finish(mut self, batch: &Batch) -> Result<EncodedBatch, SinkError> {
         if !self.bad.is_empty() {
             return Err(SinkError::Bad(self.bad));
         }
@@ -219,8 +219,8 @@ impl<'m, T: Table> Stages<'m, T> {
             written.add_rows(&part.topic_partition().topic, rows);
         }
         self.done.retain(|(_, changes)| !changes.is_empty());
-        self.done.iter_mut().for_each(|(_, changes)| changes.is_one_each &= !self.has_several);
-        Ok(Planned { targets: self.done, written })
+        self.done.iter_mut().for_each(|(_, changes)| changes.is_one_each &= !self.has_multi_step_record);
+        Ok(EncodedBatch { targets: self.done, written })
     }
 
     fn end_stage(&mut self) {
@@ -238,7 +238,7 @@ impl<'m, T: Table> Stages<'m, T> {
         self.done.append(&mut stage);
     }
 
-    fn step(
+    fn add_step(
         &mut self,
         topic: &'m Topic<T>,
         step: &Step<'_, '_, T>,
@@ -249,13 +249,13 @@ impl<'m, T: Table> Stages<'m, T> {
         let target = topic.targets[step.section];
         // A soft delete is an update of the row.
         let deletes = step.action != Action::Write && mapping.section.soft.is_none();
-        if self.must_wait(step, row, target, deletes)? {
+        if self.needs_new_stage(step, row, target, deletes)? {
             self.end_stage();
         }
         // The loop runs at most twice, because a new stage accepts any step.
         loop {
-            let work =
-                self.open[target].get_or_insert_with(|| Work::new(mapping, std::mem::take(&mut self.room)));
+            let work = self.open[target]
+                .get_or_insert_with(|| TargetStage::new(mapping, std::mem::take(&mut self.capacity)));
             *(if deletes { &mut work.has_deletes } else { &mut work.has_rows }) = true;
             if step.action == Action::Truncate {
                 work.truncate = Some(from);
@@ -276,11 +276,12 @@ impl<'m, T: Table> Stages<'m, T> {
                 None => *key = row.key(step)?,
             }
             self.same.replace(target, key);
-            let counted =
-                step.is_sole().then_some(Counted { part: from.part, deletes: step.action == Action::Delete });
-            let entry = Entry { key, from, counted, mapping, row };
+            let counted = step
+                .is_sole()
+                .then_some(CountedRecord { part: from.part, deletes: step.action == Action::Delete });
+            let entry = FoldInput { key, from, counted, mapping, row };
             let folded = match at {
-                Some(at) => fold.put(&entry, at, need(step, row), &work.groups, &mut self.counts),
+                Some(at) => fold.put(&entry, at, row_op(step, row), &work.groups, &mut self.counts),
                 None => {
                     let cells = fold.delete_columns().iter().map(|column| row.encoded(step, *column));
                     let cells = cells.collect::<Result<Vec<_>, _>>()?;
@@ -288,22 +289,22 @@ impl<'m, T: Table> Stages<'m, T> {
                 }
             };
             match folded {
-                Folded::Apart => self.end_stage(),
-                Folded::Gone if !self.is_spoilt => {
+                FoldOutcome::NeedsNewStage => self.end_stage(),
+                FoldOutcome::RowDeleted if !self.has_partial_record => {
                     let message = format!(
                         "no row of {} has this key: it was deleted just before",
                         mapping.table.display()
                     );
                     return Err(Box::new(mapping.bad(step.input.record, Reason::MissingRow, message, None)));
                 }
-                Folded::In | Folded::Gone => return Ok(()),
+                FoldOutcome::Merged | FoldOutcome::RowDeleted => return Ok(()),
             }
         }
     }
 
     /// Returns whether a step needs a new stage, because the current stage would reorder it with a step that
     /// it depends on.
-    fn must_wait(
+    fn needs_new_stage(
         &self,
         step: &Step<'_, '_, T>,
         row: &RowReader<'_>,
@@ -327,7 +328,7 @@ impl<'m, T: Table> Stages<'m, T> {
         {
             let Some(Some(work)) = self.open.get(*other) else { continue };
             let matters = if Arc::ptr_eq(&work.mapping.table, &mapping.table) {
-                truncates || !work.spares(mapping, &row.key(step)?)
+                truncates || !work.leaves_row_alone(mapping, &row.key(step)?)
             } else {
                 // A custom statement may touch any row. A delete may touch the children of its row, unless
                 // the same record also clears those children.
@@ -354,7 +355,7 @@ fn key_of<T: Table>(mapping: &Mapping<T>, groups: &Groups, at: RowAt, key: &mut 
 }
 
 /// Returns what a step does if its row does not exist.
-fn need<T: Table>(step: &Step<'_, '_, T>, row: &RowReader<'_>) -> Need {
+fn row_op<T: Table>(step: &Step<'_, '_, T>, row: &RowReader<'_>) -> RowOp {
     let mapping = step.mapping;
     let is_whole = || {
         mapping
@@ -367,10 +368,12 @@ fn need<T: Table>(step: &Step<'_, '_, T>, row: &RowReader<'_>) -> Need {
     match step.action {
         // A soft delete that arrives before its row inserts a row to hold its version, provided that it has
         // all required columns.
-        Action::Delete if mapping.mode == Mode::Upsert && row.version.is_some() && is_whole() => Need::Make,
-        Action::Delete => Need::IfThere,
-        _ if mapping.mode == Mode::Update || row.is_partial => Need::Must,
-        _ => Need::Make,
+        Action::Delete if mapping.mode == Mode::Upsert && row.version.is_some() && is_whole() => {
+            RowOp::Upsert
+        }
+        Action::Delete => RowOp::UpdateIfExists,
+        _ if mapping.mode == Mode::Update || row.is_partial => RowOp::Update,
+        _ => RowOp::Upsert,
     }
 }
 
@@ -384,7 +387,7 @@ fn encode_row<T: Table>(
     let (mapping, record) = (step.mapping, step.input.record);
     let columns = mapping.table.columns();
     let carried = (0..columns.len()).filter(|index| row.carries(*index));
-    let at = groups.of(columns.len(), carried);
+    let at = groups.index_for(columns.len(), carried);
     let group = groups.group_mut(at);
     group.begin_row();
     for nth in 0..group.columns.len() {

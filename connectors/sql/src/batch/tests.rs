@@ -10,19 +10,19 @@ use proptest::prelude::*;
 use crate::plan::*;
 use crate::value::{Fault, Form};
 
-/// An in-memory table with the columns `id`, `a`, `b` and `p`. If `reaches` is set, deleting a row also
+/// An in-memory table with the columns `id`, `a`, `b` and `p`. If `cascades` is set, deleting a row also
 /// deletes the rows whose `p` refers to it.
 #[derive(Debug)]
-struct Memory {
+struct MemoryTable {
     columns: Vec<Column>,
-    reaches: bool,
+    cascades: bool,
 }
 
 const ID: usize = 0;
 const P: usize = 3;
 
-impl Memory {
-    fn new(reaches: bool) -> Self {
+impl MemoryTable {
+    fn new(cascades: bool) -> Self {
         let columns = ["id", "a", "b", "p"].map(|name| Column {
             name: name.to_owned(),
             type_name: "number".to_owned(),
@@ -33,11 +33,11 @@ impl Memory {
             insertable: true,
             updatable: true,
         });
-        Self { columns: columns.into(), reaches }
+        Self { columns: columns.into(), cascades }
     }
 }
 
-impl Table for Memory {
+impl Table for MemoryTable {
     fn display(&self) -> String {
         "t".to_owned()
     }
@@ -64,7 +64,7 @@ impl Table for Memory {
     }
 
     fn deletes_reach_other_rows(&self) -> bool {
-        self.reaches
+        self.cascades
     }
 
     fn json_types(&self) -> &'static str {
@@ -74,30 +74,30 @@ impl Table for Memory {
 
 /// The change that a test record makes to its key.
 #[derive(Clone, Debug)]
-enum Change {
+enum KeyChange {
     Delete,
     /// Sets the given non-key columns. `None` sets a column to NULL.
     Put(BTreeMap<usize, Option<u8>>),
 }
 
 #[derive(Clone, Debug)]
-struct Step {
+struct TestRecord {
     partition: i32,
     key: u8,
     /// Whether the key is written with a fraction, as in 1.0.
     long: bool,
-    change: Change,
+    change: KeyChange,
 }
 
 type Row = BTreeMap<usize, Option<String>>;
 type Rows = BTreeMap<String, Row>;
-type Places = BTreeSet<(usize, i64)>;
+type RecordPositions = BTreeSet<(usize, i64)>;
 
 fn key_of(text: &str) -> String {
     text.strip_suffix(".0").unwrap_or(text).to_owned()
 }
 
-fn batch(steps: &[Step], without: &Places) -> Batch {
+fn batch(steps: &[TestRecord], without: &RecordPositions) -> Batch {
     let parts = (0..2).map(|partition| {
         let mut slice = SliceBuilder::new(TopicPartition::new("t", partition), 0);
         for (offset, step) in steps.iter().filter(|step| step.partition == partition).enumerate() {
@@ -106,8 +106,8 @@ fn batch(steps: &[Step], without: &Places) -> Batch {
             }
             let key = format!("{}{}", step.key, if step.long { ".0" } else { "" });
             let value = match &step.change {
-                Change::Delete => None,
-                Change::Put(fields) => {
+                KeyChange::Delete => None,
+                KeyChange::Put(fields) => {
                     let field = |(column, value): (&usize, &Option<u8>)| {
                         let value = value.map_or("null".to_owned(), |value| value.to_string());
                         format!("\"{}\":{value}", ["id", "a", "b", "p"][*column])
@@ -129,13 +129,13 @@ fn batch(steps: &[Step], without: &Places) -> Batch {
     Batch::new(parts.collect())
 }
 
-fn delete(rows: &mut Rows, key: &str, reaches: bool) {
-    if rows.remove(key).is_none() || !reaches {
+fn delete(rows: &mut Rows, key: &str, cascades: bool) {
+    if rows.remove(key).is_none() || !cascades {
         return;
     }
     let children = rows.iter().filter(|(_, row)| row.get(&P).and_then(Option::as_deref) == Some(key));
     let children: Vec<String> = children.map(|(child, _)| child.clone()).collect();
-    children.iter().for_each(|child| delete(rows, child, reaches));
+    children.iter().for_each(|child| delete(rows, child, cascades));
 }
 
 fn put(rows: &mut Rows, mode: Mode, key: &str, cells: Row) {
@@ -148,17 +148,17 @@ fn put(rows: &mut Rows, mode: Mode, key: &str, cells: Row) {
 }
 
 /// Applies the records one by one, and returns the positions of those that update a missing row.
-fn one_by_one(steps: &[Step], mode: Mode, reaches: bool, rows: &mut Rows) -> Places {
-    let mut bad = Places::new();
+fn one_by_one(steps: &[TestRecord], mode: Mode, cascades: bool, rows: &mut Rows) -> RecordPositions {
+    let mut bad = RecordPositions::new();
     for partition in 0..2 {
         for (offset, step) in steps.iter().filter(|step| step.partition == partition).enumerate() {
             let key = step.key.to_string();
             match &step.change {
-                Change::Delete => delete(rows, &key, reaches),
-                Change::Put(_) if mode == Mode::Update && !rows.contains_key(&key) => {
+                KeyChange::Delete => delete(rows, &key, cascades),
+                KeyChange::Put(_) if mode == Mode::Update && !rows.contains_key(&key) => {
                     bad.insert((partition as usize, offset as i64));
                 }
-                Change::Put(fields) => {
+                KeyChange::Put(fields) => {
                     let cells = fields.iter().map(|(c, v)| (*c, v.map(|v| v.to_string()))).collect();
                     put(rows, mode, &key, cells);
                 }
@@ -170,12 +170,12 @@ fn one_by_one(steps: &[Step], mode: Mode, reaches: bool, rows: &mut Rows) -> Pla
 
 /// Applies changes as a connector would. If updated rows are missing, it stops before it changes any row and
 /// returns their records.
-fn apply(changes: &Changes, mode: Mode, reaches: bool, rows: &mut Rows) -> Places {
-    let key_at = |chosen: &Chosen<'_>, nth: usize| {
+fn apply(changes: &Changes, mode: Mode, cascades: bool, rows: &mut Rows) -> RecordPositions {
+    let key_at = |chosen: &SelectedRows<'_>, nth: usize| {
         let at = chosen.group.columns.binary_search(&ID).unwrap();
         key_of(std::str::from_utf8(chosen.cells(nth).nth(at).unwrap().unwrap()).unwrap())
     };
-    let missing = |rows: &Rows, chosen: &Chosen<'_>| -> Places {
+    let missing = |rows: &Rows, chosen: &SelectedRows<'_>| -> RecordPositions {
         let lacks = |nth: &usize| !rows.contains_key(&key_at(chosen, *nth));
         let of = |nth: usize| chosen.sources[nth].iter().map(|at| (at.part, at.offset));
         (0..chosen.sources.len()).filter(lacks).flat_map(of).collect()
@@ -185,8 +185,8 @@ fn apply(changes: &Changes, mode: Mode, reaches: bool, rows: &mut Rows) -> Place
         return bad;
     }
     let deletes = changes.deletes();
-    (0..deletes.len()).for_each(|nth| delete(rows, &key_at(&deletes, nth), reaches));
-    let bad: Places = changes.groups().flat_map(|chosen| missing(rows, &chosen)).collect();
+    (0..deletes.len()).for_each(|nth| delete(rows, &key_at(&deletes, nth), cascades));
+    let bad: RecordPositions = changes.groups().flat_map(|chosen| missing(rows, &chosen)).collect();
     if !bad.is_empty() {
         return bad;
     }
@@ -201,25 +201,25 @@ fn apply(changes: &Changes, mode: Mode, reaches: bool, rows: &mut Rows) -> Place
     bad
 }
 
-fn mappings(mode: Mode, reaches: bool) -> Mappings<Memory> {
+fn mappings(mode: Mode, cascades: bool) -> Mappings<MemoryTable> {
     let delete = if mode.folds() { r#","delete":"tombstone""# } else { "" };
     let keys = format!(r#"{{"mode":"{}","key":["id"]{delete}}}"#, mode.name());
     let mut mappings = Mappings::default();
-    mappings.add("t", mapping(&keys, reaches));
+    mappings.add("t", mapping(&keys, cascades));
     mappings
 }
 
 /// Compiles a table mapping for the topic `t` from its options in JSON.
-fn mapping(keys: &str, reaches: bool) -> Mapping<Memory> {
+fn mapping(keys: &str, cascades: bool) -> Mapping<MemoryTable> {
     let keys: Keys = serde_json::from_str(&format!(r#"{{"tables":{{"t":{keys}}}}}"#)).unwrap();
-    Mapping::of(keys.sections("t").remove(0).1, Arc::new(Memory::new(reaches))).unwrap()
+    Mapping::of(keys.sections("t").remove(0).1, Arc::new(MemoryTable::new(cascades))).unwrap()
 }
 
 /// Applies the whole batch, and retries without the bad records as they are found. Returns the rows and the
 /// bad records.
-fn folded(steps: &[Step], mode: Mode, reaches: bool, before: &Rows) -> (Rows, Places) {
-    let mappings = mappings(mode, reaches);
-    let mut bad = Places::new();
+fn folded(steps: &[TestRecord], mode: Mode, cascades: bool, before: &Rows) -> (Rows, RecordPositions) {
+    let mappings = mappings(mode, cascades);
+    let mut bad = RecordPositions::new();
     loop {
         let batch = batch(steps, &bad);
         let planned = match mappings.encode(&batch) {
@@ -232,10 +232,10 @@ fn folded(steps: &[Step], mode: Mode, reaches: bool, before: &Rows) -> (Rows, Pl
         };
         assert_eq!(planned.written.total().total(), batch.len(), "the books");
         let mut rows = before.clone();
-        let missing: Places = planned
+        let missing: RecordPositions = planned
             .targets
             .iter()
-            .map(|(_, changes)| apply(changes, mode, reaches, &mut rows))
+            .map(|(_, changes)| apply(changes, mode, cascades, &mut rows))
             .find(|missing| !missing.is_empty())
             .unwrap_or_default();
         if missing.is_empty() {
@@ -245,15 +245,11 @@ fn folded(steps: &[Step], mode: Mode, reaches: bool, before: &Rows) -> (Rows, Pl
     }
 }
 
-fn steps() -> impl Strategy<Value = Vec<Step>> {
+fn steps() -> impl Strategy<Value = Vec<TestRecord>> {
     let fields = proptest::collection::btree_map(1..4_usize, proptest::option::of(0..5_u8), 0..=3);
-    let change = prop_oneof![1 => Just(Change::Delete), 2 => fields.prop_map(Change::Put)];
-    let step = (0..2_i32, 0..5_u8, any::<bool>(), change).prop_map(|(partition, key, long, change)| Step {
-        partition,
-        key,
-        long,
-        change,
-    });
+    let change = prop_oneof![1 => Just(KeyChange::Delete), 2 => fields.prop_map(KeyChange::Put)];
+    let step = (0..2_i32, 0..5_u8, any::<bool>(), change)
+        .prop_map(|(partition, key, long, change)| TestRecord { partition, key, long, change });
     proptest::collection::vec(step, 0..24)
 }
 
@@ -262,31 +258,31 @@ proptest! {
     fn what_a_batch_comes_to_equals_its_records_one_by_one(
         mut steps in steps(),
         mode in prop_oneof![Just(Mode::Upsert), Just(Mode::Update), Just(Mode::InsertIgnore)],
-        reaches in any::<bool>(),
+        cascades in any::<bool>(),
     ) {
         if !mode.folds() {
-            steps.retain(|step| matches!(step.change, Change::Put(_)));
+            steps.retain(|step| matches!(step.change, KeyChange::Put(_)));
         }
         let before: Rows = (0..3).map(|key: u8| (key.to_string(), Row::from([(1, Some("9".to_owned()))]))).collect();
         let mut expected = before.clone();
-        let expected_bad = one_by_one(&steps, mode, reaches, &mut expected);
-        let (rows, bad) = folded(&steps, mode, reaches, &before);
+        let expected_bad = one_by_one(&steps, mode, cascades, &mut expected);
+        let (rows, bad) = folded(&steps, mode, cascades, &before);
         prop_assert_eq!(bad, expected_bad);
         prop_assert_eq!(rows, expected);
     }
 }
 
 /// Encodes a batch of keys and values in partition 0.
-fn changes_of(keys: &str, records: &[(Option<&str>, Option<&str>)]) -> Result<Planned, SinkError> {
-    changes_where(keys, records, &Same::default())
+fn changes_of(keys: &str, records: &[(Option<&str>, Option<&str>)]) -> Result<EncodedBatch, SinkError> {
+    changes_where(keys, records, &EqualKeys::default())
 }
 
 /// Encodes a batch for a database that considers the keys in `same` equal.
 fn changes_where(
     keys: &str,
     records: &[(Option<&str>, Option<&str>)],
-    same: &Same,
-) -> Result<Planned, SinkError> {
+    same: &EqualKeys,
+) -> Result<EncodedBatch, SinkError> {
     let mut mappings = Mappings::default();
     mappings.add("t", mapping(keys, false));
     let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
@@ -298,7 +294,7 @@ fn changes_where(
 }
 
 /// Returns the cells of the rows that remain after folding, as text.
-fn rows_of(planned: &Planned) -> Vec<Vec<String>> {
+fn rows_of(planned: &EncodedBatch) -> Vec<Vec<String>> {
     let changes = planned.targets.iter().flat_map(|(_, changes)| changes.groups());
     let text = |cell: Option<&[u8]>| String::from_utf8_lossy(cell.unwrap_or_default()).into_owned();
     changes
@@ -318,7 +314,7 @@ fn a_row_keeps_the_spelling_of_its_key_that_it_was_made_with() {
 fn keys_that_the_database_takes_for_one_are_one() {
     let keys = r#"{"mode":"upsert","key":["id"],"delete":"tombstone"}"#;
     let key = |id: &[u8]| [&(id.len() as u32).to_be_bytes(), id].concat();
-    let mut same = Same::default();
+    let mut same = EqualKeys::default();
     assert!(same.is_empty());
     same.add(0, &key(b"7"), &key(b"2"));
     let put = |id: &'static str, a: &'static str| (Some(id), Some(a));
@@ -462,7 +458,7 @@ mod reports {
     #[test]
     fn a_mode_by_key_needs_a_key_or_a_primary_key() {
         let config = serde_json::from_str(r#"{"mode":"upsert","delete":"none"}"#).unwrap();
-        let error = Mapping::compile(&config, Arc::new(Memory::new(false))).unwrap_err();
+        let error = Mapping::compile(&config, Arc::new(MemoryTable::new(false))).unwrap_err();
         assert!(error.contains("table t has no primary key"), "{error}");
     }
 

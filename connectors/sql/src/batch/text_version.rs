@@ -27,15 +27,15 @@ const BINLOG_POSITION: &str = "[.][0-9]{6,}([^0-9A-Za-z][0-9]+)+$";
 const WIDTH: usize = 40;
 
 /// Which of the patterns a text matches.
-struct Kinds {
+struct MatchedPatterns {
     is_number: bool,
     is_time: bool,
     is_lsn: bool,
     has_whole_numbers: bool,
 }
 
-impl Kinds {
-    fn of(text: &str) -> Option<Self> {
+impl MatchedPatterns {
+    fn new(text: &str) -> Option<Self> {
         static PATTERNS: LazyLock<Option<RegexSet>> =
             LazyLock::new(|| RegexSet::new([NUMBER, TIME, POSTGRES_LSN, OTHER_DIGITS, BINLOG_POSITION]).ok());
         let found = PATTERNS.as_ref()?.matches(text);
@@ -50,7 +50,7 @@ impl Kinds {
 
 /// Compares two versions.
 pub fn compare(one: &str, other: &str) -> Ordering {
-    match Kinds::of(one).zip(Kinds::of(other)) {
+    match MatchedPatterns::new(one).zip(MatchedPatterns::new(other)) {
         Some((a, b)) if a.is_number && b.is_number => number(one).cmp(&number(other)),
         Some((a, b)) if a.is_time && b.is_time => picoseconds(one).cmp(&picoseconds(other)),
         Some((a, b)) if a.is_lsn && b.is_lsn => lsn(one).cmp(&lsn(other)),

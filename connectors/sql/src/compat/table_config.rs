@@ -9,8 +9,8 @@ use std::fmt;
 use serde::Deserialize;
 use serde::de::{self, Deserializer, Visitor};
 
-use super::capability::{self, Goes};
-use crate::config::{ColumnKeys, Section};
+use super::capability::{self, OptionRule};
+use crate::config::{ColumnOptions, Section};
 use crate::value::Reading;
 use oncesink_engine::path::Path;
 
@@ -82,13 +82,13 @@ pub struct TableConfig {
 /// mode, `delete` may be omitted, and a tombstone is then a bad record.
 pub(crate) fn rules(config: &TableConfig, implied: bool) -> Result<(), String> {
     let (mode, rules) = (config.mode.name(), capability::rules(config.mode));
-    if rules.delete == Goes::Must && config.delete.is_none() && !implied {
+    if rules.delete == OptionRule::Must && config.delete.is_none() && !implied {
         return Err(format!(
             "mode = {mode:?} needs the option delete, for tombstones (records without a value); set delete \
              = \"tombstone\" to delete the row with their key, or delete = \"none\" to skip them"
         ));
     }
-    if rules.key == Goes::Not && !config.key.is_empty() {
+    if rules.key == OptionRule::Not && !config.key.is_empty() {
         return Err(format!(
             "mode = {mode:?} takes no key, because every record becomes a row; set mode = \"upsert\", or \
              remove key"
@@ -97,13 +97,13 @@ pub(crate) fn rules(config: &TableConfig, implied: bool) -> Result<(), String> {
     if config.key.is_empty() && config.key_from.is_some() && !rules.folds {
         return Err("key_from without key: set key to the key columns".to_owned());
     }
-    if rules.tombstone == Goes::Not && config.delete == Some(Delete::Tombstone) {
+    if rules.tombstone == OptionRule::Not && config.delete == Some(Delete::Tombstone) {
         return Err(format!(
             "delete = \"tombstone\" requires {}; with mode = {mode:?}, set it to \"none\" or remove it",
             modes_with(|rules| rules.tombstone)
         ));
     }
-    if rules.accept_unique_indexes == Goes::Not && !config.accept_unique_indexes.is_empty() {
+    if rules.accept_unique_indexes == OptionRule::Not && !config.accept_unique_indexes.is_empty() {
         return Err(format!(
             "accept_unique_indexes requires {}; with mode = {mode:?}, remove it",
             modes_with(|rules| rules.accept_unique_indexes)
@@ -113,8 +113,8 @@ pub(crate) fn rules(config: &TableConfig, implied: bool) -> Result<(), String> {
 }
 
 /// Returns the modes that allow an option, as in `mode = "upsert" or "update"`.
-fn modes_with(key: impl Fn(capability::Rules) -> Goes) -> String {
-    let modes = Mode::ALL.iter().filter(|mode| key(capability::rules(**mode)) != Goes::Not);
+fn modes_with(key: impl Fn(capability::Rules) -> OptionRule) -> String {
+    let modes = Mode::ALL.iter().filter(|mode| key(capability::rules(**mode)) != OptionRule::Not);
     let names: Vec<String> = modes.map(|mode| format!("{:?}", mode.name())).collect();
     format!("mode = {}", names.join(" or "))
 }
@@ -200,8 +200,8 @@ pub enum UnknownFields {
 
 impl<'de> Deserialize<'de> for UnknownFields {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Words;
-        impl Visitor<'_> for Words {
+        struct UnknownFieldsVisitor;
+        impl Visitor<'_> for UnknownFieldsVisitor {
             type Value = UnknownFields;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("\"error\", \"ignore\" or \"column:<json column>\"")
@@ -217,14 +217,14 @@ impl<'de> Deserialize<'de> for UnknownFields {
                 }
             }
         }
-        deserializer.deserialize_str(Words)
+        deserializer.deserialize_str(UnknownFieldsVisitor)
     }
 }
 
 /// The options of one column. Examples are `columns.<column> = "value.customer.id"`, `{ from =
 /// "value.placed", as = "epoch-ms" }`, `{ as = "epoch-ms" }` and `{ constant = "eu" }`.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
-#[serde(try_from = "ColumnKeys")]
+#[serde(try_from = "ColumnOptions")]
 pub struct ColumnConfig {
     /// The source of the column's values. `None` keeps the default source.
     pub from: Option<ColumnFrom>,

@@ -42,7 +42,7 @@ pub enum Typed<'v> {
 
 /// How the values of one field are passed to one column as [`Typed`] values.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Meaning {
+pub(crate) enum TypedConversion {
     /// The values have no typed form, and must be passed as JSON.
     Json,
     Plain,
@@ -50,12 +50,12 @@ pub(crate) enum Meaning {
     Decimal(i32),
     Day,
     TimeOfDay(Unit),
-    Wall(Unit),
+    LocalTimestamp(Unit),
     Instant(Unit),
 }
 
-impl Meaning {
-    pub(crate) fn of(kind: &Kind, converter: &Converter) -> Self {
+impl TypedConversion {
+    pub(crate) fn new(kind: &Kind, converter: &Converter) -> Self {
         let Converter { class, detail, form, conversion, .. } = converter;
         if conversion.is_some() || form.reading.is_some() || detail.element.is_some() {
             return Self::Json;
@@ -69,9 +69,11 @@ impl Meaning {
             Kind::Decimal(scale) => Self::Decimal(scale),
             Kind::Day if is(Class::Date) => Self::Day,
             Kind::TimeOfDay(unit) if is(Class::TimeOfDay) => Self::TimeOfDay(unit),
-            Kind::Wall(unit) if is(Class::WallTime) => Self::Wall(unit),
+            Kind::Wall(unit) if is(Class::WallTime) => Self::LocalTimestamp(unit),
             Kind::Instant(unit) if is(Class::Instant) => Self::Instant(unit),
-            Kind::Instant(unit) if *class == Class::WallTime && form.zone.is_none() => Self::Wall(unit),
+            Kind::Instant(unit) if *class == Class::WallTime && form.zone.is_none() => {
+                Self::LocalTimestamp(unit)
+            }
             _ => Self::Json,
         }
     }
@@ -102,7 +104,7 @@ impl Meaning {
             (&Value::Int(count), Self::TimeOfDay(unit)) => {
                 take(Typed::TimeOfDay(micros(count, unit).filter(|micros| (0..DAY).contains(micros))?))
             }
-            (&Value::Int(count), Self::Wall(unit)) => take(Typed::Wall(micros(count, unit)?)),
+            (&Value::Int(count), Self::LocalTimestamp(unit)) => take(Typed::Wall(micros(count, unit)?)),
             (&Value::Int(count), Self::Instant(unit)) => take(Typed::Instant(micros(count, unit)?)),
             _ => return None,
         })

@@ -7,22 +7,22 @@ use serde::Deserialize;
 use serde::de::value::SeqAccessDeserializer;
 use serde::de::{self, Deserializer, MapAccess, SeqAccess, Visitor};
 
-use super::place::Place;
+use super::place::FieldPath;
 use crate::compat::table_config::{ColumnConfig, ColumnFrom};
 use crate::value::Reading;
 
 /// The options of one column, or of one parameter of a custom statement.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ColumnKeys {
+pub(crate) struct ColumnOptions {
     /// The field paths to read, of which the first that a record has is used. If the list is empty, the field
     /// with the column's name is read.
-    pub(crate) from: Vec<Place>,
+    pub(crate) from: Vec<FieldPath>,
     /// The separator with which all of `from` are joined into one text.
     pub(crate) join: Option<String>,
     /// The JSON value to write for every record.
     pub(crate) constant: Option<String>,
     pub(crate) reading: Option<Reading>,
-    pub(crate) conversion: Option<Conversion>,
+    pub(crate) conversion: Option<ValueConversion>,
     /// Whether the value is added to the stored one.
     pub(crate) add: bool,
     /// Whether a record that lacks the field gives NULL.
@@ -32,7 +32,7 @@ pub(crate) struct ColumnKeys {
 /// The values of `as` that the mapping applies itself. The others are a [`Reading`], which the connector
 /// applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Conversion {
+pub(crate) enum ValueConversion {
     /// Reads a key or header of 1, 2, 4 or 8 bytes as an integer.
     BigEndian,
     /// Reads a string as the base64 of an unscaled decimal with this scale.
@@ -47,21 +47,24 @@ pub(crate) enum Conversion {
     Unsigned,
 }
 
-impl ColumnKeys {
+impl ColumnOptions {
     /// Returns whether the options specify the source of the column's values.
-    pub(crate) fn has_place(&self) -> bool {
+    pub(crate) fn has_source(&self) -> bool {
         !self.from.is_empty() || self.constant.is_some()
     }
 
     fn read_as(&mut self, name: &str) -> Result<(), String> {
         self.reading = Reading::ALL.iter().find(|(known, _)| *known == name).map(|(_, reading)| *reading);
         self.conversion = match name {
-            "big-endian" => Some(Conversion::BigEndian),
-            "number" => Some(Conversion::Number),
-            "time" => Some(Conversion::Time),
-            "date" => Some(Conversion::Date),
-            "unsigned" => Some(Conversion::Unsigned),
-            _ => name.strip_prefix("decimal:").and_then(|scale| scale.parse().ok()).map(Conversion::Decimal),
+            "big-endian" => Some(ValueConversion::BigEndian),
+            "number" => Some(ValueConversion::Number),
+            "time" => Some(ValueConversion::Time),
+            "date" => Some(ValueConversion::Date),
+            "unsigned" => Some(ValueConversion::Unsigned),
+            _ => name
+                .strip_prefix("decimal:")
+                .and_then(|scale| scale.parse().ok())
+                .map(ValueConversion::Decimal),
         };
         if self.reading.is_some() || self.conversion.is_some() {
             return Ok(());
@@ -79,21 +82,21 @@ impl ColumnKeys {
     }
 }
 
-impl From<&ColumnConfig> for ColumnKeys {
+impl From<&ColumnConfig> for ColumnOptions {
     fn from(config: &ColumnConfig) -> Self {
         let keys = Self { reading: config.reading, ..Self::default() };
         match config.from.clone() {
-            Some(ColumnFrom::Path(path)) => Self { from: vec![Place::Record(path)], ..keys },
+            Some(ColumnFrom::Path(path)) => Self { from: vec![FieldPath::Record(path)], ..keys },
             Some(ColumnFrom::Constant(raw)) => Self { constant: Some(raw), ..keys },
             None => keys,
         }
     }
 }
 
-impl TryFrom<ColumnKeys> for ColumnConfig {
+impl TryFrom<ColumnOptions> for ColumnConfig {
     type Error = &'static str;
 
-    fn try_from(keys: ColumnKeys) -> Result<Self, Self::Error> {
+    fn try_from(keys: ColumnOptions) -> Result<Self, Self::Error> {
         const MORE: &str = "this connector accepts only one field path or a constant for a column, and does not support \
              add, join or optional";
         let from = match keys.from.as_slice() {
@@ -101,14 +104,14 @@ impl TryFrom<ColumnKeys> for ColumnConfig {
                 return Err(MORE);
             }
             [] => keys.constant.map(ColumnFrom::Constant),
-            [Place::Record(path)] => Some(ColumnFrom::Path(path.clone())),
+            [FieldPath::Record(path)] => Some(ColumnFrom::Path(path.clone())),
             _ => return Err(MORE),
         };
         Ok(Self { from, reading: keys.reading })
     }
 }
 
-impl<'de> Deserialize<'de> for ColumnKeys {
+impl<'de> Deserialize<'de> for ColumnOptions {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_any(ColumnVisitor)
     }
@@ -118,7 +121,7 @@ struct ColumnVisitor;
 
 #[derive(Deserialize)]
 #[serde(rename_all = "lowercase")]
-enum ColumnKey {
+enum ColumnOptionName {
     From,
     As,
     Constant,
@@ -129,54 +132,56 @@ enum ColumnKey {
 
 #[derive(Deserialize)]
 #[serde(untagged, expecting = "expected a path such as \"value.customer.id\", or a list of paths")]
-enum Paths {
+enum OneOrMorePaths {
     One(String),
     Several(Vec<String>),
 }
 
-fn places<E: de::Error>(paths: Vec<String>) -> Result<Vec<Place>, E> {
+fn places<E: de::Error>(paths: Vec<String>) -> Result<Vec<FieldPath>, E> {
     if paths.is_empty() {
         return Err(E::invalid_length(0, &ColumnVisitor));
     }
-    paths.into_iter().map(|path| Place::try_from(path).map_err(E::custom)).collect()
+    paths.into_iter().map(|path| FieldPath::try_from(path).map_err(E::custom)).collect()
 }
 
 impl<'de> Visitor<'de> for ColumnVisitor {
-    type Value = ColumnKeys;
+    type Value = ColumnOptions;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("a path such as \"value.customer.id\", or a table with from and as, or with constant")
     }
 
-    fn visit_str<E: de::Error>(self, path: &str) -> Result<ColumnKeys, E> {
-        Ok(ColumnKeys { from: places(vec![path.to_owned()])?, ..ColumnKeys::default() })
+    fn visit_str<E: de::Error>(self, path: &str) -> Result<ColumnOptions, E> {
+        Ok(ColumnOptions { from: places(vec![path.to_owned()])?, ..ColumnOptions::default() })
     }
 
-    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<ColumnKeys, A::Error> {
-        Ok(ColumnKeys {
+    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<ColumnOptions, A::Error> {
+        Ok(ColumnOptions {
             from: places(Vec::deserialize(SeqAccessDeserializer::new(list))?)?,
-            ..ColumnKeys::default()
+            ..ColumnOptions::default()
         })
     }
 
-    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<ColumnKeys, A::Error> {
-        let mut keys: Option<ColumnKeys> = None;
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<ColumnOptions, A::Error> {
+        let mut keys: Option<ColumnOptions> = None;
         while let Some(key) = map.next_key()? {
             let keys = keys.get_or_insert_default();
             match key {
-                ColumnKey::From => {
+                ColumnOptionName::From => {
                     keys.from = match map.next_value()? {
-                        Paths::One(path) => places(vec![path])?,
-                        Paths::Several(paths) => places(paths)?,
+                        OneOrMorePaths::One(path) => places(vec![path])?,
+                        OneOrMorePaths::Several(paths) => places(paths)?,
                     }
                 }
-                ColumnKey::As => keys.read_as(&map.next_value::<String>()?).map_err(de::Error::custom)?,
-                ColumnKey::Constant => {
+                ColumnOptionName::As => {
+                    keys.read_as(&map.next_value::<String>()?).map_err(de::Error::custom)?
+                }
+                ColumnOptionName::Constant => {
                     keys.constant = Some(map.next_value::<serde_json::Value>()?.to_string())
                 }
-                ColumnKey::Join => keys.join = Some(map.next_value()?),
-                ColumnKey::Add => keys.add = map.next_value()?,
-                ColumnKey::Optional => keys.optional = map.next_value()?,
+                ColumnOptionName::Join => keys.join = Some(map.next_value()?),
+                ColumnOptionName::Add => keys.add = map.next_value()?,
+                ColumnOptionName::Optional => keys.optional = map.next_value()?,
             }
         }
         match keys {

@@ -10,7 +10,7 @@ use crate::decode::key::Key;
 /// How a record that is not a full change event is read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum Flattened {
+pub(super) enum FlattenedRecords {
     /// `__deleted` and `__op` say what happened to the row.
     Event,
     /// Every field is a column.
@@ -33,7 +33,7 @@ pub(super) enum DeleteEvents {
 /// The two options of a table mapping.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct EventOptions {
-    pub(super) flattened: Option<Flattened>,
+    pub(super) flattened: Option<FlattenedRecords>,
     pub(super) deletes: Option<DeleteEvents>,
 }
 
@@ -62,7 +62,7 @@ impl EventOptions {
     }
 
     pub(crate) fn keeps_flat_rows(self) -> bool {
-        self.flattened == Some(Flattened::Row)
+        self.flattened == Some(FlattenedRecords::Row)
     }
 
     pub(crate) fn writes_deletes(self) -> bool {

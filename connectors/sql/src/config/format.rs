@@ -4,13 +4,13 @@
 use serde::de::{Deserialize, Deserializer, Error};
 
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Format {
+pub(super) enum ValueFormat {
     Debezium,
     Text,
     Csv,
 }
 
-impl<'de> Deserialize<'de> for Format {
+impl<'de> Deserialize<'de> for ValueFormat {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         match String::deserialize(deserializer)?.as_str() {
             "debezium" => Ok(Self::Debezium),

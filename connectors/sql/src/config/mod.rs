@@ -23,11 +23,11 @@ use serde::Deserialize;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{self, DeserializeOwned, Deserializer, MapAccess, SeqAccess, Visitor};
 
-pub(crate) use column::{ColumnKeys, Conversion};
-pub(crate) use place::Place;
+pub(crate) use column::{ColumnOptions, ValueConversion};
+pub(crate) use place::FieldPath;
 pub use section::Section;
-pub(crate) use section::{Times, Truncate, Way};
-pub(crate) use when::When;
+pub(crate) use section::{EpochUnitOption, TruncateAction, WriteMode};
+pub(crate) use when::RecordFilter;
 
 use crate::compat::table_config::Config;
 
@@ -46,25 +46,25 @@ impl TableKeys for Config {
 
 /// All table mappings of a sink, as read from the configuration file.
 #[derive(Clone, Debug, Default, Deserialize)]
-#[serde(from = "WithTopics<WrittenKeys>")]
+#[serde(from = "WithTopics<RawTableMappings>")]
 pub struct Keys {
-    table: Sections,
-    tables: BTreeMap<String, Sections>,
+    table: SectionList,
+    tables: BTreeMap<String, SectionList>,
     /// The topics of the sink. Table names can use the capture groups of their patterns.
     topics: Topics,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename = "Config")]
-struct WrittenKeys {
+struct RawTableMappings {
     #[serde(default)]
-    table: Sections,
+    table: SectionList,
     #[serde(default)]
-    tables: BTreeMap<String, Sections>,
+    tables: BTreeMap<String, SectionList>,
 }
 
-impl From<WithTopics<WrittenKeys>> for Keys {
-    fn from(written: WithTopics<WrittenKeys>) -> Self {
+impl From<WithTopics<RawTableMappings>> for Keys {
+    fn from(written: WithTopics<RawTableMappings>) -> Self {
         Self { table: written.value.table, tables: written.value.tables, topics: written.topics }
     }
 }
@@ -78,7 +78,7 @@ impl Keys {
 
 impl TableKeys for Keys {
     fn sections(&self, topic: &str) -> Vec<(String, Section)> {
-        let (path, Sections(sections)) = match self.tables.get(topic) {
+        let (path, SectionList(sections)) = match self.tables.get(topic) {
             Some(sections) => (format!("{}.tables.{topic:?}", Failure::SINK_SECTION), sections),
             None => (format!("{}.table", Failure::SINK_SECTION), &self.table),
         };
@@ -93,52 +93,53 @@ impl TableKeys for Keys {
 
 /// The table mappings of a topic, which can be written as a single table or as a list.
 #[derive(Clone, Debug)]
-struct Sections(Vec<Section>);
+struct SectionList(Vec<Section>);
 
-impl Default for Sections {
+impl Default for SectionList {
     fn default() -> Self {
         Self(vec![Section::default()])
     }
 }
 
-impl<'de> Deserialize<'de> for Sections {
+impl<'de> Deserialize<'de> for SectionList {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(OneOrMore)
+        deserializer.deserialize_any(SectionListVisitor)
     }
 }
 
-struct OneOrMore;
+struct SectionListVisitor;
 
-impl<'de> Visitor<'de> for OneOrMore {
-    type Value = Sections;
+impl<'de> Visitor<'de> for SectionListVisitor {
+    type Value = SectionList;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("a table mapping with options such as table and mode, or a list of table mappings")
     }
 
-    fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Sections, A::Error> {
-        Ok(Sections(vec![Section::deserialize(MapAccessDeserializer::new(map))?]))
+    fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<SectionList, A::Error> {
+        Ok(SectionList(vec![Section::deserialize(MapAccessDeserializer::new(map))?]))
     }
 
-    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Sections, A::Error> {
+    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<SectionList, A::Error> {
         let sections = Vec::<Section>::deserialize(SeqAccessDeserializer::new(list))?;
-        together(&sections).map_err(de::Error::custom)?;
-        Ok(Sections(sections))
+        check_compatible(&sections).map_err(de::Error::custom)?;
+        Ok(SectionList(sections))
     }
 }
 
 /// Checks that the table mappings of one topic do not conflict with each other.
-fn together(sections: &[Section]) -> Result<(), &'static str> {
+fn check_compatible(sections: &[Section]) -> Result<(), &'static str> {
     let Some((_, before_last)) = sections.split_last() else {
         return Err("the list of table mappings is empty; to skip a topic, use mode = \"skip\"");
     };
-    if before_last.iter().any(|section| section.way == Way::Skip && section.when.is_empty()) {
+    if before_last.iter().any(|section| section.write_mode == WriteMode::Skip && section.when.is_empty()) {
         return Err(
             "mode = \"skip\" without when matches every record, so later table mappings would get none; put \
              it last",
         );
     }
-    let mut texts = sections.iter().filter(|section| section.way != Way::Skip).map(|section| &section.text);
+    let mut texts =
+        sections.iter().filter(|section| section.write_mode != WriteMode::Skip).map(|section| &section.text);
     if texts.next().is_some_and(|first| texts.any(|other| other != first)) {
         return Err(
             "a value is decoded once for all table mappings; with format = \"text\" or \"csv\", every \
@@ -146,7 +147,7 @@ fn together(sections: &[Section]) -> Result<(), &'static str> {
         );
     }
     let replaces_beside = |one: &Section| {
-        sections.iter().any(|other| other.way == Way::Replace && !other.when.excludes(&one.when))
+        sections.iter().any(|other| other.write_mode == WriteMode::Replace && !other.when.excludes(&one.when))
     };
     if sections.iter().any(|section| section.newer.is_some() && replaces_beside(section)) {
         return Err(

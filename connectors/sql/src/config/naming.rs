@@ -5,7 +5,7 @@ use serde::Deserialize;
 /// How fields are matched to columns.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Naming {
+pub(crate) enum FieldNaming {
     #[default]
     Exact,
     IgnoreCase,
@@ -13,7 +13,7 @@ pub(crate) enum Naming {
     SnakeCase,
 }
 
-impl Naming {
+impl FieldNaming {
     /// Returns the name of the column that the sink creates for a field.
     pub(crate) fn column_name(self, field: &str) -> String {
         match self {

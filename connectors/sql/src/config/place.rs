@@ -10,7 +10,7 @@ use oncesink_engine::path::Path;
 /// A field path, which says where a value comes from.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(try_from = "String")]
-pub(crate) enum Place {
+pub(crate) enum FieldPath {
     Record(Path),
     /// A path within the object from which the row is built. An empty path is the whole object.
     Row(Vec<String>),
@@ -20,7 +20,7 @@ pub(crate) enum Place {
     Schema,
 }
 
-impl TryFrom<String> for Place {
+impl TryFrom<String> for FieldPath {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
@@ -42,7 +42,7 @@ impl TryFrom<String> for Place {
     }
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for FieldPath {
     /// Formats the path as it is written in the configuration file.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -14,7 +14,7 @@ pub enum Replacement {
 
 /// A regex and its replacement.
 #[derive(Clone, Debug, Deserialize)]
-#[serde(try_from = "Written")]
+#[serde(try_from = "RawRouter")]
 pub struct Router {
     regex: Regex,
     anchored: Regex,
@@ -24,15 +24,15 @@ pub struct Router {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, expecting = "a table with regex and replacement")]
-struct Written {
+struct RawRouter {
     regex: String,
     replacement: String,
 }
 
-impl TryFrom<Written> for Router {
+impl TryFrom<RawRouter> for Router {
     type Error = String;
 
-    fn try_from(written: Written) -> Result<Self, String> {
+    fn try_from(written: RawRouter) -> Result<Self, String> {
         Self::new(&written.regex, &written.replacement)
     }
 }

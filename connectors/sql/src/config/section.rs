@@ -8,11 +8,11 @@ use oncesink_engine::config::Located;
 use serde::Deserialize;
 use serde::de::value::{Error, StrDeserializer};
 
-use super::events::{DeleteEvents, EventOptions, Flattened};
-use super::format::Format;
-use super::{ColumnKeys, Place, When};
+use super::events::{DeleteEvents, EventOptions, FlattenedRecords};
+use super::format::ValueFormat;
+use super::{ColumnOptions, FieldPath, RecordFilter};
 use crate::compat::table_config::{ColumnConfig, Delete, KeyFrom, Mode, TableConfig, UnknownFields, rules};
-use crate::config::naming::Naming;
+use crate::config::naming::FieldNaming;
 use crate::config::router::Router;
 use crate::config::template::{TableName, TopicName};
 use crate::decode::csv::{Csv, Header};
@@ -22,38 +22,38 @@ use oncesink_engine::path::Path;
 /// One table mapping, which says where some records of a topic go and how they are written. It has the
 /// options of [`TableConfig`] and those that only a configuration file can set.
 #[derive(Clone, Debug, Default, Deserialize)]
-#[serde(try_from = "Written")]
+#[serde(try_from = "RawSection")]
 pub struct Section {
     /// The options that `TableConfig` has, with implied defaults filled in. Its `columns` is empty.
     pub(crate) config: TableConfig,
-    pub(crate) columns: BTreeMap<String, Located<ColumnKeys>>,
-    pub(crate) way: Way,
+    pub(crate) columns: BTreeMap<String, Located<ColumnOptions>>,
+    pub(crate) write_mode: WriteMode,
     /// Whether `unknown_fields` is set explicitly, in which case it also applies to nested fields.
-    pub(crate) judges: bool,
+    pub(crate) unknown_fields_is_set: bool,
     pub(crate) is_debezium: bool,
     pub(crate) text: Option<Text>,
     /// The separator between the names of a flattened object and its fields.
     pub(crate) flatten: Option<String>,
     /// The path to the rows within the record's value.
     pub(crate) rows: Option<Vec<String>>,
-    pub(crate) when: When,
+    pub(crate) when: RecordFilter,
     /// The column that a soft delete sets.
     pub(crate) soft: Option<Located<String>>,
-    pub(crate) truncate: Option<Truncate>,
+    pub(crate) truncate: Option<TruncateAction>,
     pub(crate) events: EventOptions,
-    pub(crate) times: Option<Times>,
+    pub(crate) times: Option<EpochUnitOption>,
     /// Whether `non_finite = "null"` is set.
     pub(crate) nulls_non_finite: bool,
     pub(crate) newer: Option<Located<String>>,
     pub(crate) sql: Option<Located<String>>,
     /// Whether a custom `UPDATE` statement is allowed to match no row.
-    pub(crate) may_miss: bool,
+    pub(crate) ignores_missing_row: bool,
     /// Whether a missing table is created.
     pub(crate) creates: bool,
     /// Whether `unknown_fields = "add"` is set. It behaves like `"error"` if no column can be added.
     pub(crate) adds_columns: bool,
     /// `names`: how fields are matched to columns.
-    pub(crate) naming: Naming,
+    pub(crate) naming: FieldNaming,
     /// `exclude`: the fields of a row that are not written by name.
     pub(crate) excluded: Vec<String>,
     /// The entries of `rename_topic`.
@@ -67,7 +67,7 @@ pub struct Section {
 /// The values of the option `mode`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Way {
+pub(crate) enum WriteMode {
     #[default]
     Insert,
     Upsert,
@@ -80,7 +80,7 @@ pub(crate) enum Way {
 /// What a truncate event does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Truncate {
+pub(crate) enum TruncateAction {
     Apply,
     Skip,
 }
@@ -88,7 +88,7 @@ pub(crate) enum Truncate {
 /// The unit of numbers in time columns, for fields whose schema gives no unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Times {
+pub(crate) enum EpochUnitOption {
     EpochS,
     EpochMs,
     EpochUs,
@@ -100,14 +100,14 @@ pub(crate) enum Times {
 /// The values of `non_finite`.
 #[derive(Clone, Copy, PartialEq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-enum NonFiniteAs {
+enum NonFiniteOption {
     Keep,
     Null,
 }
 
 #[derive(PartialEq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-enum MissingRow {
+enum MissingRowOption {
     Error,
     Ignore,
 }
@@ -115,9 +115,9 @@ enum MissingRow {
 /// The value of the option `delete`, with the column name if it is `soft:<column>`.
 #[derive(Deserialize)]
 #[serde(try_from = "String")]
-struct Deletes(Delete, Option<String>);
+struct DeleteOption(Delete, Option<String>);
 
-impl TryFrom<String> for Deletes {
+impl TryFrom<String> for DeleteOption {
     type Error = String;
 
     fn try_from(word: String) -> Result<Self, String> {
@@ -135,12 +135,12 @@ impl TryFrom<String> for Deletes {
 /// The value of the option `unknown_fields`, including `"add"`, which [`UnknownFields`] lacks.
 #[derive(PartialEq, Deserialize)]
 #[serde(try_from = "String")]
-enum Unknown {
+enum UnknownFieldsOption {
     Add,
     Other(UnknownFields),
 }
 
-impl TryFrom<String> for Unknown {
+impl TryFrom<String> for UnknownFieldsOption {
     type Error = String;
 
     fn try_from(word: String) -> Result<Self, String> {
@@ -158,9 +158,9 @@ impl TryFrom<String> for Unknown {
 /// The options of one table mapping exactly as they are written, before validation.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename = "TableConfig")]
-struct Written {
+struct RawSection {
     table: Option<String>,
-    mode: Option<Way>,
+    mode: Option<WriteMode>,
     #[serde(default)]
     key: Vec<String>,
     #[serde(default)]
@@ -168,53 +168,53 @@ struct Written {
     key_from: Option<KeyFrom>,
     #[serde(default)]
     ignore_key_fields: Vec<String>,
-    delete: Option<Located<Deletes>>,
-    unknown_fields: Option<Unknown>,
+    delete: Option<Located<DeleteOption>>,
+    unknown_fields: Option<UnknownFieldsOption>,
     #[serde(default)]
     create: bool,
     zone: Option<String>,
     by_name: Option<bool>,
     #[serde(default)]
-    names: Naming,
+    names: FieldNaming,
     #[serde(default)]
     exclude: Vec<String>,
     #[serde(default)]
     rename_topic: Vec<Router>,
     #[serde(default)]
-    columns: BTreeMap<String, Located<ColumnKeys>>,
-    format: Option<Format>,
+    columns: BTreeMap<String, Located<ColumnOptions>>,
+    format: Option<ValueFormat>,
     fields: Option<Vec<String>>,
     delimiter: Option<String>,
     header: Option<Header>,
     null: Option<String>,
     flatten: Option<String>,
-    rows: Option<Place>,
+    rows: Option<FieldPath>,
     #[serde(default)]
-    when: When,
-    truncate: Option<Truncate>,
-    flattened: Option<Flattened>,
+    when: RecordFilter,
+    truncate: Option<TruncateAction>,
+    flattened: Option<FlattenedRecords>,
     delete_events: Option<DeleteEvents>,
-    times: Option<Times>,
-    non_finite: Option<NonFiniteAs>,
+    times: Option<EpochUnitOption>,
+    non_finite: Option<NonFiniteOption>,
     newer: Option<Located<String>>,
     sql: Option<Located<String>>,
-    missing_row: Option<MissingRow>,
+    missing_row: Option<MissingRowOption>,
 }
 
-impl Written {
+impl RawSection {
     fn is_debezium(&self) -> bool {
-        self.format == Some(Format::Debezium)
+        self.format == Some(ValueFormat::Debezium)
     }
 
     /// Returns how to decode values if the format is text or CSV, neither of which can be detected.
     fn text(&self) -> Result<Option<Text>, String> {
-        let is_whole = |place: &Place| matches!(place, Place::Record(Path::Value(names)) | Place::Row(names) if names.is_empty());
+        let is_whole = |place: &FieldPath| matches!(place, FieldPath::Record(Path::Value(names)) | FieldPath::Row(names) if names.is_empty());
         let takes_whole = self.columns.values().flat_map(|column| &column.value.from).any(is_whole);
         let mistake = match self.format {
-            Some(Format::Text | Format::Csv) if self.rows.is_some() || self.flatten.is_some() => {
+            Some(ValueFormat::Text | ValueFormat::Csv) if self.rows.is_some() || self.flatten.is_some() => {
                 "text and CSV have no nested objects; remove rows and flatten"
             }
-            Some(Format::Csv) => {
+            Some(ValueFormat::Csv) => {
                 let fields = self.fields.clone().unwrap_or_default();
                 let mut csv = Csv::new(fields, self.delimiter.as_deref())?;
                 (csv.header, csv.null) = (self.header.unwrap_or_default(), self.null.clone());
@@ -226,13 +226,13 @@ impl Written {
             _ if self.header.is_some() || self.null.is_some() => {
                 "header and null require format = \"csv\"; set that, or remove them"
             }
-            Some(Format::Text) if takes_whole || self.mode == Some(Way::Skip) => {
+            Some(ValueFormat::Text) if takes_whole || self.mode == Some(WriteMode::Skip) => {
                 return Ok(Some(Text::Whole));
             }
-            Some(Format::Text) => {
+            Some(ValueFormat::Text) => {
                 "format = \"text\" needs a column for the text; write for instance columns.line = \"value\""
             }
-            Some(Format::Debezium) | None => return Ok(None),
+            Some(ValueFormat::Debezium) | None => return Ok(None),
         };
         Err(mistake.to_owned())
     }
@@ -248,37 +248,38 @@ impl Written {
     }
 
     /// Returns the error message for the first combination of options that is not allowed.
-    fn conflict(&self, way: Way) -> Option<&'static str> {
+    fn conflict(&self, write_mode: WriteMode) -> Option<&'static str> {
         let (debezium, newer, sql, adds) =
             (self.is_debezium(), self.newer.is_some(), self.sql.is_some(), self.adds());
-        let by_key = matches!(way, Way::Upsert | Way::Update);
+        let by_key = matches!(write_mode, WriteMode::Upsert | WriteMode::Update);
         let delete = self.delete.as_ref().map(|delete| &delete.value);
         let (deletes, soft) = (
-            matches!(delete, Some(Deletes(Delete::Tombstone, _))),
-            matches!(delete, Some(Deletes(_, Some(_)))),
+            matches!(delete, Some(DeleteOption(Delete::Tombstone, _))),
+            matches!(delete, Some(DeleteOption(_, Some(_)))),
         );
-        let truncates = self.truncate == Some(Truncate::Apply);
+        let truncates = self.truncate == Some(TruncateAction::Apply);
         let of_table = self.table.is_some() || !self.key.is_empty() || newer || adds || deletes || truncates;
-        let begins = |place: &Place, words: &[&str]| match place {
-            Place::Record(Path::Value(names)) | Place::Row(names) => {
+        let begins = |place: &FieldPath, words: &[&str]| match place {
+            FieldPath::Record(Path::Value(names)) | FieldPath::Row(names) => {
                 names.first().is_some_and(|name| words.contains(&name.as_str()))
             }
-            Place::Record(Path::Header(name)) => words.contains(&name.as_str()),
+            FieldPath::Record(Path::Header(name)) => words.contains(&name.as_str()),
             _ => false,
         };
         let chooses_by_row = self.when.places().any(|place| begins(place, &["before", "after"]));
         let mut places =
             self.when.places().chain(self.columns.values().flat_map(|column| &column.value.from));
         let reads_op = places.any(|place| begins(place, &["op", "__op", "__deleted"]));
-        let adds_columns = self.unknown_fields == Some(Unknown::Add);
+        let adds_columns = self.unknown_fields == Some(UnknownFieldsOption::Add);
         let conflicts = [
             (
-                (self.create || adds_columns) && (sql || way == Way::Skip),
+                (self.create || adds_columns) && (sql || write_mode == WriteMode::Skip),
                 "create and unknown_fields = \"add\" need a table, so they cannot be used with sql or mode \
                  = \"skip\"; remove them",
             ),
             (
-                (self.create || adds_columns) && matches!(self.format, Some(Format::Text | Format::Csv)),
+                (self.create || adds_columns)
+                    && matches!(self.format, Some(ValueFormat::Text | ValueFormat::Csv)),
                 "create and unknown_fields = \"add\" need a schema, which text and CSV do not have; remove \
                  them, and use oncesink preview --ddl to print a CREATE TABLE statement",
             ),
@@ -304,25 +305,26 @@ impl Written {
             ),
             (!sql && self.missing_row.is_some(), "missing_row requires sql; remove it"),
             (
-                way == Way::Skip && (of_table || self.rows.is_some() || !self.columns.is_empty()),
+                write_mode == WriteMode::Skip
+                    && (of_table || self.rows.is_some() || !self.columns.is_empty()),
                 "mode = \"skip\" writes nothing; remove every option except when",
             ),
             (
-                way == Way::Replace && self.key.is_empty(),
+                write_mode == WriteMode::Replace && self.key.is_empty(),
                 "mode = \"replace\" needs the columns that the rows of one record share; write for instance key = [\"order_id\"]",
             ),
             (
-                way == Way::Replace && self.rows.is_none(),
+                write_mode == WriteMode::Replace && self.rows.is_none(),
                 "mode = \"replace\" needs the field path of the rows; write for instance rows = \
                  \"value.lines\"",
             ),
             (
-                way == Way::Replace && !self.accept_unique_indexes.is_empty(),
+                write_mode == WriteMode::Replace && !self.accept_unique_indexes.is_empty(),
                 "mode = \"replace\" only deletes and inserts; remove accept_unique_indexes",
             ),
             (debezium && self.rows.is_some(), "format = \"debezium\" finds the row by itself; remove rows"),
             (
-                debezium && way == Way::InsertIgnore,
+                debezium && write_mode == WriteMode::InsertIgnore,
                 "format = \"debezium\" requires mode = \"upsert\" (a copy), \"update\" or \"insert\" (a \
                  history)",
             ),
@@ -340,7 +342,7 @@ impl Written {
                 "flattened and delete_events require format = \"debezium\"; set that, or remove them",
             ),
             (
-                !debezium && self.times == Some(Times::Adaptive),
+                !debezium && self.times == Some(EpochUnitOption::Adaptive),
                 "times = \"adaptive\" requires format = \"debezium\"; otherwise use a unit such as \
                  \"epoch-ms\"",
             ),
@@ -367,24 +369,24 @@ impl Written {
     }
 }
 
-impl TryFrom<Written> for Section {
+impl TryFrom<RawSection> for Section {
     type Error = String;
 
-    fn try_from(written: Written) -> Result<Self, String> {
+    fn try_from(written: RawSection) -> Result<Self, String> {
         let implied = written.implies_upsert();
-        let way = written.mode.unwrap_or(if implied { Way::Upsert } else { Way::Insert });
-        if let Some(conflict) = written.conflict(way) {
+        let write_mode = written.mode.unwrap_or(if implied { WriteMode::Upsert } else { WriteMode::Insert });
+        if let Some(conflict) = written.conflict(write_mode) {
             return Err(conflict.to_owned());
         }
-        let mode = match way {
-            Way::Upsert => Mode::Upsert,
-            Way::Update => Mode::Update,
-            Way::InsertIgnore => Mode::InsertIgnore,
-            Way::Insert | Way::Replace | Way::Skip => Mode::Insert,
+        let mode = match write_mode {
+            WriteMode::Upsert => Mode::Upsert,
+            WriteMode::Update => Mode::Update,
+            WriteMode::InsertIgnore => Mode::InsertIgnore,
+            WriteMode::Insert | WriteMode::Replace | WriteMode::Skip => Mode::Insert,
         };
         let (is_debezium, text) = (written.is_debezium(), written.text()?);
         let (delete, soft) = match written.delete {
-            Some(Located { value: Deletes(delete, soft), at }) => {
+            Some(Located { value: DeleteOption(delete, soft), at }) => {
                 (Some(delete), soft.map(|value| Located { value, at }))
             }
             None => {
@@ -393,7 +395,7 @@ impl TryFrom<Written> for Section {
         };
         let rows = match written.rows {
             None => None,
-            Some(Place::Record(Path::Value(names))) => Some(names),
+            Some(FieldPath::Record(Path::Value(names))) => Some(names),
             Some(place) => {
                 return Err(format!(
                     "rows = \"{place}\": the path must be in the record's value; write for instance \
@@ -408,8 +410,8 @@ impl TryFrom<Written> for Section {
             )),
         };
         let ignored_key_fields = written.ignore_key_fields.iter().map(key_field).collect::<Result<_, _>>()?;
-        let (unknown_fields, judges, adds_columns) = match written.unknown_fields {
-            Some(Unknown::Other(word)) => (word, true, false),
+        let (unknown_fields, unknown_fields_is_set, adds_columns) = match written.unknown_fields {
+            Some(UnknownFieldsOption::Other(word)) => (word, true, false),
             add => (UnknownFields::Error, false, add.is_some()),
         };
         let config = TableConfig {
@@ -424,16 +426,16 @@ impl TryFrom<Written> for Section {
             by_name: written.by_name,
             columns: BTreeMap::new(),
         };
-        if way != Way::Replace {
+        if write_mode != WriteMode::Replace {
             rules(&config, implied)?;
         }
-        let Written { columns, when, truncate, times, newer, sql, missing_row, .. } = written;
-        let may_miss = missing_row == Some(MissingRow::Ignore);
+        let RawSection { columns, when, truncate, times, newer, sql, missing_row, .. } = written;
+        let ignores_missing_row = missing_row == Some(MissingRowOption::Ignore);
         Ok(Self {
             config,
             columns,
-            way,
-            judges,
+            write_mode,
+            unknown_fields_is_set,
             is_debezium,
             text,
             flatten: written.flatten,
@@ -443,10 +445,10 @@ impl TryFrom<Written> for Section {
             truncate,
             events: EventOptions { flattened: written.flattened, deletes: written.delete_events },
             times,
-            nulls_non_finite: written.non_finite == Some(NonFiniteAs::Null),
+            nulls_non_finite: written.non_finite == Some(NonFiniteOption::Null),
             newer,
             sql,
-            may_miss,
+            ignores_missing_row,
             creates: written.create,
             adds_columns,
             naming: written.names,
@@ -473,7 +475,7 @@ impl Section {
     pub fn deletes(&self) -> bool {
         let by_key =
             self.config.mode.folds() && self.config.delete == Some(Delete::Tombstone) && self.soft.is_none();
-        by_key || self.way == Way::Replace || self.truncate == Some(Truncate::Apply)
+        by_key || self.write_mode == WriteMode::Replace || self.truncate == Some(TruncateAction::Apply)
     }
 
     /// Returns the name of the table for a topic.
@@ -528,7 +530,7 @@ impl Section {
             self.nulls_non_finite,
             self.newer.is_some(),
             self.sql.is_some(),
-            self.way == Way::Skip,
+            self.write_mode == WriteMode::Skip,
             self.manages(),
         ];
         !more.contains(&true)
@@ -542,14 +544,14 @@ impl From<&TableConfig> for Section {
             .columns
             .iter()
             .map(|(name, column)| (name.clone(), Located { value: column.into(), at: None }));
-        let way = match config.mode {
-            Mode::Insert => Way::Insert,
-            Mode::Upsert => Way::Upsert,
-            Mode::Update => Way::Update,
-            Mode::InsertIgnore => Way::InsertIgnore,
+        let write_mode = match config.mode {
+            Mode::Insert => WriteMode::Insert,
+            Mode::Upsert => WriteMode::Upsert,
+            Mode::Update => WriteMode::Update,
+            Mode::InsertIgnore => WriteMode::InsertIgnore,
         };
         let config = TableConfig { columns: BTreeMap::new(), ..config.clone() };
-        Self { config, columns: columns.collect(), way, ..Self::default() }
+        Self { config, columns: columns.collect(), write_mode, ..Self::default() }
     }
 }
 
@@ -563,7 +565,7 @@ impl TryFrom<Section> for TableConfig {
         let has_lists = !(section.ignored_key_fields.is_empty()
             && section.excluded.is_empty()
             && section.routers.is_empty());
-        if !section.is_plain() || section.naming != Naming::Exact || has_lists {
+        if !section.is_plain() || section.naming != FieldNaming::Exact || has_lists {
             return Err("this connector does not support format, rows, when, times, newer, sql, create, \
                  names, ignore_key_fields, non_finite, exclude, rename_topic, unknown_fields = \"add\", \
                  soft deletes or mode = \"skip\"; they need a connector that is opened with plan::Keys");

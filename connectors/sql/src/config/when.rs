@@ -8,7 +8,7 @@ use oncesink_engine::Record;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::place::Place;
+use super::place::FieldPath;
 use crate::decode::document::{Document, Node};
 use crate::decode::json::Refusal;
 use crate::decode::key::Key;
@@ -18,30 +18,30 @@ use oncesink_engine::path::Path;
 /// A record filter: a list of field paths, each with the values that it accepts.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(try_from = "BTreeMap<String, Value>")]
-pub(crate) struct When(Vec<(Place, Vec<Wanted>)>);
+pub(crate) struct RecordFilter(Vec<(FieldPath, Vec<AcceptedValue>)>);
 
 /// A value that a filter accepts. It is compared as text, because headers have no types.
 #[derive(Clone, Debug, PartialEq)]
-struct Wanted {
+struct AcceptedValue {
     text: String,
     is_number: bool,
 }
 
-impl Wanted {
+impl AcceptedValue {
     fn is(&self, text: &str) -> bool {
         self.text == text || (self.is_number && Decimal::parse(&self.text) == Decimal::parse(text))
     }
 }
 
-impl TryFrom<BTreeMap<String, Value>> for When {
+impl TryFrom<BTreeMap<String, Value>> for RecordFilter {
     type Error = String;
 
     fn try_from(written: BTreeMap<String, Value>) -> Result<Self, String> {
         let condition = |(name, value): (String, Value)| {
             let wanted = |value: &Value| match value {
-                Value::String(text) => Some(Wanted { text: text.clone(), is_number: false }),
+                Value::String(text) => Some(AcceptedValue { text: text.clone(), is_number: false }),
                 Value::Number(_) | Value::Bool(_) => {
-                    Some(Wanted { text: value.to_string(), is_number: value.is_number() })
+                    Some(AcceptedValue { text: value.to_string(), is_number: value.is_number() })
                 }
                 _ => None,
             };
@@ -54,8 +54,8 @@ impl TryFrom<BTreeMap<String, Value>> for When {
                      \"value.type\" = \"paid\" }}"
                 ));
             };
-            match Place::try_from(name)? {
-                place @ (Place::Row(_) | Place::Index) => Err(format!(
+            match FieldPath::try_from(name)? {
+                place @ (FieldPath::Row(_) | FieldPath::Index) => Err(format!(
                     "{place}: when selects records, not rows; use a field path in value, key or headers"
                 )),
                 place => Ok((place, values)),
@@ -65,23 +65,23 @@ impl TryFrom<BTreeMap<String, Value>> for When {
     }
 }
 
-impl When {
+impl RecordFilter {
     /// Returns whether the filter has no conditions, and so matches every record.
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub(crate) fn places(&self) -> impl Iterator<Item = &Place> {
+    pub(crate) fn places(&self) -> impl Iterator<Item = &FieldPath> {
         self.0.iter().map(|(place, _)| place)
     }
 
     /// Returns whether the filter reads the record's value or its schema, which a tombstone does not have.
     pub(crate) fn reads_value(&self) -> bool {
-        self.places().any(|place| matches!(place, Place::Record(Path::Value(_)) | Place::Schema))
+        self.places().any(|place| matches!(place, FieldPath::Record(Path::Value(_)) | FieldPath::Schema))
     }
 
     /// Returns the field paths for which only one value is accepted.
-    pub(crate) fn fixed_places(&self) -> impl Iterator<Item = &Place> {
+    pub(crate) fn fixed_paths(&self) -> impl Iterator<Item = &FieldPath> {
         self.0.iter().filter(|(_, values)| values.len() == 1).map(|(place, _)| place)
     }
 
@@ -105,22 +105,28 @@ impl When {
         for (place, values) in &self.0 {
             let number = |number: i64| Cow::Owned(number.to_string());
             let found = match (place, value) {
-                (Place::Record(Path::Value(path)), Some(value)) => value.at(path)?.and_then(text),
-                (Place::Schema, Some(value)) => {
+                (FieldPath::Record(Path::Value(path)), Some(value)) => value.at(path)?.and_then(text),
+                (FieldPath::Schema, Some(value)) => {
                     value.node.schema.as_ref().and_then(|schema| schema.name.as_deref()).map(Cow::Borrowed)
                 }
-                (Place::Record(Path::Value(_)) | Place::Schema | Place::Row(_) | Place::Index, _) => continue,
-                (Place::Record(Path::Key(path)), _) => match key.as_ref().map_err(Clone::clone)? {
+                (
+                    FieldPath::Record(Path::Value(_))
+                    | FieldPath::Schema
+                    | FieldPath::Row(_)
+                    | FieldPath::Index,
+                    _,
+                ) => continue,
+                (FieldPath::Record(Path::Key(path)), _) => match key.as_ref().map_err(Clone::clone)? {
                     Key::Text(text) if path.is_empty() => Some(Cow::Borrowed(*text)),
                     key => key.at(path).and_then(text),
                 },
-                (Place::Record(Path::Header(name)), _) => {
+                (FieldPath::Record(Path::Header(name)), _) => {
                     record.headers().last(name).map(String::from_utf8_lossy)
                 }
-                (Place::Record(Path::Topic), _) => Some(record.topic().into()),
-                (Place::Record(Path::Partition), _) => Some(number(record.partition().into())),
-                (Place::Record(Path::Offset), _) => Some(number(record.offset())),
-                (Place::Record(Path::Timestamp), _) => record.timestamp().map(number),
+                (FieldPath::Record(Path::Topic), _) => Some(record.topic().into()),
+                (FieldPath::Record(Path::Partition), _) => Some(number(record.partition().into())),
+                (FieldPath::Record(Path::Offset), _) => Some(number(record.offset())),
+                (FieldPath::Record(Path::Timestamp), _) => record.timestamp().map(number),
             };
             if !found.is_some_and(|found| values.iter().any(|wanted| wanted.is(&found))) {
                 return Ok(false);

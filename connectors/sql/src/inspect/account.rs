@@ -9,10 +9,10 @@ use std::collections::BTreeMap;
 use oncesink_engine::config::nearest;
 use oncesink_engine::{Account, Met, Reason, Record, names};
 
-use super::ambiguous::{self, Readings};
+use super::ambiguous::{self, MisreadDetector};
 use crate::batch::encode::Mappings;
 use crate::compat::column::Table;
-use crate::config::Place;
+use crate::config::FieldPath;
 use crate::decode::arena::Arena;
 use crate::decode::json::{below, fields};
 use crate::decode::key::Key;
@@ -31,12 +31,12 @@ const RECORDS_FOR_FIELDS: usize = 20;
 
 /// The sampled data that one table mapping received, grouped by the root of a field path.
 #[derive(Default)]
-struct Seen<'r> {
-    values: Vec<Root<'r>>,
-    rows: Vec<Root<'r>>,
-    keys: Vec<Root<'r>>,
-    headers: Vec<Root<'r>>,
-    readings: Readings,
+struct SampledRoots<'r> {
+    values: Vec<PathRoot<'r>>,
+    rows: Vec<PathRoot<'r>>,
+    keys: Vec<PathRoot<'r>>,
+    headers: Vec<PathRoot<'r>>,
+    readings: MisreadDetector,
 }
 
 impl<T: Table> Mappings<T> {
@@ -45,7 +45,8 @@ impl<T: Table> Mappings<T> {
     pub fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
         let topic = self.topic(topic).ok()?;
         let arena = Arena::default();
-        let mut seen: Vec<Seen<'_>> = topic.sections.iter().map(|_| Seen::default()).collect();
+        let mut seen: Vec<SampledRoots<'_>> =
+            topic.sections.iter().map(|_| SampledRoots::default()).collect();
         let (mut left, mut known, mut walker) = (Vec::new(), BTreeMap::new(), Walker::new(topic, &arena));
         let names_places =
             topic.mappings().any(|mapping| !mapping.places.is_empty() || !mapping.section.is_plain());
@@ -74,8 +75,8 @@ impl<T: Table> Mappings<T> {
                         || step.is_taken(&name);
                     *known.entry((mapping.section.rows.clone(), name)).or_insert(false) |= is_known;
                 }
-                seen[step.section].note(step);
-                left_out(step, &mut left);
+                seen[step.section].add(step);
+                collect_dropped_fields(step, &mut left);
                 Ok(())
             });
         }
@@ -85,13 +86,14 @@ impl<T: Table> Mappings<T> {
         {
             misread.extend(seen.readings.warnings(mapping));
             let rows = mapping.section.rows.iter().filter(|path| !path.is_empty());
-            places
-                .extend(rows.map(|path| seen.met(mapping, "", &[Place::Record(Path::Value(path.clone()))])));
             places.extend(
-                mapping.places.iter().map(|(column, places)| {
-                    seen.met(mapping, &mapping.table.columns()[*column].name, places)
+                rows.map(|path| {
+                    seen.best_match(mapping, "", &[FieldPath::Record(Path::Value(path.clone()))])
                 }),
             );
+            places.extend(mapping.places.iter().map(|(column, places)| {
+                seen.best_match(mapping, &mapping.table.columns()[*column].name, places)
+            }));
         }
         // If the last mapping skips all other records, a mistake in a `when` drops records without any error.
         let unmet = (1..)
@@ -114,36 +116,38 @@ impl<T: Table> Mappings<T> {
     }
 }
 
-impl<'r> Seen<'r> {
-    fn note<T: Table>(&mut self, step: &Step<'_, 'r, T>) {
+impl<'r> SampledRoots<'r> {
+    fn add<T: Table>(&mut self, step: &Step<'_, 'r, T>) {
         let input = step.input;
         self.readings.note(step);
-        self.rows.extend(step.row.filter(|_| step.action == Action::Write).map(|row| Root::Json(row.raw)));
+        self.rows
+            .extend(step.row.filter(|_| step.action == Action::Write).map(|row| PathRoot::Json(row.raw)));
         if step.element > Some(0) || matches!(step.action, Action::Clear | Action::Truncate) {
             return;
         }
-        self.values.extend(input.value.map(|value| Root::Json(value.node.raw)));
+        self.values.extend(input.value.map(|value| PathRoot::Json(value.node.raw)));
         self.keys.extend(match input.key {
-            Ok(Key::Text(_)) => Some(Root::Json("\"\"")),
-            key => key.as_ref().ok().and_then(|key| key.at(&[])).map(|key| Root::Json(key.raw)),
+            Ok(Key::Text(_)) => Some(PathRoot::Json("\"\"")),
+            key => key.as_ref().ok().and_then(|key| key.at(&[])).map(|key| PathRoot::Json(key.raw)),
         });
-        self.headers
-            .push(Root::Headers(input.record.headers().iter().map(|(name, _)| name.into_owned()).collect()));
+        self.headers.push(PathRoot::Headers(
+            input.record.headers().iter().map(|(name, _)| name.into_owned()).collect(),
+        ));
     }
 
     /// Counts the records that have each of these field paths, and returns the result for the most frequent
     /// path.
-    fn met<T: Table>(&self, mapping: &Mapping<T>, column: &str, places: &[Place]) -> Met {
-        let one = |place: &Place| {
+    fn best_match<T: Table>(&self, mapping: &Mapping<T>, column: &str, places: &[FieldPath]) -> Met {
+        let one = |place: &FieldPath| {
             let (roots, names) = match (mapping.in_row(place), place) {
                 (Some(names), _) => (&self.rows, names),
-                (_, Place::Record(Path::Key(names))) => (&self.keys, &names[..]),
-                (_, Place::Record(Path::Header(name))) => (&self.headers, std::slice::from_ref(name)),
-                (_, Place::Record(Path::Value(names))) => (&self.values, &names[..]),
+                (_, FieldPath::Record(Path::Key(names))) => (&self.keys, &names[..]),
+                (_, FieldPath::Record(Path::Header(name))) => (&self.headers, std::slice::from_ref(name)),
+                (_, FieldPath::Record(Path::Value(names))) => (&self.values, &names[..]),
                 _ => (&self.values, &[][..]),
             };
             let found = roots.iter().filter(|root| root.at(names).is_some()).count();
-            let instead = if found == 0 { instead(place, names, roots) } else { String::new() };
+            let instead = if found == 0 { describe_alternatives(place, names, roots) } else { String::new() };
             Met::new(column.to_owned(), place.to_string(), found, roots.len(), instead)
         };
         places[1..]
@@ -154,12 +158,12 @@ impl<'r> Seen<'r> {
 }
 
 /// The part of a record at which a field path begins.
-enum Root<'r> {
+enum PathRoot<'r> {
     Json(&'r str),
     Headers(Vec<String>),
 }
 
-impl Root<'_> {
+impl PathRoot<'_> {
     fn at(&self, names: &[String]) -> Option<&str> {
         match self {
             Self::Json(raw) => below(raw, names),
@@ -171,19 +175,19 @@ impl Root<'_> {
 }
 
 /// Describes what the records have at the first step of the path that they lack.
-fn instead(path: &Place, names: &[String], roots: &[Root<'_>]) -> String {
+fn describe_alternatives(path: &FieldPath, names: &[String], roots: &[PathRoot<'_>]) -> String {
     let root = match path {
-        Place::Record(Path::Header(_)) => {
+        FieldPath::Record(Path::Header(_)) => {
             let mut there = Vec::new();
             for root in roots {
-                if let Root::Headers(headers) = root {
+                if let PathRoot::Headers(headers) = root {
                     headers.iter().for_each(|name| add(&mut there, name));
                 }
             }
-            return has("a record", &there, names.last());
+            return describe_fields("a record", &there, names.last());
         }
-        Place::Record(Path::Key(_)) => "the key",
-        Place::Row(_) => "the row",
+        FieldPath::Record(Path::Key(_)) => "the key",
+        FieldPath::Row(_) => "the row",
         _ => "the value",
     };
     for depth in (0..names.len()).rev() {
@@ -199,7 +203,7 @@ fn instead(path: &Place, names: &[String], roots: &[Root<'_>]) -> String {
             }
         }
         match shape {
-            _ if !there.is_empty() => return has(place, &there, names.get(depth)),
+            _ if !there.is_empty() => return describe_fields(place, &there, names.get(depth)),
             Some(shape) => return format!("{} is {shape}", names::kept(place)),
             None => {}
         }
@@ -214,7 +218,7 @@ fn add(there: &mut Vec<String>, name: &str) {
 }
 
 /// Returns a hint such as `customer has id, name, address; did you mean name?`.
-fn has(place: &str, there: &[String], wanted: Option<&String>) -> String {
+fn describe_fields(place: &str, there: &[String], wanted: Option<&String>) -> String {
     if there.is_empty() {
         return format!("{} has no fields", names::kept(place));
     }
@@ -225,7 +229,7 @@ fn has(place: &str, there: &[String], wanted: Option<&String>) -> String {
 
 /// Collects the nested fields that are silently dropped: those next to a mapped field path, if the
 /// configuration does not say what to do with them.
-fn left_out<T: Table>(step: &Step<'_, '_, T>, out: &mut Vec<String>) {
+fn collect_dropped_fields<T: Table>(step: &Step<'_, '_, T>, out: &mut Vec<String>) {
     let mapping = step.mapping;
     if mapping.deep || mapping.absent.is_some() || mapping.unknown == Unknown::Ignore {
         return;

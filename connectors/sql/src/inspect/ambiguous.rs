@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use crate::compat::capability::Class;
 use crate::compat::column::Table;
-use crate::config::Times;
+use crate::config::EpochUnitOption;
 use crate::decode::debezium::{Connector, is_unavailable};
 use crate::decode::document::Node;
 use crate::decode::json;
@@ -24,7 +24,7 @@ use crate::value::{self, DAY, Reading, Unit, Zone};
 
 /// Another way to read a value.
 #[derive(Clone, Copy, PartialEq)]
-enum Suspicion {
+enum AlternativeReading {
     Hex,
     /// The unit in use, and the one that gives a plausible time.
     Unit(Unit, Unit),
@@ -33,7 +33,7 @@ enum Suspicion {
 
 /// For each column of a table mapping, the suspicion against each of its sampled values.
 #[derive(Default)]
-pub(crate) struct Readings(BTreeMap<usize, Vec<Option<Suspicion>>>);
+pub(crate) struct MisreadDetector(BTreeMap<usize, Vec<Option<AlternativeReading>>>);
 
 /// Returns the columns of a table mapping whose values can have a second reading.
 pub(crate) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (usize, &Converter)> {
@@ -70,7 +70,7 @@ pub(super) fn zone_warning<T: Table>(mapping: &Mapping<T>) -> Option<String> {
     ))
 }
 
-impl Readings {
+impl MisreadDetector {
     /// Adds the values of one row.
     pub(crate) fn note<T: Table>(&mut self, step: &Step<'_, '_, T>) {
         if step.action != Action::Write || columns(step.mapping).next().is_none() {
@@ -97,26 +97,26 @@ impl Readings {
             self.0
                 .entry(column)
                 .or_default()
-                .extend(values.iter().filter_map(|node| judge(converter, node, writer)));
+                .extend(values.iter().filter_map(|node| check_reading(converter, node, writer)));
         }
     }
 
     /// Returns a warning for each column that is probably misread, with a name that identifies the warning.
     pub(crate) fn warnings<T: Table>(&self, mapping: &Mapping<T>) -> Vec<(String, String)> {
-        let warning = |(column, values): (&usize, &Vec<Option<Suspicion>>)| {
-            let count = |one: Suspicion| values.iter().filter(|other| **other == Some(one)).count();
-            let mut kinds: Vec<Suspicion> = values.iter().flatten().copied().collect();
+        let warning = |(column, values): (&usize, &Vec<Option<AlternativeReading>>)| {
+            let count = |one: AlternativeReading| values.iter().filter(|other| **other == Some(one)).count();
+            let mut kinds: Vec<AlternativeReading> = values.iter().flatten().copied().collect();
             kinds.dedup();
             let suspicion = kinds.into_iter().max_by_key(|one| count(*one))?;
             let (finding, word, otherwise) = match suspicion {
-                Suspicion::Hex if count(suspicion) == values.len() => (
+                AlternativeReading::Hex if count(suspicion) == values.len() => (
                     "all sampled values consist of hexadecimal digits, but they are read as base64. If the \
                      source has binary.handling.mode=hex"
                         .to_owned(),
                     "hex",
                     "base64",
                 ),
-                Suspicion::Unit(used, plausible) if count(suspicion) * 2 >= values.len() => {
+                AlternativeReading::Unit(used, plausible) if count(suspicion) * 2 >= values.len() => {
                     let [used, plausible] = [used, plausible].map(|unit| Reading::Epoch(unit).name());
                     let finding = format!(
                         "the sampled numbers are read as {used:?}, which gives implausible times. If the \
@@ -124,7 +124,7 @@ impl Readings {
                     );
                     (finding, plausible, used)
                 }
-                Suspicion::Unsigned => (
+                AlternativeReading::Unsigned => (
                     "the sample has negative integers from MySQL, which is how Debezium sends a bigint \
                      unsigned of 2^63 or more. If the source's column has that type"
                         .to_owned(),
@@ -174,18 +174,22 @@ fn find<'b, T: Table>(
 }
 
 /// Returns `None` if a value is no evidence, and `Some(None)` if it supports the reading in use.
-fn judge(converter: &Converter, node: &Node<'_>, writer: Writer<'_, '_>) -> Option<Option<Suspicion>> {
+fn check_reading(
+    converter: &Converter,
+    node: &Node<'_>,
+    writer: Writer<'_, '_>,
+) -> Option<Option<AlternativeReading>> {
     let (raw, schema) = (node.raw, node.schema.as_deref());
     if converter.class == Class::Bytes {
         return (schema.is_none() && raw.starts_with('"') && raw != "\"\"")
-            .then(|| is_hex(raw).then_some(Suspicion::Hex));
+            .then(|| is_hex(raw).then_some(AlternativeReading::Hex));
     }
     let count = raw.parse::<i64>().ok().filter(|count| *count != 0)?;
     if converter.class == Class::Decimal {
         let is_overflow = count < 0
             && schema.is_none_or(|schema| schema.of == Type::Int64)
             && writer.connector() == Some(Connector::Mysql);
-        return is_overflow.then_some(Some(Suspicion::Unsigned));
+        return is_overflow.then_some(Some(AlternativeReading::Unsigned));
     }
     if schema.is_some_and(|schema| !matches!(schema.kind, Kind::Plain)) {
         return None;
@@ -206,11 +210,11 @@ fn judge(converter: &Converter, node: &Node<'_>, writer: Writer<'_, '_>) -> Opti
         return Some(None);
     }
     // With times = "adaptive", a number that is too large is judged when its record is written.
-    if converter.times == Some(Times::Adaptive)
+    if converter.times == Some(EpochUnitOption::Adaptive)
         && !value::micros(raw, used).is_ok_and(|micros| (-tiny..=tiny).contains(&micros))
     {
         return None;
     }
     let plausible = UNITS.into_iter().find(|unit| is_within(*unit, &usual));
-    Some(plausible.map(|plausible| Suspicion::Unit(used, plausible)))
+    Some(plausible.map(|plausible| AlternativeReading::Unit(used, plausible)))
 }

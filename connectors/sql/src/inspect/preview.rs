@@ -30,23 +30,22 @@ impl<T: Table> Mappings<T> {
     pub fn previews(&self, record: &Record<'_>) -> Result<Vec<(String, Preview)>, SinkError> {
         let mut previews = Vec::new();
         let arena = Arena::default();
-        let outcome = Records::new(self.topic(record.topic())?, &arena).read(record, |step, row| {
-            let mut cells = Vec::new();
-            for (index, column) in step.mapping.table.columns().iter().enumerate() {
-                row.encoded(step, index)?;
-                cells.extend(
-                    row.cells[index]
-                        .as_ref()
-                        .map(|cell| (column.name.clone(), shown(cell, &step.mapping.converters[index]))),
-                );
-            }
-            let stays = step.action == Action::Write || step.mapping.section.soft.is_some();
-            previews.push((
-                step.mapping.table.display(),
-                if stays { Preview::Row(cells) } else { Preview::Delete(cells) },
-            ));
-            Ok(())
-        });
+        let outcome =
+            Records::new(self.topic(record.topic())?, &arena).read(record, |step, row| {
+                let mut cells = Vec::new();
+                for (index, column) in step.mapping.table.columns().iter().enumerate() {
+                    row.encoded(step, index)?;
+                    cells.extend(row.cells[index].as_ref().map(|cell| {
+                        (column.name.clone(), format_cell(cell, &step.mapping.converters[index]))
+                    }));
+                }
+                let stays = step.action == Action::Write || step.mapping.section.soft.is_some();
+                previews.push((
+                    step.mapping.table.display(),
+                    if stays { Preview::Row(cells) } else { Preview::Delete(cells) },
+                ));
+                Ok(())
+            });
         outcome.map(|()| previews).map_err(|bad| (*bad).into())
     }
 
@@ -105,7 +104,7 @@ impl<T: Table> Mappings<T> {
 
 /// Formats a cell as JSON. A time whose unit comes from a schema or from `times` is shown as the resulting
 /// time.
-fn shown(cell: &RowCell<'_>, converter: &Converter) -> String {
+fn format_cell(cell: &RowCell<'_>, converter: &Converter) -> String {
     match cell {
         RowCell::Null | RowCell::Unfit(_) => "null".to_owned(),
         RowCell::Json(raw) => raw.to_string(),

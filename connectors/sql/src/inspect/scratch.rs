@@ -8,12 +8,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use oncesink_engine::config::Located;
 
-use super::dry::{Declared, DeclaredColumn, Declarer};
+use super::dry::{DeclaredColumn, DeclaredTable, TableFactory};
 use crate::compat::capability::Target;
-use crate::config::{ColumnKeys, Place};
+use crate::config::{ColumnOptions, FieldPath};
 use crate::map::mapping::Tombstones;
 use crate::map::source::Source;
-use crate::plan::{Changes, Mapping, Mappings, Mode, Path, Planned, Table, TableName};
+use crate::plan::{Changes, EncodedBatch, Mapping, Mappings, Mode, Path, Table, TableName};
 use crate::route::topic::Taker;
 
 /// The columns that a scratch table has after those of its real table. They identify the record that last
@@ -22,7 +22,7 @@ pub(crate) const RECORD_COLUMNS: [&str; 3] = ["oncesink topic", "oncesink partit
 
 /// A real table and the ways in which a sink writes it.
 #[derive(Debug)]
-pub(crate) struct Destination<T> {
+pub(crate) struct DestinationTable<T> {
     pub(crate) table: Arc<T>,
     pub(crate) topics: BTreeSet<String>,
     /// The keys by which single rows are written.
@@ -49,7 +49,7 @@ pub(crate) struct Destination<T> {
     pub(crate) record_columns: [Option<usize>; 3],
 }
 
-impl<T: Table> Destination<T> {
+impl<T: Table> DestinationTable<T> {
     fn new(mappings: &[(&str, &Mapping<T>)], table: Arc<T>) -> Self {
         let each = || mappings.iter().map(|(_, mapping)| *mapping);
         let keys = |replaces: bool| {
@@ -98,7 +98,7 @@ fn last_record_wins<T: Table>(mapping: &Mapping<T>) -> bool {
 
 /// What the replayed records did with the columns of a table.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Usage {
+pub(crate) struct ColumnUsage {
     /// The columns for which some record had a value or NULL.
     pub(crate) written: BTreeSet<usize>,
     /// The columns that some record omitted from a row that it may have created.
@@ -108,7 +108,7 @@ pub(crate) struct Usage {
     pub(crate) has_deletes: bool,
 }
 
-impl Usage {
+impl ColumnUsage {
     fn add(&mut self, changes: &Changes, mode: Mode, columns: usize) {
         self.has_deletes |= changes.truncate().is_some() || !changes.deletes().is_empty();
         for chosen in changes.groups().filter(|_| mode != Mode::Update) {
@@ -129,13 +129,13 @@ impl Usage {
 
 /// The usage of each scratch table, by its name.
 #[derive(Debug)]
-pub(crate) struct Usages(Mutex<BTreeMap<String, Usage>>);
+pub(crate) struct ScratchUsages(Mutex<BTreeMap<String, ColumnUsage>>);
 
-impl<T: Table> Declarer<T> {
+impl<T: Table> TableFactory<T> {
     /// Returns a table with the [`RECORD_COLUMNS`] appended.
     pub(crate) fn with_record_columns(self, table: &T) -> T {
         let columns = RECORD_COLUMNS.map(|name| DeclaredColumn::new(name, "bigint", self.target));
-        let mut declared = Declared::named(&TableName { schema: None, table: String::new() });
+        let mut declared = DeclaredTable::named(&TableName { schema: None, table: String::new() });
         declared.columns = columns.into();
         (self.extended)(table, (self.table)(&declared))
     }
@@ -148,14 +148,15 @@ impl<T: Table> Mappings<T> {
     }
 
     /// Returns the existing tables that the mappings write, sorted by name.
-    pub(crate) fn destinations(&self) -> Vec<Destination<T>> {
+    pub(crate) fn destinations(&self) -> Vec<DestinationTable<T>> {
         let mut by_table: BTreeMap<String, Vec<(&str, &Mapping<T>)>> = BTreeMap::new();
         for (topic, mapping) in self.each_mapping() {
             if !mapping.is_statement() && mapping.absent.is_none() {
                 by_table.entry(mapping.table.sql()).or_default().push((topic, mapping));
             }
         }
-        let destination = |all: &Vec<(&str, &Mapping<T>)>| Destination::new(all, Arc::clone(&all[0].1.table));
+        let destination =
+            |all: &Vec<(&str, &Mapping<T>)>| DestinationTable::new(all, Arc::clone(&all[0].1.table));
         by_table.values().map(destination).collect()
     }
 
@@ -163,27 +164,27 @@ impl<T: Table> Mappings<T> {
     /// are stored. `scratch` pairs each of their destinations with its scratch table.
     pub(crate) fn redirected(
         &self,
-        declarer: Declarer<T>,
+        table_factory: TableFactory<T>,
         topics: &[(usize, &str)],
-        scratch: &[(&Destination<T>, Arc<T>)],
+        scratch: &[(&DestinationTable<T>, Arc<T>)],
     ) -> Result<Self, String> {
         let mut redirected = Self::default();
         for (number, name) in topics {
             let topic = self.topic(name).map_err(|failure| failure.message)?;
             let redirect = |section: &Taker<T>| match section {
                 Taker::Skip(when) => Ok(Taker::Skip(when.clone())),
-                Taker::Write(mapping) => redirect(mapping, declarer, *number, scratch),
+                Taker::Write(mapping) => redirect(mapping, table_factory, *number, scratch),
             };
             redirected.add_sections(name, topic.sections.iter().map(redirect).collect::<Result<_, _>>()?);
         }
-        let usages = scratch.iter().map(|(_, table)| (table.sql(), Usage::default()));
-        redirected.usages = Some(Usages(Mutex::new(usages.collect())));
+        let usages = scratch.iter().map(|(_, table)| (table.sql(), ColumnUsage::default()));
+        redirected.usages = Some(ScratchUsages(Mutex::new(usages.collect())));
         Ok(redirected)
     }
 
     /// If the mappings are redirected, drops all work that is not for a scratch table and records the rest.
-    pub(crate) fn confine_to_scratch(&self, mut planned: Planned) -> Planned {
-        let Some(Usages(usages)) = &self.usages else { return planned };
+    pub(crate) fn confine_to_scratch(&self, mut planned: EncodedBatch) -> EncodedBatch {
+        let Some(ScratchUsages(usages)) = &self.usages else { return planned };
         let mut usages = usages.lock().unwrap_or_else(PoisonError::into_inner);
         planned.targets.retain(|(index, changes)| {
             let target = &self.targets()[*index];
@@ -194,8 +195,8 @@ impl<T: Table> Mappings<T> {
     }
 
     /// Returns what the records so far did to a scratch table.
-    pub(crate) fn usage(&self, scratch: &T) -> Usage {
-        let Some(Usages(usages)) = &self.usages else { return Usage::default() };
+    pub(crate) fn usage(&self, scratch: &T) -> ColumnUsage {
+        let Some(ScratchUsages(usages)) = &self.usages else { return ColumnUsage::default() };
         let usages = usages.lock().unwrap_or_else(PoisonError::into_inner);
         usages.get(&scratch.sql()).cloned().unwrap_or_default()
     }
@@ -203,24 +204,24 @@ impl<T: Table> Mappings<T> {
 
 fn redirect<T: Table>(
     mapping: &Mapping<T>,
-    declarer: Declarer<T>,
+    table_factory: TableFactory<T>,
     topic: usize,
-    scratch: &[(&Destination<T>, Arc<T>)],
+    scratch: &[(&DestinationTable<T>, Arc<T>)],
 ) -> Result<Taker<T>, String> {
     let mut section = mapping.section.clone();
     if let Some(name) = &mapping.absent {
-        return declarer.before(section, name.clone());
+        return table_factory.map_absent_table(section, name.clone());
     }
     let found = scratch.iter().find(|(destination, _)| destination.table.sql() == mapping.table.sql());
     let Some((destination, table)) = found.filter(|_| !mapping.is_statement()) else {
-        return declarer.onto(section, Arc::clone(&mapping.table));
+        return table_factory.map_table(section, Arc::clone(&mapping.table));
     };
-    let from = |path| ColumnKeys { from: vec![Place::Record(path)], ..ColumnKeys::default() };
-    let topic = ColumnKeys { constant: Some(topic.to_string()), ..ColumnKeys::default() };
+    let from = |path| ColumnOptions { from: vec![FieldPath::Record(path)], ..ColumnOptions::default() };
+    let topic = ColumnOptions { constant: Some(topic.to_string()), ..ColumnOptions::default() };
     for (name, value) in RECORD_COLUMNS.into_iter().zip([topic, from(Path::Partition), from(Path::Offset)]) {
         section.columns.insert(name.to_owned(), Located { value, at: None });
     }
-    let mut taker = declarer.onto(section, Arc::clone(table))?;
+    let mut taker = table_factory.map_table(section, Arc::clone(table))?;
     // The scratch table starts without the rows that these records update, so they have to create them.
     if let (Taker::Write(mapping), true) = (&mut taker, destination.only_updates) {
         mapping.mode = Mode::Upsert;

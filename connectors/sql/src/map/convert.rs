@@ -11,7 +11,7 @@ use oncesink_engine::Reason;
 use super::cell::{RowCell, no_non_finite};
 use crate::compat::capability::{Class, Target};
 use crate::compat::column::{Detail, NonFinite, Table, Takes};
-use crate::config::{Conversion, Times};
+use crate::config::{EpochUnitOption, ValueConversion};
 use crate::decode::debezium::{self, Connector};
 use crate::decode::document::{Document, Node};
 use crate::decode::json;
@@ -28,8 +28,8 @@ pub(crate) struct Converter {
     pub(crate) class: Class,
     pub(crate) detail: Detail,
     pub(crate) form: Form,
-    pub(crate) conversion: Option<Conversion>,
-    pub(crate) times: Option<Times>,
+    pub(crate) conversion: Option<ValueConversion>,
+    pub(crate) times: Option<EpochUnitOption>,
     /// What stands behind an instant that is written as text. MySQL reads no `Z`, and our sessions there are in UTC.
     utc: &'static str,
     /// Whether a time column takes MySQL's range of -838:59:59 to 838:59:59.
@@ -65,7 +65,12 @@ impl Writer<'_, '_> {
 type Converted<'b> = Result<RowCell<'b>, Fault>;
 
 impl Converter {
-    pub(crate) fn new<T: Table>(table: &T, column: usize, form: Form, times: Option<Times>) -> Self {
+    pub(crate) fn new<T: Table>(
+        table: &T,
+        column: usize,
+        form: Form,
+        times: Option<EpochUnitOption>,
+    ) -> Self {
         let detail = table.detail(column);
         let class = detail.element.or(table.target().and_then(|_| table.class(column)));
         let class = class.unwrap_or(match table.columns()[column].takes {
@@ -181,11 +186,11 @@ impl Converter {
         let is_debezium = writer.is_debezium();
         let is_string = raw.starts_with('"');
         match (self.conversion, schema.map(|schema| &schema.kind)) {
-            (Some(Conversion::Decimal(scale)), None | Some(Kind::Plain | Kind::Bytes)) => {
+            (Some(ValueConversion::Decimal(scale)), None | Some(Kind::Plain | Kind::Bytes)) => {
                 self.typed(raw, &Kind::Decimal(scale))
             }
-            (Some(Conversion::Number), None | Some(Kind::Plain)) => digits(raw),
-            (Some(Conversion::Unsigned), None | Some(Kind::Plain)) => match raw.parse::<i64>() {
+            (Some(ValueConversion::Number), None | Some(Kind::Plain)) => digits(raw),
+            (Some(ValueConversion::Unsigned), None | Some(Kind::Plain)) => match raw.parse::<i64>() {
                 Ok(signed) => Ok(RowCell::json(signed.cast_unsigned().to_string())),
                 Err(_) => digits(raw),
             },
@@ -243,7 +248,7 @@ impl Converter {
     /// Recognizes the words for infinity and NaN in a numeric column.
     fn non_finite(&self, raw: &str, schema: Option<&Schema>) -> Option<NonFinite> {
         let is_word = || {
-            self.conversion == Some(Conversion::Number)
+            self.conversion == Some(ValueConversion::Number)
                 || schema.is_some_and(|schema| matches!(schema.kind, Kind::Plain | Kind::Float32))
         };
         match raw {

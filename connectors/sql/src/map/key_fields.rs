@@ -9,7 +9,7 @@ use super::mapping::{Mapping, Unknown};
 use super::source::Source;
 use super::used::{LeftFields, Used, places};
 use crate::compat::column::{Table, Takes};
-use crate::config::{Place, Section};
+use crate::config::{FieldPath, Section};
 use crate::decode::json::{Members, Refusal};
 use crate::route::topic::{Outcome, Step};
 use oncesink_engine::path::Path;
@@ -25,8 +25,8 @@ impl Section {
     }
 
     fn takes_one_source_table(&self) -> bool {
-        self.when.fixed_places().any(|place| match place {
-            Place::Record(Path::Value(path)) => {
+        self.when.fixed_paths().any(|place| match place {
+            FieldPath::Record(Path::Value(path)) => {
                 let is_table = |name: &str| matches!(name, "table" | "collection");
                 match path.as_slice() {
                     [source, name] => source == "source" && is_table(name),
@@ -36,8 +36,8 @@ impl Section {
                     _ => false,
                 }
             }
-            Place::Record(Path::Key(path)) => *path == [SOURCE_TABLE],
-            Place::Record(Path::Header(name)) => name == "__table",
+            FieldPath::Record(Path::Key(path)) => *path == [SOURCE_TABLE],
+            FieldPath::Record(Path::Header(name)) => name == "__table",
             _ => false,
         })
     }

@@ -17,7 +17,7 @@ use crate::batch::merge::Merge;
 use crate::compat::capability::{self, Choice, Target};
 use crate::compat::column::{Column, Table, Takes};
 use crate::compat::table_config::{Delete, Mode, TableConfig, UnknownFields};
-use crate::config::{Place, Section, Way};
+use crate::config::{FieldPath, Section, WriteMode};
 use crate::value::{Fault, Form, Zone};
 
 /// One section's way into its table.
@@ -63,7 +63,7 @@ pub struct Mapping<T> {
     /// Slots of which only places below are asked for, with these.
     pub(crate) parts_used: Vec<(usize, Used)>,
     /// By column: the places that the file names for it, in value, key or headers.
-    pub(crate) places: Vec<(usize, Vec<Place>)>,
+    pub(crate) places: Vec<(usize, Vec<FieldPath>)>,
     /// Whether `unknown` holds below the top, too.
     pub(crate) deep: bool,
     /// Key columns that a field of the value bears the name of, with the field's slot: the two must agree.
@@ -73,7 +73,7 @@ pub struct Mapping<T> {
     /// The name of its table, while that is still to be made.
     pub(crate) absent: Option<crate::plan::TableName>,
     /// Where it makes or extends its table.
-    pub(crate) declarer: Option<crate::inspect::dry::Declarer<T>>,
+    pub(crate) table_factory: Option<crate::inspect::dry::TableFactory<T>>,
 }
 
 /// What becomes of a field without a column.
@@ -129,7 +129,7 @@ impl<T: Table> Mapping<T> {
             capability::check(target, config.mode, &asked(config))?;
             key.iter().try_for_each(|index| check_key_column(&*table, target, *index))?;
         }
-        if !key.is_empty() && section.way != Way::Replace {
+        if !key.is_empty() && section.write_mode != WriteMode::Replace {
             table.check_key(&key)?;
         }
         table.check_accepted(config.mode, &key, &config.accept_unique_indexes)?;
@@ -174,10 +174,10 @@ impl<T: Table> Mapping<T> {
             outer_keys: Vec::new(),
             parts_used: Vec::new(),
             places: Vec::new(),
-            deep: section.judges || config.unknown_fields != UnknownFields::Error,
+            deep: section.unknown_fields_is_set || config.unknown_fields != UnknownFields::Error,
             twins: Vec::new(),
             absent: None,
-            declarer: None,
+            table_factory: None,
             guarded: (0..columns).filter(|index| guarded(&*table, *index)).collect(),
             table,
         };
@@ -190,7 +190,7 @@ impl<T: Table> Mapping<T> {
                 .flat_map(|key| &mapping.sources[*key])
                 .any(|source| mapping.is_in_before(source));
         mapping.flatten = Flatten::of(&mapping);
-        mapping.merge = Merge::of(&mapping)?;
+        mapping.merge = Merge::from_mapping(&mapping)?;
         mapping.identity = mapping.find_identity();
         Ok(mapping)
     }
@@ -206,7 +206,7 @@ impl<T: Table> Mapping<T> {
 
     /// Whether the rows of a key become those of its last record.
     pub(crate) fn replaces(&self) -> bool {
-        self.section.way == Way::Replace
+        self.section.write_mode == WriteMode::Replace
     }
 
     /// Whether its table stands for a statement of the file.

@@ -10,13 +10,13 @@ use oncesink_engine::{Reason, names};
 use super::mapping::Mapping;
 use super::used::Left;
 use crate::compat::column::Table;
-use crate::config::naming::{Naming, lower_case};
+use crate::config::naming::{FieldNaming, lower_case};
 use crate::decode::json::{self, Members, Refusal};
 
 /// The slots of the columns that are filled by name.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Matcher {
-    pub(crate) naming: Naming,
+    pub(crate) naming: FieldNaming,
     /// The name of each slot, by index.
     names: Vec<String>,
     by_lower_case: BTreeMap<String, Vec<usize>>,
@@ -26,7 +26,7 @@ pub(crate) struct Matcher {
 
 impl Matcher {
     /// `by_name` lists the indices of the `slots` that belong to columns.
-    pub(crate) fn new(naming: Naming, slots: &[String], by_name: &[usize]) -> Self {
+    pub(crate) fn new(naming: FieldNaming, slots: &[String], by_name: &[usize]) -> Self {
         let mut matcher = Self { naming, names: slots.to_vec(), ..Self::default() };
         for slot in by_name {
             matcher.by_lower_case.entry(lower_case(&slots[*slot])).or_default().push(*slot);
@@ -37,7 +37,7 @@ impl Matcher {
     }
 
     pub(crate) fn is_exact(&self) -> bool {
-        self.naming == Naming::Exact
+        self.naming == FieldNaming::Exact
     }
 
     fn similar(&self, field: &str) -> &[usize] {

@@ -8,7 +8,7 @@ use oncesink_engine::Reason;
 use super::cell::RowCell;
 use super::convert::{Converter, Writer, document};
 use crate::compat::capability::Class;
-use crate::config::Conversion;
+use crate::config::ValueConversion;
 use crate::decode::schema::{Kind, Schema};
 use crate::value::{self, Fault, Form, Reading, unscaled};
 
@@ -28,10 +28,10 @@ impl Converter {
         let may_be_encoded = is_string && !matches!(writer, Writer::Anybody);
         let ambiguous = |what| Err(Fault::new(Reason::WrongType, what));
         match (self.conversion, kind) {
-            (Some(Conversion::Decimal(scale)), None | Some(Kind::Plain | Kind::Bytes)) if is_string => {
+            (Some(ValueConversion::Decimal(scale)), None | Some(Kind::Plain | Kind::Bytes)) if is_string => {
                 Ok(RowCell::json(unscaled::decimal(raw, scale)?))
             }
-            (Some(Conversion::Number), None | Some(Kind::Plain)) => Ok(RowCell::json(raw)),
+            (Some(ValueConversion::Number), None | Some(Kind::Plain)) => Ok(RowCell::json(raw)),
             // With include.unknown.datatypes, Debezium sends the text of a value as bytes.
             (_, Some(Kind::Bytes)) => Ok(RowCell::read(raw, read_as(Reading::Base64))),
             (_, None) if may_be_encoded && self.class == Class::Money && is_base64(raw) => ambiguous(

@@ -16,7 +16,7 @@ use super::source::Source;
 use super::used::{Left, LeftFields, gather};
 use super::words;
 use crate::batch::encode::append_key;
-use crate::batch::merge::Version;
+use crate::batch::merge::RowVersion;
 use crate::compat::column::Table;
 use crate::compat::table_config::Mode;
 use crate::decode::debezium::is_unavailable;
@@ -60,7 +60,7 @@ pub(crate) struct RowReader<'b> {
     pub(crate) cells: Vec<Option<RowCell<'b>>>,
     /// The source left out a value that only the row in the table has.
     pub(crate) is_partial: bool,
-    pub(crate) version: Option<Version>,
+    pub(crate) version: Option<RowVersion>,
 }
 
 impl<'b> RowReader<'b> {
@@ -298,7 +298,7 @@ impl<'b> RowReader<'b> {
         let (mapping, record) = (step.mapping, step.input.record);
         let column = &mapping.table.columns()[index];
         let cell = self.cells[index].as_ref().filter(|cell| **cell != RowCell::Null);
-        let version = cell.map(|cell| Version::of(cell, &mapping.converters[index])).transpose();
+        let version = cell.map(|cell| RowVersion::from_cell(cell, &mapping.converters[index])).transpose();
         self.version = version.map_err(|fault| Box::new(mapping.unfit(record, column, &fault)))?;
         if step.action == Action::Write {
             let lacks = || {
@@ -312,7 +312,7 @@ impl<'b> RowReader<'b> {
             return if self.version.is_some() { Ok(()) } else { Err(lacks()) };
         }
         let is_of_before = mapping.sources[index].as_ref().is_some_and(Source::is_of_row);
-        if self.version.as_ref().is_none_or(|version| is_of_before && version.is_filler()) {
+        if self.version.as_ref().is_none_or(|version| is_of_before && version.is_placeholder()) {
             (self.version, self.cells[index]) = (None, None);
         }
         Ok(())

@@ -11,8 +11,8 @@ use super::used::Used;
 use crate::compat::capability::Class;
 use crate::compat::column::{Column, Table, Takes};
 use crate::compat::table_config::{KeyFrom, Mode};
-use crate::config::naming::Naming;
-use crate::config::{ColumnKeys, Conversion, Place, Section};
+use crate::config::naming::FieldNaming;
+use crate::config::{ColumnOptions, FieldPath, Section, ValueConversion};
 use crate::value::{Reading, Unit};
 use oncesink_engine::path::Path;
 
@@ -82,7 +82,7 @@ impl Source {
 impl<T: Table> Mapping<T> {
     pub(crate) fn find_sources(&mut self, section: &Section) -> Result<(), String> {
         let table = Arc::clone(&self.table);
-        let mut written: BTreeMap<usize, &ColumnKeys> = BTreeMap::new();
+        let mut written: BTreeMap<usize, &ColumnOptions> = BTreeMap::new();
         for (name, keys) in &section.columns {
             let index = column_of(&*table, "columns", name).map_err(|error| keys.mistake(&error))?;
             self.read_as(index, &keys.value)
@@ -97,7 +97,7 @@ impl<T: Table> Mapping<T> {
         let from_key = section.config.key_from.unwrap_or(KeyFrom::Key) == KeyFrom::Key;
         let by_name = section.config.by_name != Some(false);
         let alone =
-            self.key.iter().filter(|index| !written.get(index).is_some_and(|keys| keys.has_place())).count()
+            self.key.iter().filter(|index| !written.get(index).is_some_and(|keys| keys.has_source())).count()
                 == 1;
         let mut used: BTreeMap<usize, Used> = BTreeMap::new();
         let mut named_slots = Vec::new();
@@ -106,8 +106,8 @@ impl<T: Table> Mapping<T> {
         for (index, column) in table.columns().iter().enumerate() {
             let (named, is_key) = (written.get(&index), self.key.contains(&index));
             let source = match named {
-                Some(ColumnKeys { constant: Some(raw), .. }) => Source::Constant(raw.clone()),
-                Some(keys) if keys.has_place() => self.named(index, keys),
+                Some(ColumnOptions { constant: Some(raw), .. }) => Source::Constant(raw.clone()),
+                Some(keys) if keys.has_source() => self.named(index, keys),
                 _ if gone == Some(index) => Source::Gone,
                 _ if self.unknown == Unknown::Column(index) => continue,
                 _ if is_key && from_key => {
@@ -128,7 +128,7 @@ impl<T: Table> Mapping<T> {
                 // A field of its own name is known, whatever becomes of it. `key_from` is a word on the key columns, also where others are not found by name.
                 _ if by_name || named.is_some() || is_key => {
                     let slot = self.slot_of(&column.name);
-                    if section.naming != Naming::Exact || column.takes != Takes::Generated {
+                    if section.naming != FieldNaming::Exact || column.takes != Takes::Generated {
                         named_slots.push(slot);
                     }
                     Source::Field(slot)
@@ -153,7 +153,7 @@ impl<T: Table> Mapping<T> {
         }
         // With exact names, the matcher only looks for columns that are left unfilled by mistake. A key column
         // is filled from elsewhere, and a generated column by the database.
-        if section.naming != Naming::Exact {
+        if section.naming != FieldNaming::Exact {
             named_slots.extend(self.twins.iter().map(|(_, slot)| *slot));
         }
         let is_marked_by_field =
@@ -175,7 +175,7 @@ impl<T: Table> Mapping<T> {
         section.rows.iter().filter(|path| !path.is_empty()).for_each(|path| self.outer.ask(path));
         for place in section.when.places() {
             match place {
-                Place::Record(Path::Key(path)) if !path.is_empty() => self.key_used.ask(path),
+                FieldPath::Record(Path::Key(path)) if !path.is_empty() => self.key_used.ask(path),
                 _ => {}
             }
         }
@@ -186,7 +186,7 @@ impl<T: Table> Mapping<T> {
         Ok(())
     }
 
-    fn read_as(&mut self, index: usize, keys: &ColumnKeys) -> Result<(), String> {
+    fn read_as(&mut self, index: usize, keys: &ColumnOptions) -> Result<(), String> {
         let (column, converter) = (&self.table.columns()[index], &mut self.converters[index]);
         let unsuited = |word: &str| {
             Err(format!(
@@ -200,11 +200,12 @@ impl<T: Table> Mapping<T> {
             || converter.class == Class::Money
             || matches!(column.takes, Takes::Text | Takes::Json);
         let has_hours = matches!(converter.class, Class::Instant | Class::WallTime | Class::TimeOfDay);
-        let is_bytes = |place: &Place| {
-            matches!(place, Place::Record(Path::Header(_))) || *place == Place::Record(Path::Key(Vec::new()))
+        let is_bytes = |place: &FieldPath| {
+            matches!(place, FieldPath::Record(Path::Header(_)))
+                || *place == FieldPath::Record(Path::Key(Vec::new()))
         };
         match (keys.reading, keys.conversion) {
-            _ if keys.has_place() && column.takes == Takes::Generated => {
+            _ if keys.has_source() && column.takes == Takes::Generated => {
                 return Err("the column is computed by the database".to_owned());
             }
             (Some(Reading::Base64 | Reading::Hex | Reading::Utf8), _) if converter.detail.is_parsed => {}
@@ -213,14 +214,16 @@ impl<T: Table> Mapping<T> {
             }
             (Some(reading), _) if !column.takes.allows(reading) => return unsuited(reading.name()),
             (Some(reading @ Reading::Epoch(Unit::Days)), _) if has_hours => return unsuited(reading.name()),
-            (_, Some(Conversion::Time)) if column.takes != Takes::Time => return unsuited("time"),
-            (_, Some(Conversion::Date)) if converter.class != Class::Date => return unsuited("date"),
-            (_, Some(Conversion::Unsigned)) if !takes_numbers => return unsuited("unsigned"),
-            (_, Some(Conversion::Number)) if !takes_numbers => return unsuited("number"),
-            (_, Some(Conversion::Decimal(scale))) if !takes_numbers => {
+            (_, Some(ValueConversion::Time)) if column.takes != Takes::Time => return unsuited("time"),
+            (_, Some(ValueConversion::Date)) if converter.class != Class::Date => return unsuited("date"),
+            (_, Some(ValueConversion::Unsigned)) if !takes_numbers => return unsuited("unsigned"),
+            (_, Some(ValueConversion::Number)) if !takes_numbers => return unsuited("number"),
+            (_, Some(ValueConversion::Decimal(scale))) if !takes_numbers => {
                 return unsuited(&format!("decimal:{scale}"));
             }
-            (_, Some(Conversion::BigEndian)) if keys.from.is_empty() || !keys.from.iter().all(is_bytes) => {
+            (_, Some(ValueConversion::BigEndian))
+                if keys.from.is_empty() || !keys.from.iter().all(is_bytes) =>
+            {
                 return Err(
                     "as = \"big-endian\" reads the bytes of a key or a header; set from = \"key\" or \
                      \"header.<name>\""
@@ -254,18 +257,20 @@ impl<T: Table> Mapping<T> {
     }
 
     /// The source of a column for which the file names places.
-    fn named(&mut self, index: usize, keys: &ColumnKeys) -> Source {
-        let may_lack = |place: &Place| match place {
-            Place::Record(Path::Value(names) | Path::Key(names)) | Place::Row(names) => !names.is_empty(),
-            place => matches!(place, Place::Record(Path::Header(_))),
+    fn named(&mut self, index: usize, keys: &ColumnOptions) -> Source {
+        let may_lack = |place: &FieldPath| match place {
+            FieldPath::Record(Path::Value(names) | Path::Key(names)) | FieldPath::Row(names) => {
+                !names.is_empty()
+            }
+            place => matches!(place, FieldPath::Record(Path::Header(_))),
         };
         if keys.from.iter().all(may_lack) && !keys.optional {
             self.places.push((index, keys.from.clone()));
         }
         let takes_bytes = self.table.columns()[index].takes == Takes::Bytes;
-        let mut source = |place: &Place| match self.source(place) {
+        let mut source = |place: &FieldPath| match self.source(place) {
             Source::Key(path) if path.is_empty() && takes_bytes => Source::KeyBytes,
-            Source::Key(_) if keys.conversion == Some(Conversion::BigEndian) => Source::KeyBytes,
+            Source::Key(_) if keys.conversion == Some(ValueConversion::BigEndian) => Source::KeyBytes,
             source => source,
         };
         match (keys.from.as_slice(), &keys.join) {
@@ -278,35 +283,35 @@ impl<T: Table> Mapping<T> {
     }
 
     /// The names of a place within the row, where it is there: without `rows` and `format` the value is the row.
-    pub(crate) fn in_row<'p>(&self, place: &'p Place) -> Option<&'p [String]> {
+    pub(crate) fn in_row<'p>(&self, place: &'p FieldPath) -> Option<&'p [String]> {
         match place {
-            Place::Row(names) => Some(names),
-            Place::Record(Path::Value(names)) if self.section.is_debezium => match names.as_slice() {
+            FieldPath::Row(names) => Some(names),
+            FieldPath::Record(Path::Value(names)) if self.section.is_debezium => match names.as_slice() {
                 // In a history the row of a delete is not that of `after`.
                 [after, names @ ..] if after == "after" && self.mode.folds() => Some(names),
                 _ => None,
             },
-            Place::Record(Path::Value(names)) => names
+            FieldPath::Record(Path::Value(names)) => names
                 .strip_prefix(self.section.rows.as_deref().unwrap_or_default())
                 .filter(|names| !names.is_empty()),
             _ => None,
         }
     }
 
-    fn source(&mut self, place: &Place) -> Source {
+    fn source(&mut self, place: &FieldPath) -> Source {
         match (self.in_row(place), place) {
             (Some([field]), _) => Source::Field(self.slot_of(field)),
             (Some([field, rest @ ..]), _) => Source::Below(self.slot_of(field), rest.to_vec()),
-            (Some([]), _) | (_, Place::Row(_)) => Source::Row,
-            (_, Place::Index) => Source::Index,
-            (_, Place::Schema) => Source::Schema,
-            (_, Place::Record(Path::Value(names))) => Source::Value(names.clone()),
-            (_, Place::Record(Path::Key(names))) => Source::Key(names.clone()),
-            (_, Place::Record(Path::Header(name))) => Source::Header(name.clone()),
-            (_, Place::Record(Path::Topic)) => Source::Topic,
-            (_, Place::Record(Path::Partition)) => Source::Partition,
-            (_, Place::Record(Path::Offset)) => Source::Offset,
-            (_, Place::Record(Path::Timestamp)) => Source::Timestamp,
+            (Some([]), _) | (_, FieldPath::Row(_)) => Source::Row,
+            (_, FieldPath::Index) => Source::Index,
+            (_, FieldPath::Schema) => Source::Schema,
+            (_, FieldPath::Record(Path::Value(names))) => Source::Value(names.clone()),
+            (_, FieldPath::Record(Path::Key(names))) => Source::Key(names.clone()),
+            (_, FieldPath::Record(Path::Header(name))) => Source::Header(name.clone()),
+            (_, FieldPath::Record(Path::Topic)) => Source::Topic,
+            (_, FieldPath::Record(Path::Partition)) => Source::Partition,
+            (_, FieldPath::Record(Path::Offset)) => Source::Offset,
+            (_, FieldPath::Record(Path::Timestamp)) => Source::Timestamp,
         }
     }
 

@@ -8,7 +8,7 @@ use super::mapping::Mapping;
 use super::used::{LeftFields, places};
 use crate::compat::column::Table;
 use crate::compat::table_config::UnknownFields;
-use crate::config::naming::Naming;
+use crate::config::naming::FieldNaming;
 
 /// What is wrong with fields that have no column, and what helps, where it can be seen.
 pub(crate) fn without_column<T: Table>(left: &LeftFields<'_>, mapping: &Mapping<T>) -> String {
@@ -36,7 +36,7 @@ pub(crate) fn near_miss<T: Table>(place: &str, column: &str, mapping: &Mapping<T
 
 /// Returns the value of `names` with which a field would match a column that it does not match exactly.
 pub(crate) fn option(field: &str, column: &str) -> Option<&'static str> {
-    let options = [(Naming::IgnoreCase, "ignore-case"), (Naming::SnakeCase, "snake-case")];
+    let options = [(FieldNaming::IgnoreCase, "ignore-case"), (FieldNaming::SnakeCase, "snake-case")];
     options
         .into_iter()
         .find(|(naming, _)| field != column && naming.matches(field, column))
@@ -64,7 +64,7 @@ fn alike<T: Table>(places: &[String], mapping: &Mapping<T>) -> String {
     let Some(&(place, column)) = found.first() else { return String::new() };
     let columns = names::list(found.iter().map(|(_, column)| *column));
     let root = if section.rows.is_some() || section.is_debezium { "row" } else { "value" };
-    let filled_by = if section.columns.get(column).is_some_and(|keys| keys.value.has_place()) {
+    let filled_by = if section.columns.get(column).is_some_and(|keys| keys.value.has_source()) {
         Some(format!("columns.{column}"))
     } else if section.soft.as_ref().is_some_and(|soft| soft.value == column) {
         Some("the option delete".to_owned())

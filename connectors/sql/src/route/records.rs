@@ -47,7 +47,7 @@ impl<'t, 'b, T: Table> Records<'t, 'b, T> {
                     bad
                 };
                 bad.message.extend(nth.map(|nth| format!(" (in the row at index {nth})")));
-                return Err(step.with_room(row, bad));
+                return Err(step.with_widening_hint(row, bad));
             }
             if nth.is_some_and(|nth| nth > 0) {
                 // Key and headers are looked through for each of several values.

@@ -6,7 +6,7 @@ use oncesink_engine::{BadRecord, Reason, Record, names};
 
 use crate::compat::column::Table;
 use crate::compat::table_config::Mode;
-use crate::config::{Place, Truncate, When};
+use crate::config::{FieldPath, RecordFilter, TruncateAction};
 use crate::decode::arena::Arena;
 use crate::decode::debezium::Event;
 use crate::decode::document::{Document, Envelopes, Node};
@@ -23,7 +23,7 @@ use oncesink_engine::path::Path;
 pub(crate) enum Taker<T> {
     Write(Box<Mapping<T>>),
     /// Keeps the records that fit from the sections behind it.
-    Skip(When),
+    Skip(RecordFilter),
 }
 
 impl<T> Taker<T> {
@@ -34,7 +34,7 @@ impl<T> Taker<T> {
         }
     }
 
-    fn when(&self) -> &When {
+    fn when(&self) -> &RecordFilter {
         match self {
             Self::Write(mapping) => &mapping.section.when,
             Self::Skip(when) => when,
@@ -91,7 +91,7 @@ impl<T: Table> Topic<T> {
         self.sections.iter().filter_map(Taker::mapping)
     }
 
-    fn conditions(&self) -> impl Iterator<Item = &Place> {
+    fn conditions(&self) -> impl Iterator<Item = &FieldPath> {
         self.sections.iter().flat_map(|section| section.when().places())
     }
 
@@ -123,7 +123,7 @@ impl<T: Table> Topic<T> {
                 _ => {}
             }
         }
-        is_raw && !self.conditions().any(|place| matches!(place, Place::Record(Path::Key(_))))
+        is_raw && !self.conditions().any(|place| matches!(place, FieldPath::Record(Path::Key(_))))
     }
 
     fn refused(&self, record: &Record<'_>, (reason, message): Refusal) -> Box<BadRecord> {
@@ -168,7 +168,7 @@ impl<'t, 'b, T: Table> Walker<'t, 'b, T> {
     pub(crate) fn new(topic: &'t Topic<T>, arena: &'b Arena) -> Self {
         let (opens_value, opens_key) = topic.opens();
         let reads_key = topic.mappings().any(|mapping| mapping.reads_key || mapping.section.is_debezium)
-            || topic.conditions().any(|place| matches!(place, Place::Record(Path::Key(_))));
+            || topic.conditions().any(|place| matches!(place, FieldPath::Record(Path::Key(_))));
         let splits =
             !topic.mappings().any(|mapping| mapping.section.rows.as_ref().is_some_and(Vec::is_empty));
         Self {
@@ -358,8 +358,8 @@ impl<'i, 'b, T: Table> Input<'i, 'b, T> {
                     bad(Reason::MissingField, "a delete event without a row in its before field")
                 }
                 Event::Truncate => match mapping.section.truncate {
-                    Some(Truncate::Apply) => step(Action::Truncate, None, None),
-                    Some(Truncate::Skip) => Ok(()),
+                    Some(TruncateAction::Apply) => step(Action::Truncate, None, None),
+                    Some(TruncateAction::Skip) => Ok(()),
                     None => bad(
                         Reason::Rejected,
                         "the source's table was truncated: truncate = \"apply\" empties this one too, \"skip\" keeps its rows",
@@ -428,7 +428,7 @@ impl<'i, 'b, T: Table> Input<'i, 'b, T> {
 
     /// Whether a field of the value is asked for beside the rows, or by a `when`.
     fn asks(&self, field: &str) -> bool {
-        let begins = |place: &Place| matches!(place, Place::Record(Path::Value(names)) if names.first().is_some_and(|name| name == field));
+        let begins = |place: &FieldPath| matches!(place, FieldPath::Record(Path::Value(names)) if names.first().is_some_and(|name| name == field));
         self.mappings().any(|(_, mapping)| {
             mapping.outer.asks(field) || self.outer_keys(mapping).any(|name| name == field)
         }) || self.topic.conditions().any(begins)
@@ -454,7 +454,7 @@ impl<'i, 'b, T: Table> Input<'i, 'b, T> {
             self.outer_keys(mapping).for_each(|name| used.ask(&[name.to_owned()]));
         }
         for place in self.topic.conditions() {
-            if let Place::Record(Path::Value(names)) = place {
+            if let FieldPath::Record(Path::Value(names)) = place {
                 used.ask(names);
             }
         }

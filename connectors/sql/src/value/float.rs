@@ -33,7 +33,7 @@ pub fn real(text: &str) -> Result<f32, Fault> {
     if value.is_infinite() || (value == 0.0 && !exact.is_zero()) {
         return Err(out_of_range());
     }
-    if value == 0.0 || printed(value, &exact) {
+    if value == 0.0 || postgres_prints_as(value, &exact) {
         return Ok(value);
     }
     Err(Fault::new(Reason::Inexact, "a number with more digits than a real keeps"))
@@ -42,14 +42,14 @@ pub fn real(text: &str) -> Result<f32, Fault> {
 /// Returns whether Postgres prints the float as this number. Postgres prints the shortest number that parses
 /// back to the float, and resolves ties to an even digit. Unlike other implementations, it never prints a
 /// number that lies halfway between two floats (STRICTLY_SHORTEST is off in src/common/f2s.c).
-fn printed(value: f32, number: &Decimal<'_>) -> bool {
+fn postgres_prints_as(value: f32, number: &Decimal<'_>) -> bool {
     let mut buffer = ryu::Buffer::new();
     let shortest = buffer.format_finite(value);
-    if !half_way(value, shortest) {
+    if !is_halfway(value, shortest) {
         return Decimal::parse(shortest).as_ref() == Some(number);
     }
     (0..DIGITS_MAX)
-        .find_map(|digits| longer(value, digits))
+        .find_map(|digits| format_with_digits(value, digits))
         .is_some_and(|text| Decimal::parse(text.as_str()).as_ref() == Some(number))
 }
 
@@ -66,16 +66,16 @@ const DIGITS_MAX: usize = 9;
 
 /// Formats a float with `digits + 1` significant digits. Returns `None` if the result does not parse back to
 /// the float, or lies halfway to another float.
-fn longer(value: f32, digits: usize) -> Option<Short> {
-    let mut text = Short::default();
+fn format_with_digits(value: f32, digits: usize) -> Option<StackString> {
+    let mut text = StackString::default();
     write!(text, "{value:.digits$e}").ok()?;
-    let fits = text.as_str().parse() == Ok(value) && !half_way(value, text.as_str());
+    let fits = text.as_str().parse() == Ok(value) && !is_halfway(value, text.as_str());
     fits.then_some(text)
 }
 
 /// Returns whether a number lies exactly halfway between this float and a neighbour. Such a number has 25
 /// significant bits, so a double holds it exactly.
-fn half_way(value: f32, text: &str) -> bool {
+fn is_halfway(value: f32, text: &str) -> bool {
     let middle = |neighbour: f32| (f64::from(value) + f64::from(neighbour)) / 2.0;
     text.parse::<f64>().is_ok_and(|read| read == middle(value.next_up()) || read == middle(value.next_down()))
 }
@@ -90,18 +90,18 @@ fn out_of_range() -> Fault {
 
 /// A small text buffer on the stack, so that formatting a float does not allocate.
 #[derive(Default)]
-struct Short {
+struct StackString {
     bytes: [u8; 32],
     len: usize,
 }
 
-impl Short {
+impl StackString {
     fn as_str(&self) -> &str {
         std::str::from_utf8(self.bytes.get(..self.len).unwrap_or_default()).unwrap_or_default()
     }
 }
 
-impl Write for Short {
+impl Write for StackString {
     fn write_str(&mut self, text: &str) -> std::fmt::Result {
         let end = self.len + text.len();
         self.bytes.get_mut(self.len..end).ok_or(std::fmt::Error)?.copy_from_slice(text.as_bytes());

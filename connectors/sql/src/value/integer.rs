@@ -11,15 +11,15 @@ use super::{Fault, decimal};
 /// # Errors
 /// Fails if the text is not a number, has a fraction or is out of range.
 pub fn integer<T: TryFrom<i128>>(text: &str) -> Result<T, Fault> {
-    let value = match plain(text.as_bytes()) {
+    let value = match parse_plain(text.as_bytes()) {
         Some(value) => i128::from(value),
-        None => general(text)?,
+        None => parse_general(text)?,
     };
     T::try_from(value).map_err(|_| out_of_range())
 }
 
 /// Fast path: parses a plain integer of up to 18 digits, which cannot overflow.
-fn plain(bytes: &[u8]) -> Option<i64> {
+fn parse_plain(bytes: &[u8]) -> Option<i64> {
     let (sign, digits) = match bytes {
         [b'-', digits @ ..] => (-1, digits),
         digits => (1, digits),
@@ -37,7 +37,7 @@ fn plain(bytes: &[u8]) -> Option<i64> {
     Some(sign * value)
 }
 
-fn general(text: &str) -> Result<i128, Fault> {
+fn parse_general(text: &str) -> Result<i128, Fault> {
     let decimal = decimal(text)?;
     let (Some(high), Some(low)) = (decimal.integer_digits(), decimal.fraction_digits()) else {
         return Ok(0);

@@ -23,7 +23,7 @@ mod bytes;
 pub mod time_text;
 pub use bytes::bytes;
 mod sum;
-pub(crate) use sum::Sum;
+pub(crate) use sum::DecimalSum;
 pub(crate) mod unscaled;
 mod wall_time;
 

@@ -26,7 +26,7 @@ impl TextRule {
         let is_short = self
             .limit
             .is_none_or(|limit| bytes.len() <= limit as usize || characters(bytes) <= limit as usize);
-        (is_short && (self.null_character || !holds(bytes, 0))).then(|| out.extend_from_slice(bytes))
+        (is_short && (self.null_character || !contains_byte(bytes, 0))).then(|| out.extend_from_slice(bytes))
     }
 
     /// Appends the text of a JSON value. With `as = "json-text"`, the JSON itself is appended, even for
@@ -68,7 +68,7 @@ impl TextRule {
 /// Returns whether a text contains a byte. This is faster for short texts than the standard library, which
 /// searches them byte by byte.
 #[inline(always)]
-fn holds(text: &[u8], wanted: u8) -> bool {
+fn contains_byte(text: &[u8], wanted: u8) -> bool {
     let within = |eight: &[u8; 8]| eight.iter().fold(false, |found, byte| found | (*byte == wanted));
     match text.last_chunk() {
         Some(last) => within(last) || text.as_chunks().0.iter().any(within),
@@ -88,7 +88,7 @@ pub fn characters(text: &[u8]) -> usize {
 /// Fails if the string has an unpaired surrogate.
 pub fn unescape(raw: &str) -> Result<Cow<'_, str>, Fault> {
     let inner = raw.get(1..raw.len().saturating_sub(1)).unwrap_or_default();
-    if !holds(inner.as_bytes(), b'\\') {
+    if !contains_byte(inner.as_bytes(), b'\\') {
         return Ok(Cow::Borrowed(inner));
     }
     let mut out = Vec::with_capacity(inner.len());

@@ -8,14 +8,14 @@ use super::Decimal;
 
 /// An exact decimal sum, whose value is `units / 10^scale`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Sum {
+pub(crate) struct DecimalSum {
     units: i128,
     scale: u32,
 }
 
-impl Sum {
+impl DecimalSum {
     /// Parses one amount. Returns `None` if it is not a number or has more than 38 digits.
-    pub(crate) fn of(text: &str) -> Option<Self> {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
         const DIGITS_MAX: i64 = 38;
         let amount = Decimal::parse(text)?;
         let (high, scale) = (amount.integer_digits().unwrap_or(0).max(0), amount.written_scale());
@@ -34,7 +34,7 @@ impl Sum {
     }
 }
 
-impl fmt::Display for Sum {
+impl fmt::Display for DecimalSum {
     /// Formats the sum as a JSON number.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.scale {

@@ -9,7 +9,7 @@ use jiff::tz::{AmbiguousOffset, Offset, TimeZone, TimeZoneDatabase};
 use oncesink_engine::Reason;
 
 use super::epoch::{self, Unit};
-use super::wall_time::{self, Wall};
+use super::wall_time::{self, ParsedTimestamp};
 use super::{Fault, Form, string, wrong_type};
 
 const MICROS: i64 = 1_000_000;
@@ -30,7 +30,7 @@ impl Zone {
             return Ok(Self(TimeZone::UTC));
         }
         if name.starts_with(['+', '-']) {
-            let probe = Wall::parse(&format!("2000-01-01T00:00:00{name}"));
+            let probe = ParsedTimestamp::parse(&format!("2000-01-01T00:00:00{name}"));
             let offset =
                 probe.and_then(|wall| wall.offset).and_then(|seconds| Offset::from_seconds(seconds).ok());
             return offset
@@ -56,7 +56,7 @@ impl Zone {
         let offset = match self.0.to_ambiguous_timestamp(civil).offset() {
             AmbiguousOffset::Unambiguous { offset } => offset,
             AmbiguousOffset::Fold { before, .. } => before,
-            AmbiguousOffset::Gap { .. } => return Err(skipped()),
+            AmbiguousOffset::Gap { .. } => return Err(nonexistent_local_time()),
         };
         shifted(local, -offset.seconds())
     }
@@ -88,7 +88,7 @@ fn shifted(micros: i64, seconds: i32) -> Result<i64, Fault> {
 /// # Errors
 /// Fails if the value is not a valid time, is a time without a zone, or is a number without a unit.
 pub fn instant(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
-    if let Some(unit) = epoch_of(raw, form)? {
+    if let Some(unit) = epoch_unit(raw, form)? {
         return Ok(cut(epoch::micros(raw, unit)?, digits));
     }
     let wall = parse(raw)?;
@@ -109,7 +109,7 @@ pub fn instant(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
 /// # Errors
 /// Fails like [`instant`], except that a time without a zone is accepted.
 pub fn wall(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
-    let instant = match epoch_of(raw, form)? {
+    let instant = match epoch_unit(raw, form)? {
         Some(unit) => epoch::micros(raw, unit)?,
         None => {
             let wall = parse(raw)?;
@@ -133,7 +133,7 @@ pub fn wall(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
 /// # Errors
 /// Fails if the value is not a date, is a number without a unit, or is a time other than midnight.
 pub fn date(raw: &str, form: &Form) -> Result<i64, Fault> {
-    let reason = match epoch_of(raw, form)? {
+    let reason = match epoch_unit(raw, form)? {
         Some(Unit::Days) => return epoch::days(raw),
         Some(_) => Reason::Inexact,
         None => {
@@ -141,7 +141,7 @@ pub fn date(raw: &str, form: &Form) -> Result<i64, Fault> {
             if let Some((year, month, day)) = wall_time::date(text.as_bytes()) {
                 return Ok(wall_time::days_since_epoch(year, month, day));
             }
-            if Wall::parse(&text).is_none() {
+            if ParsedTimestamp::parse(&text).is_none() {
                 return Err(Fault::new(
                     Reason::NotATime,
                     "a string that is not a date of the form 2026-11-30",
@@ -166,7 +166,7 @@ pub fn date(raw: &str, form: &Form) -> Result<i64, Fault> {
 /// # Errors
 /// Fails if the value is not a time of day, or is a number that has no unit or is out of range.
 pub fn time_of_day(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
-    if let Some(unit) = epoch_of(raw, form)? {
+    if let Some(unit) = epoch_unit(raw, form)? {
         let micros = epoch::micros(raw, unit)?;
         if !(0..=DAY).contains(&micros) {
             return Err(Fault::new(Reason::OutOfRange, "a number that is not a time of day"));
@@ -223,7 +223,7 @@ pub fn written(micros: i64, digits: u8) -> Option<String> {
 }
 
 /// Returns the configured epoch unit for a value, or `None` for a string if no unit is configured.
-fn epoch_of(raw: &str, form: &Form) -> Result<Option<Unit>, Fault> {
+fn epoch_unit(raw: &str, form: &Form) -> Result<Option<Unit>, Fault> {
     match (form.unit(), raw.as_bytes().first()) {
         (Some(unit), Some(b'"' | b'-' | b'0'..=b'9')) => Ok(Some(unit)),
         (None, Some(b'"')) => Ok(None),
@@ -239,8 +239,8 @@ fn text(raw: &str) -> Result<std::borrow::Cow<'_, str>, Fault> {
     if raw.starts_with('"') { string::unescape(raw) } else { Err(wrong_type(raw)) }
 }
 
-fn parse(raw: &str) -> Result<Wall, Fault> {
-    Wall::parse(&text(raw)?).ok_or_else(not_a_time)
+fn parse(raw: &str) -> Result<ParsedTimestamp, Fault> {
+    ParsedTimestamp::parse(&text(raw)?).ok_or_else(not_a_time)
 }
 
 /// Truncates microseconds to `digits` fractional digits of a second, because the database would round them.
@@ -261,7 +261,7 @@ fn out_of_range() -> Fault {
     Fault::new(Reason::OutOfRange, "a time out of range")
 }
 
-fn skipped() -> Fault {
+fn nonexistent_local_time() -> Fault {
     Fault::new(Reason::NotATime, "a local time that does not exist in the time zone")
 }
 

@@ -9,7 +9,7 @@ const SECONDS_OF_DAY: i32 = 86_400;
 
 /// The fields of a parsed timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Wall {
+pub(super) struct ParsedTimestamp {
     /// The year as in ISO 8601, where 0 is the year 1 BC.
     pub(super) year: i32,
     /// The month, from 1 to 12.
@@ -24,7 +24,7 @@ pub(super) struct Wall {
     pub(super) offset: Option<i32>,
 }
 
-impl Wall {
+impl ParsedTimestamp {
     /// Parses `YYYY-MM-DDThh:mm[:ss[.digits]][Z|+hh:mm|+hhmm|+hh]`. A space can replace the `T`, and `-` can
     /// replace the `+`.
     pub(super) fn parse(text: &str) -> Option<Self> {
@@ -50,11 +50,11 @@ pub(super) fn time_of_day(bytes: &[u8]) -> Option<(i32, i64, &[u8])> {
     let ([h1, h2, b':', m1, m2], rest) = bytes.split_first_chunk::<5>()? else {
         return None;
     };
-    let (hour, minute) = (two(*h1, *h2)?, two(*m1, *m2)?);
+    let (hour, minute) = (two_digits(*h1, *h2)?, two_digits(*m1, *m2)?);
     let (second, micros, rest) = match rest {
         [b':', s1, s2, rest @ ..] => {
             let (micros, rest) = fraction(rest)?;
-            (two(*s1, *s2)?, micros, rest)
+            (two_digits(*s1, *s2)?, micros, rest)
         }
         _ => (0, 0, rest),
     };
@@ -70,13 +70,15 @@ pub(super) fn date(bytes: &[u8]) -> Option<(i32, i8, i8)> {
     };
     let year = match year {
         [sign @ (b'+' | b'-'), digits @ ..] if (4..=7).contains(&digits.len()) => {
-            let add = |year, digit: &u8| Some(year * 10 + two(b'0', *digit)?);
+            let add = |year, digit: &u8| Some(year * 10 + two_digits(b'0', *digit)?);
             digits.iter().try_fold(0, add)? * if *sign == b'-' { -1 } else { 1 }
         }
-        [y1, y2, y3, y4] => Some(two(*y1, *y2)? * 100 + two(*y3, *y4)?).filter(|year| *year > 0)?,
+        [y1, y2, y3, y4] => {
+            Some(two_digits(*y1, *y2)? * 100 + two_digits(*y3, *y4)?).filter(|year| *year > 0)?
+        }
         _ => return None,
     };
-    let (month, day) = (two(*m1, *m2)?, two(*d1, *d2)?);
+    let (month, day) = (two_digits(*m1, *m2)?, two_digits(*d1, *d2)?);
     if !(1..=12).contains(&month) || day == 0 || day > days_in_month(year, month) {
         return None;
     }
@@ -102,7 +104,7 @@ fn days_in_month(year: i32, month: i32) -> i32 {
     }
 }
 
-fn two(tens: u8, ones: u8) -> Option<i32> {
+fn two_digits(tens: u8, ones: u8) -> Option<i32> {
     (tens.is_ascii_digit() && ones.is_ascii_digit())
         .then(|| i32::from(tens - b'0') * 10 + i32::from(ones - b'0'))
 }
@@ -126,15 +128,15 @@ fn fraction(bytes: &[u8]) -> Option<(i64, &[u8])> {
 pub(super) fn offset(bytes: &[u8]) -> Option<Option<i32>> {
     // The local mean times that preceded standard time zones have seconds.
     let (bytes, extra) = match bytes {
-        [_, _, _, b':', _, _, b':', s1, s2] => (bytes.get(..6)?, two(*s1, *s2)?),
+        [_, _, _, b':', _, _, b':', s1, s2] => (bytes.get(..6)?, two_digits(*s1, *s2)?),
         _ => (bytes, 0),
     };
     let (sign, hours, minutes) = match bytes {
         [] => return Some(None),
         [b'Z' | b'z'] => return Some(Some(0)),
-        [sign @ (b'+' | b'-'), h1, h2] => (sign, two(*h1, *h2)?, 0),
+        [sign @ (b'+' | b'-'), h1, h2] => (sign, two_digits(*h1, *h2)?, 0),
         [sign @ (b'+' | b'-'), h1, h2, b':', m1, m2] | [sign @ (b'+' | b'-'), h1, h2, m1, m2] => {
-            (sign, two(*h1, *h2)?, two(*m1, *m2)?)
+            (sign, two_digits(*h1, *h2)?, two_digits(*m1, *m2)?)
         }
         _ => return None,
     };

@@ -10,7 +10,7 @@ use oncesink_engine::config::{OnBadRecord, SinkSection};
 use super::TableFacts;
 use super::report::Limit;
 use super::sources::Source;
-use crate::inspect::scratch::{Destination, Usage};
+use crate::inspect::scratch::{ColumnUsage, DestinationTable};
 use crate::plan::Table;
 
 /// The number of partitions that a message lists.
@@ -71,9 +71,9 @@ impl Doubt {
 /// Everything that is known about a table after the replay.
 pub(super) struct Evidence<'e, T> {
     pub(super) sink: &'e SinkSection,
-    pub(super) destination: &'e Destination<T>,
+    pub(super) destination: &'e DestinationTable<T>,
     pub(super) facts: &'e TableFacts,
-    pub(super) usage: &'e Usage,
+    pub(super) usage: &'e ColumnUsage,
     /// Other sinks, or topics that this sink no longer reads, that have written the table.
     pub(super) other_writers: Vec<String>,
     /// Tables from which the sink has deleted rows, and whose deletes cascade to this table.
@@ -104,7 +104,8 @@ impl<T: Table> Evidence<'_, T> {
 
     /// Returns the differences that records written before the replayed ones can have caused.
     fn earlier_records(&self) -> Coverage {
-        let Destination { ignores_conflicts, has_version, only_inserts, sums, table, .. } = self.destination;
+        let DestinationTable { ignores_conflicts, has_version, only_inserts, sums, table, .. } =
+            self.destination;
         let first_wins = *ignores_conflicts || (self.skips_bad_records() && !table.primary_key().is_empty());
         let different = if first_wins || *has_version {
             Different::All

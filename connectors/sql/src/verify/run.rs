@@ -16,7 +16,7 @@ use super::report::{Limit, Records, Report, TableReport, Verdict};
 use super::sources::{Findings, Source};
 use super::{Request, ScratchOptions, TableFacts, Verifiable, query};
 use crate::TableSink;
-use crate::inspect::scratch::Destination;
+use crate::inspect::scratch::DestinationTable;
 use crate::plan::{Keys, Mode, Table};
 
 /// Rolling back to this savepoint releases the locks that reading a table has taken.
@@ -115,10 +115,10 @@ fn offsets_of(source: &Source) -> u64 {
 
 /// Groups the tables that share a topic, so that each topic is read once. Only the scratch tables of one
 /// group exist at a time, because each of them costs locks and space.
-fn related<T>(destinations: &[Destination<T>]) -> Vec<Vec<&Destination<T>>> {
-    let mut groups: Vec<Vec<&Destination<T>>> = Vec::new();
+fn related<T>(destinations: &[DestinationTable<T>]) -> Vec<Vec<&DestinationTable<T>>> {
+    let mut groups: Vec<Vec<&DestinationTable<T>>> = Vec::new();
     for destination in destinations {
-        let shares_topic = |group: &mut Vec<&Destination<T>>| {
+        let shares_topic = |group: &mut Vec<&DestinationTable<T>>| {
             group.iter().any(|other| !other.topics.is_disjoint(&destination.topics))
         };
         let mut merged: Vec<_> = groups.extract_if(.., shares_topic).flatten().collect();
@@ -133,7 +133,7 @@ struct Run<'r, D: Verifiable> {
     request: &'r Request<'r>,
     logs: &'r Logs,
     sink: &'r TableSink<D, Keys>,
-    destinations: &'r [Destination<D::Table>],
+    destinations: &'r [DestinationTable<D::Table>],
     /// The topic and the sink of the stored offsets that are not verified here.
     other_writers: Vec<(String, String)>,
     sources: Vec<Source>,
@@ -154,7 +154,7 @@ impl<'r, D: Verifiable> Run<'r, D> {
     async fn group(
         &mut self,
         tx: &mut D::Tx,
-        group: &[&Destination<D::Table>],
+        group: &[&DestinationTable<D::Table>],
     ) -> Result<Vec<TableReport>, Failure> {
         let is_in_group =
             |number: &usize| group.iter().any(|one| one.topics.contains(&self.sources[*number].name));
@@ -202,7 +202,7 @@ impl<'r, D: Verifiable> Run<'r, D> {
     }
 
     /// Returns whether the rows of a table can depend on how the sink interleaved the partitions.
-    fn may_depend_on_order(&self, destination: &Destination<D::Table>) -> bool {
+    fn may_depend_on_order(&self, destination: &DestinationTable<D::Table>) -> bool {
         let sources = self.sources.iter().filter(|source| destination.topics.contains(&source.name));
         let partitions = sources.flat_map(|source| source.partitions.values());
         // If bad records are skipped, the first of two records that violate a unique index wins.
@@ -218,7 +218,7 @@ impl<'r, D: Verifiable> Run<'r, D> {
     async fn create(
         &mut self,
         tx: &mut D::Tx,
-        group: &[&Destination<D::Table>],
+        group: &[&DestinationTable<D::Table>],
         topics: &[usize],
     ) -> Result<Scratch<'r, D>, Failure> {
         let mut tables = Vec::new();
@@ -238,7 +238,7 @@ impl<'r, D: Verifiable> Run<'r, D> {
         let pairs: Vec<_> =
             group.iter().zip(&tables).map(|(one, (table, _))| (*one, Arc::clone(table))).collect();
         let mappings =
-            self.sink.mappings().redirected(D::DECLARER, &topics, &pairs).map_err(Failure::fatal)?;
+            self.sink.mappings().redirected(D::TABLE_FACTORY, &topics, &pairs).map_err(Failure::fatal)?;
         let sink = TableSink::of(mappings);
         Ok(Scratch {
             replayer: Replayer { store: self.store, section: self.request.sink, sink, ids_table },
@@ -249,7 +249,7 @@ impl<'r, D: Verifiable> Run<'r, D> {
     async fn create_table(
         &mut self,
         tx: &mut D::Tx,
-        destination: &Destination<D::Table>,
+        destination: &DestinationTable<D::Table>,
     ) -> Result<(D::Table, TableFacts), Failure> {
         // Records that a constraint refused are dead letters. Only if they were skipped must the scratch
         // table refuse them again.
@@ -263,7 +263,7 @@ impl<'r, D: Verifiable> Run<'r, D> {
             copies_checks: refuses,
             is_partial: destination.only_updates,
         };
-        let table = || D::DECLARER.with_record_columns(&destination.table);
+        let table = || D::TABLE_FACTORY.with_record_columns(&destination.table);
         if options.copies_unique_indexes {
             D::execute(tx, "SAVEPOINT oncesink_create").await?;
             if let Ok(created) = D::create(tx, table(), &options).await {
@@ -338,7 +338,7 @@ impl<'r, D: Verifiable> Run<'r, D> {
     async fn compare(
         &self,
         tx: &mut D::Tx,
-        group: &[&Destination<D::Table>],
+        group: &[&DestinationTable<D::Table>],
         nth: usize,
         forward: &Scratch<'_, D>,
         reversed: Option<&D::Table>,
@@ -347,7 +347,7 @@ impl<'r, D: Verifiable> Run<'r, D> {
         let (real, name) = (&*destination.table, destination.table.display());
         let usage = |table: &D::Table| forward.replayer.sink.mappings().usage(table);
         let has_deletes = |parent: &String| {
-            let is_parent = |other: &Destination<D::Table>| other.table.display() == *parent;
+            let is_parent = |other: &DestinationTable<D::Table>| other.table.display() == *parent;
             match group.iter().position(|other| is_parent(other)) {
                 Some(position) => usage(&forward.tables[position].0).has_deletes,
                 None => self.destinations.iter().any(|other| is_parent(other) && other.may_delete),
@@ -361,7 +361,7 @@ impl<'r, D: Verifiable> Run<'r, D> {
                 .iter()
                 .any(|mapping| mapping.is_statement())
         };
-        let may_refuse = |(other, (_, facts)): (&&Destination<D::Table>, &(_, TableFacts))| {
+        let may_refuse = |(other, (_, facts)): (&&DestinationTable<D::Table>, &(_, TableFacts))| {
             let needs_rows = other.only_updates && !std::ptr::eq(*other, destination);
             (needs_rows || facts.has_other_constraints || facts.has_other_unique_indexes)
                 && !other.topics.is_disjoint(&destination.topics)

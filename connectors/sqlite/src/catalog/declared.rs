@@ -2,14 +2,15 @@
 
 use oncesink_sql::plan::Takes;
 use oncesink_sql::plan::capability::Target;
-use oncesink_sql::plan::dry::{Declared, Declarer, Dry};
+use oncesink_sql::plan::dry::{DeclaredTable, OfflineConnector, TableFactory};
 
 use super::{Kind, Table, Unique};
 
 /// The SQLite type rules for commands that map records without a database.
-pub const DRY: &dyn Dry = &DECLARER;
+pub const DRY: &dyn OfflineConnector = &TABLE_FACTORY;
 
-pub(crate) const DECLARER: Declarer<Table> = Declarer { target: Target::Sqlite, table, extended };
+pub(crate) const TABLE_FACTORY: TableFactory<Table> =
+    TableFactory { target: Target::Sqlite, table, extended };
 
 fn extended(table: &Table, more: Table) -> Table {
     let mut table = table.clone();
@@ -19,7 +20,7 @@ fn extended(table: &Table, more: Table) -> Table {
     table
 }
 
-fn table(declared: &Declared) -> Table {
+fn table(declared: &DeclaredTable) -> Table {
     let mut table = Table {
         name: declared.name.clone(),
         primary: declared.primary.clone(),

@@ -11,6 +11,10 @@ pub use table::{as_key, mode, option, rules, written};
 
 pub use oncesink_engine::config::{Choice, ONE_WRITER};
 
+// These names were released, and must keep working.
+#[doc(hidden)]
+pub use self::{OptionRule as Goes, Support as Holds};
+
 use super::table_config::Mode;
 
 /// Defines an enum with a constant `ALL` that lists its variants.
@@ -61,7 +65,7 @@ impl Target {
 
 /// Whether a database supports a feature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Holds {
+pub enum Support {
     /// The feature works as documented.
     Yes,
     /// The feature works, with this caveat.
@@ -72,7 +76,7 @@ pub enum Holds {
     Absent(&'static str),
 }
 
-impl Holds {
+impl Support {
     /// Returns why the feature is refused, or `None` if it is supported.
     pub const fn refusal(self) -> Option<&'static str> {
         match self {
@@ -90,14 +94,14 @@ impl Holds {
 /// A row of the capability matrix, which has one cell for each database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Row {
-    postgres: Holds,
-    mysql: Holds,
-    sqlite: Holds,
+    postgres: Support,
+    mysql: Support,
+    sqlite: Support,
 }
 
 impl Row {
     /// Returns the cell for a database.
-    pub const fn on(self, target: Target) -> Holds {
+    pub const fn on(self, target: Target) -> Support {
         match target {
             Target::Postgres => self.postgres,
             Target::Mysql => self.mysql,
@@ -225,7 +229,7 @@ impl Class {
 
 /// Whether a write mode requires, allows or forbids an option.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Goes {
+pub enum OptionRule {
     /// The option is required.
     Must,
     /// The option is allowed.
@@ -238,13 +242,13 @@ pub enum Goes {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rules {
     /// The rule for `key`.
-    pub key: Goes,
+    pub key: OptionRule,
     /// The rule for `delete` with any value.
-    pub delete: Goes,
+    pub delete: OptionRule,
     /// The rule for `delete = "tombstone"`.
-    pub tombstone: Goes,
+    pub tombstone: OptionRule,
     /// The rule for `accept_unique_indexes`.
-    pub accept_unique_indexes: Goes,
+    pub accept_unique_indexes: OptionRule,
     /// Whether the records with the same key in a batch are folded into their net change.
     pub folds: bool,
 }
@@ -286,7 +290,7 @@ mod tests {
             .chain(Class::ALL.iter().flat_map(|class| [written(*class), as_key(*class)]));
         for row in rows {
             for target in Target::ALL {
-                let (Holds::With(why) | Holds::No(why) | Holds::Absent(why)) = row.on(*target) else {
+                let (Support::With(why) | Support::No(why) | Support::Absent(why)) = row.on(*target) else {
                     continue;
                 };
                 assert!(!why.is_empty() && !why.ends_with('.') && why.trim() == why, "{why:?}");
@@ -299,7 +303,7 @@ mod tests {
         for target in Target::ALL {
             let mut seen: Vec<&str> = Vec::new();
             for class in Class::ALL {
-                let absent = matches!(written(*class).on(*target), Holds::Absent(_));
+                let absent = matches!(written(*class).on(*target), Support::Absent(_));
                 assert_eq!(class.types(*target).is_empty(), absent, "{class:?} on {target:?}");
                 // The name of an unsupported type may also be listed in a supported class, as `ANY` is for
                 // STRICT tables.

@@ -1,11 +1,11 @@
 //! The content of the capability matrix. Each part is an exhaustive `match`, so that no row or cell can be
 //! missing.
 
-use super::Holds::{Absent, No, With, Yes};
-use super::{Choice, Class, Goes, Holds, ONE_WRITER, Row, Rules, Target};
+use super::Support::{Absent, No, With, Yes};
+use super::{Choice, Class, ONE_WRITER, OptionRule, Row, Rules, Support, Target};
 use crate::plan::Mode;
 
-const fn row(postgres: Holds, mysql: Holds, sqlite: Holds) -> Row {
+const fn row(postgres: Support, mysql: Support, sqlite: Support) -> Row {
     Row { postgres, mysql, sqlite }
 }
 
@@ -97,31 +97,31 @@ pub const fn option(choice: Choice) -> Row {
 pub const fn rules(mode: Mode) -> Rules {
     match mode {
         Mode::Insert => Rules {
-            key: Goes::Not,
-            delete: Goes::May,
-            tombstone: Goes::Not,
-            accept_unique_indexes: Goes::Not,
+            key: OptionRule::Not,
+            delete: OptionRule::May,
+            tombstone: OptionRule::Not,
+            accept_unique_indexes: OptionRule::Not,
             folds: false,
         },
         Mode::Upsert => Rules {
-            key: Goes::May,
-            delete: Goes::Must,
-            tombstone: Goes::May,
-            accept_unique_indexes: Goes::May,
+            key: OptionRule::May,
+            delete: OptionRule::Must,
+            tombstone: OptionRule::May,
+            accept_unique_indexes: OptionRule::May,
             folds: true,
         },
         Mode::Update => Rules {
-            key: Goes::May,
-            delete: Goes::Must,
-            tombstone: Goes::May,
-            accept_unique_indexes: Goes::Not,
+            key: OptionRule::May,
+            delete: OptionRule::Must,
+            tombstone: OptionRule::May,
+            accept_unique_indexes: OptionRule::Not,
             folds: true,
         },
         Mode::InsertIgnore => Rules {
-            key: Goes::May,
-            delete: Goes::May,
-            tombstone: Goes::Not,
-            accept_unique_indexes: Goes::May,
+            key: OptionRule::May,
+            delete: OptionRule::May,
+            tombstone: OptionRule::Not,
+            accept_unique_indexes: OptionRule::May,
             folds: false,
         },
     }
@@ -285,13 +285,17 @@ pub const fn as_key(class: Class) -> Row {
         // The values of the remaining classes have a canonical form, so every writable type can be a key.
         other => {
             let row = written(other);
-            Row { postgres: bare(row.postgres), mysql: bare(row.mysql), sqlite: bare(row.sqlite) }
+            Row {
+                postgres: without_caveat(row.postgres),
+                mysql: without_caveat(row.mysql),
+                sqlite: without_caveat(row.sqlite),
+            }
         }
     }
 }
 
 /// Removes the caveat from a supported cell, because it is about writing values and not about keys.
-const fn bare(holds: Holds) -> Holds {
+const fn without_caveat(holds: Support) -> Support {
     match holds {
         Yes | With(_) => Yes,
         refused => refused,

@@ -5,13 +5,13 @@
 
 use std::collections::BTreeMap;
 
-use super::declared::{Declared, DeclaredColumn, DeclaredType};
+use super::declared::{DeclaredColumn, DeclaredTable, DeclaredType};
 use crate::compat::capability::Target;
 use crate::plan::TableName;
 use crate::statement::{Token, token};
 
 /// The keywords that end the type in a column definition.
-const BEHIND_TYPES: [&str; 19] = [
+const KEYWORDS_AFTER_TYPE: [&str; 19] = [
     "not",
     "null",
     "default",
@@ -37,15 +37,15 @@ const BEHIND_TYPES: [&str; 19] = [
 ///
 /// # Errors
 /// Returns a message if a quote, a comment or a parenthesis is not closed.
-pub fn tables(text: &str, file: &str, target: Target) -> Result<Vec<Declared>, String> {
+pub fn tables(text: &str, file: &str, target: Target) -> Result<Vec<DeclaredTable>, String> {
     let place = |word: &str| {
         format!("{file}:{}", 1 + text[..word.as_ptr().addr() - text.as_ptr().addr()].matches('\n').count())
     };
-    let all = words(text, target)
+    let all = tokenize(text, target)
         .map_err(|open| format!("{}: a quote, a comment or a parenthesis is not closed", place(open)))?;
-    let mut reader = Reader { target, tables: Vec::new(), types: BTreeMap::new() };
+    let mut reader = DdlParser { target, tables: Vec::new(), types: BTreeMap::new() };
     for statement in all.split(|word| *word == ";") {
-        if let Some(table) = reader.statement(Words(statement)) {
+        if let Some(table) = reader.statement(TokenCursor(statement)) {
             table.unread.get_or_insert(format!(
                 "{}: the effect of this statement on table {:?} cannot be determined; declare the table in \
                  one CREATE TABLE with all its columns, as in a schema dump",
@@ -59,13 +59,13 @@ pub fn tables(text: &str, file: &str, target: Target) -> Result<Vec<Declared>, S
 
 /// Parses a text that consists only of a type.
 pub(super) fn type_of(text: &str, target: Target) -> DeclaredType {
-    Words(&words(text, target).unwrap_or_default()).type_name(target)
+    TokenCursor(&tokenize(text, target).unwrap_or_default()).type_name(target)
 }
 
 /// Splits a text into tokens, without whitespace and comments. A parenthesized group is one token. The error
 /// is the rest of the text, starting at the quote, comment or parenthesis that is not closed.
-fn words(text: &str, target: Target) -> Result<Vec<&str>, &str> {
-    let (mut words, mut at, mut start, mut depth) = (Vec::new(), 0, 0, 0_usize);
+fn tokenize(text: &str, target: Target) -> Result<Vec<&str>, &str> {
+    let (mut tokens, mut at, mut start, mut depth) = (Vec::new(), 0, 0, 0_usize);
     while at < text.len() {
         let rest = &text[at..];
         // A psql meta-command, as found in the output of pg_dump, extends to the end of its line.
@@ -81,23 +81,23 @@ fn words(text: &str, target: Target) -> Result<Vec<&str>, &str> {
             (depth + usize::from(rest.starts_with('('))).saturating_sub(usize::from(rest.starts_with(')')));
         at += length;
         if depth == 0 && !matches!(kind, Token::Blank) {
-            words.push(&text[start..at]);
+            tokens.push(&text[start..at]);
         }
     }
-    if depth == 0 { Ok(words) } else { Err(&text[start..]) }
+    if depth == 0 { Ok(tokens) } else { Err(&text[start..]) }
 }
 
 /// Splits a parenthesized token at its commas, and returns the tokens of each part.
 fn list(word: &str, target: Target) -> Option<Vec<Vec<&str>>> {
-    let inner = words(word.strip_prefix('(')?.strip_suffix(')')?, target).ok()?;
+    let inner = tokenize(word.strip_prefix('(')?.strip_suffix(')')?, target).ok()?;
     Some(inner.split(|word| *word == ",").map(<[_]>::to_vec).collect())
 }
 
 /// The remaining tokens of a statement.
 #[derive(Clone, Copy)]
-struct Words<'w>(&'w [&'w str]);
+struct TokenCursor<'w>(&'w [&'w str]);
 
-impl<'w> Words<'w> {
+impl<'w> TokenCursor<'w> {
     fn next(&mut self) -> Option<&'w str> {
         self.0.split_off_first().copied()
     }
@@ -144,7 +144,7 @@ impl<'w> Words<'w> {
 
     fn type_name(&mut self, target: Target) -> DeclaredType {
         let (mut of, mut names) = (DeclaredType::default(), Vec::new());
-        while !self.begins(&BEHIND_TYPES)
+        while !self.begins(&KEYWORDS_AFTER_TYPE)
             && let Some(word) = self.next()
         {
             match list(word, target) {
@@ -160,10 +160,11 @@ impl<'w> Words<'w> {
     }
 
     /// Returns the columns of an index, or `None` for an expression index, a prefix index or a partial index.
-    fn key(self, table: &Declared, target: Target) -> Option<Vec<String>> {
+    fn key(self, table: &DeclaredTable, target: Target) -> Option<Vec<String>> {
         let parts = self.0.iter().find_map(|word| list(word, target)).filter(|_| !self.has("where"))?;
         let column = |part: &Vec<&str>| {
-            let name = Words(part).name(target).filter(|_| !part.iter().any(|word| word.starts_with('(')))?;
+            let name =
+                TokenCursor(part).name(target).filter(|_| !part.iter().any(|word| word.starts_with('(')))?;
             let is_meant = |own: &&String| {
                 **own == name || (target != Target::Postgres && own.eq_ignore_ascii_case(&name))
             };
@@ -173,62 +174,65 @@ impl<'w> Words<'w> {
     }
 }
 
-struct Reader {
+struct DdlParser {
     target: Target,
-    tables: Vec<Declared>,
+    tables: Vec<DeclaredTable>,
     /// The declared enums and domains, by name.
     types: BTreeMap<String, DeclaredType>,
 }
 
-impl Reader {
+impl DdlParser {
     /// Applies one statement. Returns the affected table if the statement's effect on it is not understood.
-    fn statement(&mut self, mut words: Words<'_>) -> Option<&mut Declared> {
+    fn statement(&mut self, mut tokens: TokenCursor<'_>) -> Option<&mut DeclaredTable> {
         let target = self.target;
-        if words.take("create table")
-            || words.take("create unlogged table")
-            || words.take("create or replace table")
+        if tokens.take("create table")
+            || tokens.take("create unlogged table")
+            || tokens.take("create or replace table")
         {
-            let TableName { schema, table: name } = words.table_name(target)?;
-            let mut table = Declared { schema, name, ..Declared::default() };
-            let parts = words
+            let TableName { schema, table: name } = tokens.table_name(target)?;
+            let mut table = DeclaredTable { schema, name, ..DeclaredTable::default() };
+            let parts = tokens
                 .next()
                 .and_then(|word| list(word, target))
-                .filter(|_| !words.has("inherits") && !words.has("select"));
-            let read = parts
-                .and_then(|parts| parts.iter().try_for_each(|part| self.element(&mut table, Words(part))));
+                .filter(|_| !tokens.has("inherits") && !tokens.has("select"));
+            let read = parts.and_then(|parts| {
+                parts.iter().try_for_each(|part| self.element(&mut table, TokenCursor(part)))
+            });
             self.tables.push(table);
             // A `CREATE TABLE` that lacks its semicolon has swallowed the next statement.
             return self
                 .tables
                 .last_mut()
-                .filter(|_| read.is_none() || words.has("create") || words.has("alter"));
-        } else if words.take("alter table") {
-            let mut table = self.tables.remove(self.position(&mut words)?);
-            let read = words
+                .filter(|_| read.is_none() || tokens.has("create") || tokens.has("alter"));
+        } else if tokens.take("alter table") {
+            let mut table = self.tables.remove(self.position(&mut tokens)?);
+            let read = tokens
                 .0
                 .split(|word| *word == ",")
-                .try_for_each(|action| self.alter(&mut table, Words(action)));
+                .try_for_each(|action| self.alter(&mut table, TokenCursor(action)));
             self.tables.push(table);
             return self.tables.last_mut().filter(|_| read.is_none());
-        } else if words.take("rename table") {
-            return self.position(&mut words).map(|at| &mut self.tables[at]);
-        } else if words.take("drop table") {
-            for name in words.0.split(|word| *word == ",").filter_map(|name| Words(name).table_name(target)) {
+        } else if tokens.take("rename table") {
+            return self.position(&mut tokens).map(|at| &mut self.tables[at]);
+        } else if tokens.take("drop table") {
+            for name in
+                tokens.0.split(|word| *word == ",").filter_map(|name| TokenCursor(name).table_name(target))
+            {
                 self.tables.retain(|table| !table.is(&name));
             }
-        } else if words.take("create unique index") {
-            self.index(words);
-        } else if words.take("create type") || words.take("create domain") {
-            let name = words.type_name(target).name;
-            words.take("as");
-            let of = self.resolved(words.type_name(target));
+        } else if tokens.take("create unique index") {
+            self.index(tokens);
+        } else if tokens.take("create type") || tokens.take("create domain") {
+            let name = tokens.type_name(target).name;
+            tokens.take("as");
+            let of = self.resolved(tokens.type_name(target));
             self.types.insert(name, of);
         }
         None
     }
 
-    fn position(&self, words: &mut Words<'_>) -> Option<usize> {
-        let name = words.table_name(self.target)?;
+    fn position(&self, tokens: &mut TokenCursor<'_>) -> Option<usize> {
+        let name = tokens.table_name(self.target)?;
         self.tables.iter().position(|table| table.is(&name))
     }
 
@@ -239,73 +243,76 @@ impl Reader {
         }
     }
 
-    fn index(&mut self, mut words: Words<'_>) -> Option<()> {
+    fn index(&mut self, mut tokens: TokenCursor<'_>) -> Option<()> {
         let mut name = String::new();
-        while !words.take("on") {
-            name = words.name(self.target)?;
+        while !tokens.take("on") {
+            name = tokens.name(self.target)?;
         }
-        let at = self.position(&mut words)?;
-        let columns = words.key(&self.tables[at], self.target)?;
+        let at = self.position(&mut tokens)?;
+        let columns = tokens.key(&self.tables[at], self.target)?;
         self.tables[at].unique.push((name, columns));
         Some(())
     }
 
     /// Applies one action of `ALTER TABLE`. It understands new columns and the actions that schema dumps use.
-    fn alter(&self, table: &mut Declared, mut words: Words<'_>) -> Option<()> {
-        if words.take("add column if not exists") || words.take("add column") || words.take("add") {
-            return self.element(table, words);
+    fn alter(&self, table: &mut DeclaredTable, mut tokens: TokenCursor<'_>) -> Option<()> {
+        if tokens.take("add column if not exists") || tokens.take("add column") || tokens.take("add") {
+            return self.element(table, tokens);
         }
-        if words.take("alter column") {
-            let name = words.name(self.target)?;
+        if tokens.take("alter column") {
+            let name = tokens.name(self.target)?;
             let column = table.columns.iter_mut().find(|column| column.name == name)?;
-            column.is_filled |= words.begins(&["set default", "add generated"]);
-            return words
+            column.is_filled |= tokens.begins(&["set default", "add generated"]);
+            return tokens
                 .begins(&["set default", "add generated", "set statistics", "set storage"])
                 .then_some(());
         }
-        words.begins(&["owner", "enable", "disable", "force", "replica", "cluster", "attach"]).then_some(())
+        tokens.begins(&["owner", "enable", "disable", "force", "replica", "cluster", "attach"]).then_some(())
     }
 
     /// Parses one column or constraint of a table definition.
-    fn element(&self, table: &mut Declared, mut words: Words<'_>) -> Option<()> {
+    fn element(&self, table: &mut DeclaredTable, mut tokens: TokenCursor<'_>) -> Option<()> {
         let target = self.target;
-        let constraint = if words.take("constraint") { words.name(target) } else { None };
-        let is_index = target == Target::Mysql && words.begins(&["key", "index", "fulltext", "spatial"]);
-        if words.take("primary key") {
-            table.primary = words.key(table, target).unwrap_or_default();
-        } else if words.take("unique key") || words.take("unique index") || words.take("unique") {
-            if let Some(columns) = words.key(table, target) {
-                table.unique.push((words.name(target).or(constraint).or(columns.first().cloned())?, columns));
+        let constraint = if tokens.take("constraint") { tokens.name(target) } else { None };
+        let is_index = target == Target::Mysql && tokens.begins(&["key", "index", "fulltext", "spatial"]);
+        if tokens.take("primary key") {
+            table.primary = tokens.key(table, target).unwrap_or_default();
+        } else if tokens.take("unique key") || tokens.take("unique index") || tokens.take("unique") {
+            if let Some(columns) = tokens.key(table, target) {
+                table
+                    .unique
+                    .push((tokens.name(target).or(constraint).or(columns.first().cloned())?, columns));
             }
-        } else if words.take("like") {
+        } else if tokens.take("like") {
             return None;
         } else if constraint.is_none()
             && !is_index
-            && !words.begins(&["check", "foreign key", "exclude using"])
+            && !tokens.begins(&["check", "foreign key", "exclude using"])
         {
-            self.column(table, words)?;
+            self.column(table, tokens)?;
         }
         Some(())
     }
 
-    fn column(&self, table: &mut Declared, mut words: Words<'_>) -> Option<()> {
-        let name =
-            words.name(self.target).filter(|name| table.columns.iter().all(|column| column.name != *name))?;
-        let mut of = self.resolved(words.type_name(self.target));
+    fn column(&self, table: &mut DeclaredTable, mut tokens: TokenCursor<'_>) -> Option<()> {
+        let name = tokens
+            .name(self.target)
+            .filter(|name| table.columns.iter().all(|column| column.name != *name))?;
+        let mut of = self.resolved(tokens.type_name(self.target));
         // This is how MariaDB prints a column that was declared as json.
-        if of.name == "longtext" && words.0.iter().any(|word| word.starts_with("(json_valid(")) {
+        if of.name == "longtext" && tokens.0.iter().any(|word| word.starts_with("(json_valid(")) {
             of.name = "json".to_owned();
         }
-        if words.has("primary key") {
+        if tokens.has("primary key") {
             table.primary = vec![name.clone()];
-        } else if words.has("unique") {
+        } else if tokens.has("unique") {
             table.unique.push((name.clone(), vec![name.clone()]));
         }
-        let counts = of.name.contains("serial") || words.has("as identity") || words.has("auto_increment");
+        let counts = of.name.contains("serial") || tokens.has("as identity") || tokens.has("auto_increment");
         table.columns.push(DeclaredColumn {
-            not_null: counts || words.has("not null"),
-            is_filled: counts || (words.has("default") && !words.has("default null")),
-            is_generated: !counts && words.has("as"),
+            not_null: counts || tokens.has("not null"),
+            is_filled: counts || (tokens.has("default") && !tokens.has("default null")),
+            is_generated: !counts && tokens.has("as"),
             name,
             of,
         });

@@ -7,7 +7,7 @@ use crate::value::Reading;
 
 /// A table as it is declared in SQL.
 #[derive(Clone, Debug, Default)]
-pub struct Declared {
+pub struct DeclaredTable {
     /// The schema, if the table's name is qualified.
     pub schema: Option<String>,
     /// The table's name, as the catalog would spell it.
@@ -66,7 +66,7 @@ impl DeclaredColumn {
     }
 }
 
-impl Declared {
+impl DeclaredTable {
     /// Creates a table without columns.
     pub(crate) fn named(name: &TableName) -> Self {
         Self { schema: name.schema.clone(), name: name.table.clone(), ..Self::default() }
@@ -106,7 +106,7 @@ impl Declared {
     }
 
     /// Creates a table whose columns are the parameters of a custom statement.
-    pub(super) fn of_statement(statement: &Statement, section: &Section, target: Target) -> Self {
+    pub(super) fn from_statement(statement: &Statement, section: &Section, target: Target) -> Self {
         let column = |parameter: &Parameter| {
             let keys = section.columns.get(&parameter.name).map(|keys| &keys.value);
             let is_text =

@@ -13,14 +13,14 @@ use crate::map::convert;
 /// needs no decoding, or cannot be decoded.
 #[derive(Debug, Default)]
 #[non_exhaustive]
-pub struct Decoded {
+pub struct DecodedRecord {
     /// The record's key.
     pub key: Option<String>,
     /// The record's value.
     pub value: Option<String>,
 }
 
-impl Decoded {
+impl DecodedRecord {
     /// Decodes a record. Call it within `Schemas::answer`, which fetches the schemas that it looks up.
     pub fn new(record: &Record<'_>) -> Self {
         let arena = Arena::default();

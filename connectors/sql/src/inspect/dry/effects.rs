@@ -15,7 +15,7 @@ use crate::value::{self, Form, Reading, iso};
 
 /// One change that a record makes to a table.
 #[derive(Debug)]
-pub struct Effect {
+pub struct RowEffect {
     /// The name of the table, or `sql` for a custom statement.
     pub table: String,
     /// The action: the name of a write mode, `delete`, `soft-delete`, `truncate` or `run`.
@@ -27,14 +27,14 @@ pub struct Effect {
 }
 
 impl<T: Table> Mappings<T> {
-    pub(super) fn effects(&self, record: &Record<'_>) -> Result<Vec<Effect>, SinkError> {
+    pub(super) fn effects(&self, record: &Record<'_>) -> Result<Vec<RowEffect>, SinkError> {
         let mut effects = Vec::new();
         let arena = Arena::default();
         let outcome = Records::new(self.topic(record.topic())?, &arena).read(record, |step, row| {
             let mapping = step.mapping;
-            let mut effect = Effect {
+            let mut effect = RowEffect {
                 table: name(mapping, record),
-                verb: verb(mapping, step.action),
+                verb: action_name(mapping, step.action),
                 cells: Vec::new(),
                 adds: Vec::new(),
             };
@@ -45,7 +45,7 @@ impl<T: Table> Mappings<T> {
                 cells.extend(
                     row.cells[index]
                         .as_ref()
-                        .map(|cell| (column.name.clone(), shown(cell, &mapping.converters[index]))),
+                        .map(|cell| (column.name.clone(), format_cell(cell, &mapping.converters[index]))),
                 );
             }
             effects.push(effect);
@@ -64,7 +64,7 @@ fn name<T: Table>(mapping: &Mapping<T>, record: &Record<'_>) -> String {
     mapping.section.table(record.topic()).map_or_else(|_| mapping.table.display(), |name| name.display())
 }
 
-fn verb<T: Table>(mapping: &Mapping<T>, action: Action) -> &'static str {
+fn action_name<T: Table>(mapping: &Mapping<T>, action: Action) -> &'static str {
     match action {
         _ if mapping.is_statement() => "run",
         Action::Write => mapping.mode.name(),
@@ -92,8 +92,8 @@ pub(super) fn unknown<T: Table>(mapping: &Mapping<T>) -> Vec<String> {
     asked.chain(types).chain(parsed).collect()
 }
 
-fn shown(cell: &RowCell<'_>, converter: &Converter) -> String {
-    let one = |raw: &str, form| understood(raw, form, converter).unwrap_or_else(|| raw.to_owned());
+fn format_cell(cell: &RowCell<'_>, converter: &Converter) -> String {
+    let one = |raw: &str, form| interpret(raw, form, converter).unwrap_or_else(|| raw.to_owned());
     match (cell, cell.text(&converter.form)) {
         (_, Some((raw, form))) if converter.detail.element.is_some() => {
             let elements: Vec<String> =
@@ -112,7 +112,7 @@ fn hexadecimal(bytes: &[u8]) -> String {
 }
 
 /// Returns the JSON of a value as its column interprets it, or `None` if the value can be shown unchanged.
-fn understood(raw: &str, form: &Form, converter: &Converter) -> Option<String> {
+fn interpret(raw: &str, form: &Form, converter: &Converter) -> Option<String> {
     let digits = converter.detail.digits;
     let trimmed = |time: String| time.trim_end_matches('0').trim_end_matches('.').to_owned();
     let text = match converter.class {

@@ -15,19 +15,19 @@ use std::sync::Arc;
 use oncesink_engine::{Account, Record, SinkError, names};
 
 pub use self::ddl::tables;
-pub use self::declared::{Declared, DeclaredColumn, DeclaredType};
-pub use self::decoded::Decoded;
-pub use self::effects::Effect;
-pub use self::propose::{Proposal, Wish, toml_string};
+pub use self::declared::{DeclaredColumn, DeclaredTable, DeclaredType};
+pub use self::decoded::DecodedRecord;
+pub use self::effects::RowEffect;
+pub use self::propose::{ProposalRequest, TableProposal, toml_string};
 pub use super::make::limits::FEWER_COLUMNS;
 use crate::compat::capability::Target;
-use crate::config::Way;
+use crate::config::WriteMode;
 use crate::plan::{Keys, Mappings, Section, Table, TableKeys, TableName};
 use crate::route::topic::Taker;
 use crate::statement::Statement;
 
 /// The operations of a connector that need no database. The errors are messages for the user.
-pub trait Dry {
+pub trait OfflineConnector {
     /// Returns the database that the connector writes to.
     fn target(&self) -> Target;
 
@@ -35,13 +35,14 @@ pub trait Dry {
     fn trial(
         &self,
         keys: &Keys,
-        tables: &[Declared],
+        tables: &[DeclaredTable],
         topic: &str,
         records: &[Record<'_>],
-    ) -> Result<Trial, String>;
+    ) -> Result<DryRun, String>;
 
     /// Proposes a table and a table mapping for the records of one topic.
-    fn propose(&self, wish: &Wish<'_>, records: &[Record<'_>]) -> Result<Proposal, String>;
+    fn propose(&self, request: &ProposalRequest<'_>, records: &[Record<'_>])
+    -> Result<TableProposal, String>;
 
     /// Returns the name and the `CREATE TABLE` statement of each table for which these records have rows. The
     /// column types come from the records' schema, as with `create = true`, or otherwise from their values.
@@ -50,9 +51,9 @@ pub trait Dry {
 
 /// The result of running a sample of records through their table mappings without a database.
 #[derive(Debug)]
-pub struct Trial {
+pub struct DryRun {
     /// For each record, the changes that it makes or the reason why it is bad.
-    pub effects: Vec<Result<Vec<Effect>, SinkError>>,
+    pub effects: Vec<Result<Vec<RowEffect>, SinkError>>,
     /// The report on which of the configured field paths the records have.
     pub account: Account,
     /// The aspects of the mappings that cannot be checked without the database.
@@ -60,26 +61,26 @@ pub struct Trial {
 }
 
 /// The functions with which a connector builds its tables from SQL declarations. They suffice to implement
-/// [`Dry`].
+/// [`OfflineConnector`].
 #[derive(Debug)]
-pub struct Declarer<T> {
+pub struct TableFactory<T> {
     /// The connector's database.
     pub target: Target,
     /// Builds a table as the connector would read it from the catalog.
-    pub table: fn(&Declared) -> T,
+    pub table: fn(&DeclaredTable) -> T,
     /// Returns the first table with the columns of the second one appended.
     pub extended: fn(&T, T) -> T,
 }
 
-impl<T> Clone for Declarer<T> {
+impl<T> Clone for TableFactory<T> {
     fn clone(&self) -> Self {
         *self
     }
 }
 
-impl<T> Copy for Declarer<T> {}
+impl<T> Copy for TableFactory<T> {}
 
-impl<T: Table> Dry for Declarer<T> {
+impl<T: Table> OfflineConnector for TableFactory<T> {
     fn target(&self) -> Target {
         self.target
     }
@@ -87,10 +88,10 @@ impl<T: Table> Dry for Declarer<T> {
     fn trial(
         &self,
         keys: &Keys,
-        tables: &[Declared],
+        tables: &[DeclaredTable],
         topic: &str,
         records: &[Record<'_>],
-    ) -> Result<Trial, String> {
+    ) -> Result<DryRun, String> {
         let mut takers = Vec::new();
         for (name, section) in keys.sections(topic) {
             takers.push(self.taker(section, tables, topic).map_err(|error| format!("{name}: {error}"))?);
@@ -101,15 +102,19 @@ impl<T: Table> Dry for Declarer<T> {
         if let Some(foreseen) = mappings.foresee(records).map_err(|failure| failure.message)? {
             mappings = foreseen.sink;
         }
-        Ok(Trial {
+        Ok(DryRun {
             effects: records.iter().map(|record| mappings.effects(record)).collect(),
             account: mappings.account(topic, records).unwrap_or_default(),
             unknown,
         })
     }
 
-    fn propose(&self, wish: &Wish<'_>, records: &[Record<'_>]) -> Result<Proposal, String> {
-        propose::propose(self, wish, records)
+    fn propose(
+        &self,
+        request: &ProposalRequest<'_>,
+        records: &[Record<'_>],
+    ) -> Result<TableProposal, String> {
+        propose::propose(self, request, records)
     }
 
     fn ddl(&self, keys: &Keys, topic: &str, records: &[Record<'_>]) -> Result<Vec<(String, String)>, String> {
@@ -117,37 +122,37 @@ impl<T: Table> Dry for Declarer<T> {
     }
 }
 
-impl<T: Table> Declarer<T> {
+impl<T: Table> TableFactory<T> {
     /// Builds a table with one column of the given type, to test which values the type accepts.
-    pub(crate) fn of_one_column(&self, of: &str) -> T {
-        (self.table)(&Declared {
+    pub(crate) fn table_with_column(&self, of: &str) -> T {
+        (self.table)(&DeclaredTable {
             columns: vec![DeclaredColumn::new("", of, self.target)],
-            ..Declared::default()
+            ..DeclaredTable::default()
         })
     }
 
-    fn taker(&self, section: Section, tables: &[Declared], topic: &str) -> Result<Taker<T>, String> {
-        if section.way == Way::Skip {
+    fn taker(&self, section: Section, tables: &[DeclaredTable], topic: &str) -> Result<Taker<T>, String> {
+        if section.write_mode == WriteMode::Skip {
             return Ok(Taker::Skip(section.when));
         }
         let declared = match &section.sql {
             Some(sql) => {
                 let statement = Statement::of(&sql.value, &section, self.target)
                     .map_err(|error| sql.mistake(&format!("sql: {error}")))?;
-                &Declared::of_statement(&statement, &section, self.target)
+                &DeclaredTable::from_statement(&statement, &section, self.target)
             }
             None => match section.table(topic)? {
                 name if section.creates && !tables.iter().any(|table| table.is(&name)) => {
-                    return self.before(section, name);
+                    return self.map_absent_table(section, name);
                 }
                 name => table_of(&name, tables)?,
             },
         };
-        self.onto(section, Arc::new((self.table)(declared)))
+        self.map_table(section, Arc::new((self.table)(declared)))
     }
 }
 
-fn table_of<'t>(name: &TableName, tables: &'t [Declared]) -> Result<&'t Declared, String> {
+fn table_of<'t>(name: &TableName, tables: &'t [DeclaredTable]) -> Result<&'t DeclaredTable, String> {
     match tables.iter().filter(|table| table.is(name)).collect::<Vec<_>>()[..] {
         [table] => table.unread.clone().map_or(Ok(table), Err),
         [] => Err(format!(

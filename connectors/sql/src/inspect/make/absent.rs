@@ -4,40 +4,40 @@ use std::sync::Arc;
 
 use oncesink_engine::{Reason, Record, command_hints};
 
-use crate::config::{Conversion, Place};
+use crate::config::{FieldPath, ValueConversion};
 use crate::decode::arena::Arena;
-use crate::inspect::dry::{Declared, Declarer};
+use crate::inspect::dry::{DeclaredTable, TableFactory};
 use crate::plan::{Mapping, Mode, Path, Section, Table, TableConfig, TableName, UnknownFields};
 use crate::route::topic::Taker;
 use crate::route::topic::{Action, Outcome, Step, Topic, Walker};
 
-impl<T: Table> Declarer<T> {
+impl<T: Table> TableFactory<T> {
     /// Compiles a table mapping for an existing table.
-    pub(crate) fn onto(self, section: Section, table: Arc<T>) -> Result<Taker<T>, String> {
+    pub(crate) fn map_table(self, section: Section, table: Arc<T>) -> Result<Taker<T>, String> {
         let mut mapping = Mapping::of(section, table)?;
-        mapping.declarer = mapping.section.manages().then_some(self);
+        mapping.table_factory = mapping.section.manages().then_some(self);
         Ok(Taker::Write(Box::new(mapping)))
     }
 
     /// Compiles a table mapping for a table that does not exist yet. It uses a placeholder table with the
     /// right name and no columns.
-    pub(crate) fn before(self, section: Section, name: TableName) -> Result<Taker<T>, String> {
+    pub(crate) fn map_absent_table(self, section: Section, name: TableName) -> Result<Taker<T>, String> {
         let TableConfig { delete, zone, unknown_fields, .. } = section.config.clone();
         let unknown_fields =
             Some(unknown_fields).filter(|word| *word == UnknownFields::Ignore).unwrap_or_default();
         let config = TableConfig { delete, zone, unknown_fields, ..TableConfig::default() };
         let bare = Section { config, rows: section.rows.clone(), ..Section::default() };
-        let mut mapping = Mapping::of(bare, Arc::new((self.table)(&Declared::named(&name))))?;
+        let mut mapping = Mapping::of(bare, Arc::new((self.table)(&DeclaredTable::named(&name))))?;
         (mapping.mode, mapping.section) = (section.config.mode, section.clone());
         mapping.reads_key = mapping.mode != Mode::Insert || mapping.replaces();
         // Mark the fields that this mapping will use, so that other mappings do not need columns for them.
         for keys in section.columns.values().map(|keys| &keys.value) {
             for place in &keys.from {
                 match place {
-                    Place::Record(Path::Key(_)) => {
-                        mapping.reads_key |= keys.conversion != Some(Conversion::BigEndian)
+                    FieldPath::Record(Path::Key(_)) => {
+                        mapping.reads_key |= keys.conversion != Some(ValueConversion::BigEndian)
                     }
-                    Place::Record(Path::Value(path))
+                    FieldPath::Record(Path::Value(path))
                         if !path.is_empty() && mapping.in_row(place).is_none() =>
                     {
                         mapping.outer.ask(path)
@@ -46,7 +46,7 @@ impl<T: Table> Declarer<T> {
                 }
             }
         }
-        (mapping.absent, mapping.declarer) = (Some(name), Some(self));
+        (mapping.absent, mapping.table_factory) = (Some(name), Some(self));
         Ok(Taker::Write(Box::new(mapping)))
     }
 }
@@ -65,7 +65,7 @@ impl<T: Table> Step<'_, '_, T> {
             .flat_map(|(name, keys)| keys.value.from.iter().map(move |place| (name, place)));
         self.input.value.is_some()
             || places.any(|(name, place)| {
-                !matches!(place, Place::Row(_) | Place::Record(Path::Value(_)))
+                !matches!(place, FieldPath::Row(_) | FieldPath::Record(Path::Value(_)))
                     && (*name == newer.value || place.to_string() == newer.value)
             })
     }
@@ -79,13 +79,16 @@ impl<T: Table> Step<'_, '_, T> {
         }
         let mut message = format!("table {} does not exist yet", self.mapping.table.display());
         if self.row.is_none_or(|row| row.schema.is_none()) {
-            message += &format!(", and create = true needs a schema, which this record lacks; {}", by_hand());
+            message += &format!(
+                ", and create = true needs a schema, which this record lacks; {}",
+                manual_ddl_hint()
+            );
         }
         Err(Box::new(self.mapping.bad(self.input.record, Reason::Rejected, message, None)))
     }
 }
 
-fn by_hand() -> String {
+fn manual_ddl_hint() -> String {
     format!(
         "{} prints a CREATE TABLE statement from a sample, for you to review and run",
         command_hints::command("preview --ddl")
@@ -120,7 +123,7 @@ impl<T: Table> Topic<T> {
             "{} needs a schema, and these records have none, so column types cannot be inferred safely. \
              Remove this option; {}",
             key?,
-            by_hand()
+            manual_ddl_hint()
         ))
     }
 }

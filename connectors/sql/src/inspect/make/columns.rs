@@ -9,10 +9,10 @@ use std::sync::Arc;
 
 use oncesink_engine::names;
 
-use super::sql::{Layout, NewColumn};
-use super::types::Type;
-use crate::config::naming::Naming;
-use crate::config::{ColumnKeys, Conversion, Place, Way};
+use super::sql::{NewColumn, TableLayout};
+use super::types::ColumnType;
+use crate::config::naming::FieldNaming;
+use crate::config::{ColumnOptions, FieldPath, ValueConversion, WriteMode};
 use crate::decode::document::Node;
 use crate::decode::json;
 use crate::map::flattened::DELETED;
@@ -27,34 +27,37 @@ const COLUMNS_MAX: usize = 2000;
 const NAME_MAX: usize = 1000;
 
 /// Chooses the type for sampled values. The flag says that they are a column's values in change events.
-pub(super) type ByValue<'s> = &'s dyn Fn(&[Node<'_>], bool) -> Typed;
+pub(super) type TypeInference<'s> = &'s dyn Fn(&[Node<'_>], bool) -> TypeAndIsArray;
 
 /// A column type, and whether the column is an array of that type.
-type Typed = (Type, bool);
+type TypeAndIsArray = (ColumnType, bool);
 
 /// The rows, values and keys that a table mapping received, from which its columns are derived.
-pub(super) struct Given<'s> {
+pub(super) struct ColumnInputs<'s> {
     pub(super) section: &'s Section,
     pub(super) rows: Vec<Node<'s>>,
     pub(super) values: Vec<Node<'s>>,
     pub(super) keys: Vec<Node<'s>>,
     /// The fields of a row that go to a column with another name, or to another table.
     pub(super) elsewhere: Used,
-    pub(super) by_value: Option<ByValue<'s>>,
+    pub(super) by_value: Option<TypeInference<'s>>,
 }
 
-impl<'s> Given<'s> {
+impl<'s> ColumnInputs<'s> {
     /// Returns the columns and key of a new table. The error is a message for the user.
-    pub(super) fn table(&self) -> Result<Layout, String> {
+    pub(super) fn table(&self) -> Result<TableLayout, String> {
         let mut section = self.section.clone();
         section.rename_columns(|name| self.section.naming.column_name(name))?;
         let config = &section.config;
-        let (key, own) = (self.key()?, self.own(&|_| false)?);
+        let (key, own) = (self.key()?, self.field_columns(&|_| false)?);
         let by_name = own.iter().filter(|_| config.by_name != Some(false)).map(|column| &column.name);
         let soft = section.soft.as_ref().map(|name| &name.value);
         let rest = if let UnknownFields::Column(name) = &config.unknown_fields { Some(name) } else { None };
-        let mut layout =
-            Layout { columns: Vec::new(), key: key.len(), is_shared: section.way == Way::Replace };
+        let mut layout = TableLayout {
+            columns: Vec::new(),
+            key: key.len(),
+            is_shared: section.write_mode == WriteMode::Replace,
+        };
         let mut placed = HashSet::new();
         for name in key.iter().chain(by_name).chain(section.columns.keys()).chain(soft).chain(rest) {
             if !placed.insert(name) {
@@ -62,16 +65,16 @@ impl<'s> Given<'s> {
             }
             let field =
                 own.iter().find(|column| column.name == *name).map(|column| (column.of, column.is_array));
-            let field = field.or_else(|| self.by_name(name, &key));
+            let field = field.or_else(|| self.type_by_name(name, &key));
             let typed = match section.columns.get(name) {
                 // This mapping replaces Debezium's flattening transform, which writes the `__deleted` flag as
                 // a string.
                 _ if soft == Some(name) && name == DELETED && section.events.writes_deletes() => {
-                    Some((Type::Text, false))
+                    Some((ColumnType::Text, false))
                 }
-                _ if soft == Some(name) => Some((Type::Boolean, false)),
-                _ if rest == Some(name) => Some((Type::Json, false)),
-                Some(keys) => self.named(&keys.value, field),
+                _ if soft == Some(name) => Some((ColumnType::Boolean, false)),
+                _ if rest == Some(name) => Some((ColumnType::Json, false)),
+                Some(keys) => self.configured_type(&keys.value, field),
                 None => field,
             };
             let (of, is_array) = typed.ok_or_else(|| {
@@ -93,7 +96,7 @@ impl<'s> Given<'s> {
 
     /// Returns a column for each field of the rows that is not mapped elsewhere and for which `there` returns
     /// false.
-    pub(super) fn own(&self, there: &dyn Fn(&str) -> bool) -> Result<Vec<NewColumn>, String> {
+    pub(super) fn field_columns(&self, there: &dyn Fn(&str) -> bool) -> Result<Vec<NewColumn>, String> {
         let top = self.fields(&self.rows);
         let is_change = ["before", "after", "op"]
             .iter()
@@ -150,12 +153,12 @@ impl<'s> Given<'s> {
     ) -> Result<Vec<NewColumn>, String> {
         let has_column =
             |field: &str| existing.iter().any(|column| self.section.naming.matches(field, &column.name));
-        let added = self.own(&|field| is_taken(field) || has_column(field))?;
+        let added = self.field_columns(&|field| is_taken(field) || has_column(field))?;
         for new in &added {
-            let is_similar = |column: &&Column| Naming::IgnoreCase.matches(&new.name, &column.name);
+            let is_similar = |column: &&Column| FieldNaming::IgnoreCase.matches(&new.name, &column.name);
             for Column { name, .. } in existing.iter().filter(is_similar) {
-                let is_mapped = self.section.columns.get(name).is_some_and(|keys| keys.value.has_place());
-                if !is_mapped && !self.own(is_taken)?.iter().any(|field| field.name == *name) {
+                let is_mapped = self.section.columns.get(name).is_some_and(|keys| keys.value.has_source());
+                if !is_mapped && !self.field_columns(is_taken)?.iter().any(|field| field.name == *name) {
                     return Err(format!(
                         "field {} differs only by case from column {name:?}, which no field fills; set names = \
                          \"ignore-case\", or map the field to a column in columns",
@@ -198,7 +201,7 @@ impl<'s> Given<'s> {
     }
 
     /// Returns the type of a column that has no field path in the configuration.
-    fn by_name(&self, name: &String, key: &[String]) -> Option<Typed> {
+    fn type_by_name(&self, name: &String, key: &[String]) -> Option<TypeAndIsArray> {
         let at = |roots: &[Node<'s>], is_of_source| {
             let mut fields = self.fields(roots).into_iter().map(|(field, _)| field);
             self.at(roots, std::slice::from_ref(name), is_of_source).or_else(|| {
@@ -213,41 +216,43 @@ impl<'s> Given<'s> {
         if !key.contains(name) {
             return of_row;
         }
-        let bare = || self.typed(&self.keys, true).filter(|(of, _)| *of != Type::Json);
+        let bare = || self.typed(&self.keys, true).filter(|(of, _)| *of != ColumnType::Json);
         of_row.or_else(|| at(&self.keys, true)).or_else(|| at(&self.values, false)).or_else(bare)
     }
 
     /// Returns the type of a column that is listed in `columns`. `field` is the type of the field with the
     /// same name.
-    fn named(&self, keys: &ColumnKeys, field: Option<Typed>) -> Option<Typed> {
+    fn configured_type(&self, keys: &ColumnOptions, field: Option<TypeAndIsArray>) -> Option<TypeAndIsArray> {
         let found = match &keys.constant {
-            Some(raw) => Some((of_constant(raw), false)),
+            Some(raw) => Some((constant_type(raw), false)),
             None if keys.from.is_empty() => field,
-            None if keys.join.is_some() => Some((Type::Text, false)),
-            None => keys.from.iter().find_map(|place| self.of_place(place)),
+            None if keys.join.is_some() => Some((ColumnType::Text, false)),
+            None => keys.from.iter().find_map(|place| self.type_at_path(place)),
         };
         let of = match (keys.reading, keys.conversion, found.map(|(of, _)| of)) {
-            (Some(Reading::JsonText), ..) => return Some((Type::JsonText, false)),
-            (Some(Reading::Epoch(Unit::Days)), ..) | (_, Some(Conversion::Date), _) => Type::Date,
-            (Some(Reading::Epoch(_)), _, Some(of @ (Type::Time | Type::Wall))) => of,
-            (Some(Reading::Epoch(_)), ..) | (_, Some(Conversion::Time), _) => Type::Instant,
-            (Some(Reading::Base64 | Reading::Hex | Reading::Utf8), ..) => Type::Bytes,
-            (_, Some(Conversion::BigEndian), _) => Type::Integer,
-            (_, Some(Conversion::Decimal(scale)), _) => Type::Scaled(None, scale),
-            (_, Some(Conversion::Unsigned), _) => Type::Uint64,
-            (_, Some(Conversion::Number), _) => Type::AnyDecimal,
+            (Some(Reading::JsonText), ..) => return Some((ColumnType::JsonText, false)),
+            (Some(Reading::Epoch(Unit::Days)), ..) | (_, Some(ValueConversion::Date), _) => ColumnType::Date,
+            (Some(Reading::Epoch(_)), _, Some(of @ (ColumnType::Time | ColumnType::LocalTimestamp))) => of,
+            (Some(Reading::Epoch(_)), ..) | (_, Some(ValueConversion::Time), _) => ColumnType::Instant,
+            (Some(Reading::Base64 | Reading::Hex | Reading::Utf8), ..) => ColumnType::Bytes,
+            (_, Some(ValueConversion::BigEndian), _) => ColumnType::Integer,
+            (_, Some(ValueConversion::Decimal(scale)), _) => ColumnType::Scaled(None, scale),
+            (_, Some(ValueConversion::Unsigned), _) => ColumnType::Uint64,
+            (_, Some(ValueConversion::Number), _) => ColumnType::AnyDecimal,
             // A sum needs a wider type than its amounts.
-            (.., Some(Type::Int16 | Type::Int32 | Type::Uint32)) if keys.add => Type::Integer,
-            (.., Some(Type::Scaled(_, scale))) if keys.add => Type::Scaled(None, scale),
+            (.., Some(ColumnType::Int16 | ColumnType::Int32 | ColumnType::Uint32)) if keys.add => {
+                ColumnType::Integer
+            }
+            (.., Some(ColumnType::Scaled(_, scale))) if keys.add => ColumnType::Scaled(None, scale),
             (.., of) => of?,
         };
         Some((of, found.is_some_and(|(_, is_array)| is_array)))
     }
 
-    fn of_place(&self, place: &Place) -> Option<Typed> {
+    fn type_at_path(&self, place: &FieldPath) -> Option<TypeAndIsArray> {
         let of = match place {
-            Place::Row(path) => return self.at(&self.rows, path, true),
-            Place::Record(Path::Value(path)) => {
+            FieldPath::Row(path) => return self.at(&self.rows, path, true),
+            FieldPath::Record(Path::Value(path)) => {
                 let in_row = self.section.rows.as_ref().and_then(|rows| path.strip_prefix(&rows[..]));
                 let is_of_source =
                     path.first().is_some_and(|name| name != "source" && !name.starts_with("__"));
@@ -255,20 +260,22 @@ impl<'s> Given<'s> {
                     .at(&self.values, path, is_of_source)
                     .or_else(|| self.at(&self.rows, in_row?, true));
             }
-            Place::Record(Path::Key(path))
+            FieldPath::Record(Path::Key(path))
                 if !path.is_empty() || self.keys.iter().any(|key| key.schema.is_some()) =>
             {
                 return self.at(&self.keys, path, true);
             }
-            Place::Schema | Place::Record(Path::Key(_) | Path::Header(_) | Path::Topic) => Type::Text,
-            Place::Index | Place::Record(Path::Partition) => Type::Int32,
-            Place::Record(Path::Offset) => Type::Integer,
-            Place::Record(Path::Timestamp) => Type::Instant,
+            FieldPath::Schema | FieldPath::Record(Path::Key(_) | Path::Header(_) | Path::Topic) => {
+                ColumnType::Text
+            }
+            FieldPath::Index | FieldPath::Record(Path::Partition) => ColumnType::Int32,
+            FieldPath::Record(Path::Offset) => ColumnType::Integer,
+            FieldPath::Record(Path::Timestamp) => ColumnType::Instant,
         };
         Some((of, false))
     }
 
-    fn at(&self, roots: &[Node<'s>], path: &[String], is_of_source: bool) -> Option<Typed> {
+    fn at(&self, roots: &[Node<'s>], path: &[String], is_of_source: bool) -> Option<TypeAndIsArray> {
         let below = |root: &Node<'s>| match &root.schema {
             Some(top) => {
                 let schema = path.iter().try_fold(top, |schema, name| schema.kind.field(name))?;
@@ -282,13 +289,14 @@ impl<'s> Given<'s> {
 
     /// Returns the column type for these values. `is_of_source` says that, in a change event, they come from
     /// a column of the source table and not from the event's metadata.
-    fn typed(&self, nodes: &[Node<'s>], is_of_source: bool) -> Option<Typed> {
+    fn typed(&self, nodes: &[Node<'s>], is_of_source: bool) -> Option<TypeAndIsArray> {
         let is_debezium = self.section.is_debezium && is_of_source;
         match self.by_value {
             Some(by_value) => (!nodes.is_empty()).then(|| by_value(nodes, is_debezium)),
-            None => {
-                Some(Type::of_column(nodes.iter().rev().find_map(|node| node.schema.as_ref())?, is_debezium))
-            }
+            None => Some(ColumnType::for_column(
+                nodes.iter().rev().find_map(|node| node.schema.as_ref())?,
+                is_debezium,
+            )),
         }
     }
 
@@ -334,12 +342,12 @@ fn below<'u>(used: Option<&'u Used>, field: &str) -> Option<&'u Used> {
     }
 }
 
-fn of_constant(raw: &str) -> Type {
+fn constant_type(raw: &str) -> ColumnType {
     match raw.as_bytes().first() {
-        Some(b'"') => Type::Text,
-        Some(b't' | b'f') => Type::Boolean,
-        Some(b'{' | b'[') => Type::Json,
-        _ if raw.parse::<i64>().is_ok() => Type::Integer,
-        _ => Type::AnyDecimal,
+        Some(b'"') => ColumnType::Text,
+        Some(b't' | b'f') => ColumnType::Boolean,
+        Some(b'{' | b'[') => ColumnType::Json,
+        _ if raw.parse::<i64>().is_ok() => ColumnType::Integer,
+        _ => ColumnType::AnyDecimal,
     }
 }

@@ -7,7 +7,7 @@ use std::collections::HashMap;
 
 use oncesink_engine::names;
 
-use super::sql::Layout;
+use super::sql::TableLayout;
 use crate::compat::capability::Target;
 use crate::plan::TableName;
 
@@ -18,15 +18,15 @@ pub const FEWER_COLUMNS: &str = "create the table yourself with fewer columns an
 /// Returns why the database would refuse these columns, and the fix. `table` is the name of a new table, and
 /// `existing` has the columns of a table that is extended.
 pub(super) fn refusal(
-    layout: &Layout,
+    layout: &TableLayout,
     table: Option<&TableName>,
     existing: &[&str],
     target: Target,
 ) -> Option<String> {
-    if let Some(why) = table.and_then(|name| of_table_name(name, target)) {
+    if let Some(why) = table.and_then(|name| table_name_error(name, target)) {
         return Some(why + "; choose another name with table = \"...\"");
     }
-    if let Some((name, why)) = of_column_names(layout, existing, target) {
+    if let Some((name, why)) = column_name_error(layout, existing, target) {
         // The field's name is inserted only where it needs no quotes.
         let is_plain = name.len() < 64 && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
         let field = if is_plain { name } else { "<field>" };
@@ -40,7 +40,7 @@ pub(super) fn refusal(
             "it would have {columns} columns, and the database allows {most}; {FEWER_COLUMNS}"
         ));
     }
-    let why = of_key(layout, target)?;
+    let why = key_error(layout, target)?;
     Some(why + "; list other key columns with key = [\"...\"], or create the table yourself")
 }
 
@@ -62,7 +62,7 @@ const fn columns_max(target: Target) -> usize {
 }
 
 /// Returns the form in which the database compares quoted names.
-fn compared(name: &str, target: Target) -> String {
+fn comparison_form(name: &str, target: Target) -> String {
     match target {
         Target::Postgres => name.to_owned(),
         Target::Mysql => name.to_lowercase(),
@@ -71,7 +71,7 @@ fn compared(name: &str, target: Target) -> String {
 }
 
 /// Checks the rules for all names. Postgres would truncate a long name instead of refusing it.
-fn of_name(name: &str, target: Target) -> Option<String> {
+fn name_error(name: &str, target: Target) -> Option<String> {
     let why = match target {
         Target::Postgres if name.len() > 63 => "is longer than 63 bytes",
         Target::Mysql if name.chars().count() > 64 => "is longer than 64 characters",
@@ -82,31 +82,35 @@ fn of_name(name: &str, target: Target) -> Option<String> {
     Some(format!("the name {} {why}", names::field(name)))
 }
 
-fn of_table_name(name: &TableName, target: Target) -> Option<String> {
-    if target == Target::Sqlite && compared(&name.table, target).starts_with("sqlite_") {
+fn table_name_error(name: &TableName, target: Target) -> Option<String> {
+    if target == Target::Sqlite && comparison_form(&name.table, target).starts_with("sqlite_") {
         return Some("SQLite reserves the names that begin with sqlite_".to_owned());
     }
-    name.schema.iter().chain([&name.table]).find_map(|name| of_name(name, target))
+    name.schema.iter().chain([&name.table]).find_map(|name| name_error(name, target))
 }
 
 /// Returns the first new column whose name is refused, and why.
-fn of_column_names<'l>(layout: &'l Layout, existing: &[&str], target: Target) -> Option<(&'l str, String)> {
+fn column_name_error<'l>(
+    layout: &'l TableLayout,
+    existing: &[&str],
+    target: Target,
+) -> Option<(&'l str, String)> {
     let mut taken: HashMap<String, String> =
-        existing.iter().map(|name| (compared(name, target), (*name).to_owned())).collect();
+        existing.iter().map(|name| (comparison_form(name, target), (*name).to_owned())).collect();
     layout.columns.iter().find_map(|column| {
-        let (name, form) = (column.name.as_str(), compared(&column.name, target));
+        let (name, form) = (column.name.as_str(), comparison_form(&column.name, target));
         let why = if system_columns(target).contains(&form.as_str()) {
             format!("the name {} belongs to a system column", names::field(name))
         } else if let Some(other) = taken.insert(form, name.to_owned()) {
             format!("the names {} and {} differ only in case", names::field(name), names::field(&other))
         } else {
-            of_name(name, target)?
+            name_error(name, target)?
         };
         Some((name, why))
     })
 }
 
-fn of_key(layout: &Layout, target: Target) -> Option<String> {
+fn key_error(layout: &TableLayout, target: Target) -> Option<String> {
     let most = match target {
         Target::Postgres => 32,
         Target::Mysql => 16,
@@ -126,15 +130,15 @@ fn of_key(layout: &Layout, target: Target) -> Option<String> {
 mod tests {
     use super::*;
     use crate::inspect::make::sql::NewColumn;
-    use crate::inspect::make::types::Type;
+    use crate::inspect::make::types::ColumnType;
 
-    fn layout(names: &[&str], of: Type, key: usize) -> Layout {
+    fn layout(names: &[&str], of: ColumnType, key: usize) -> TableLayout {
         let column = |name: &&str| NewColumn { name: (*name).to_owned(), of, is_array: false };
-        Layout { columns: names.iter().map(column).collect(), key, is_shared: false }
+        TableLayout { columns: names.iter().map(column).collect(), key, is_shared: false }
     }
 
     /// Returns the initials of the databases that refuse the layout.
-    fn refusing(layout: &Layout, existing: &[&str]) -> String {
+    fn refusing(layout: &TableLayout, existing: &[&str]) -> String {
         let refusing =
             Target::ALL.iter().filter(|target| refusal(layout, None, existing, **target).is_some());
         refusing.map(|target| &target.kind()[..1]).collect()
@@ -152,7 +156,7 @@ mod tests {
             (&["boatName"], &["boatname"], "ms"),
             (&["é", "É"], &[], "m"),
         ] {
-            assert_eq!(refusing(&layout(names, Type::Text, 0), existing), expected, "{names:?}");
+            assert_eq!(refusing(&layout(names, ColumnType::Text, 0), existing), expected, "{names:?}");
         }
     }
 
@@ -161,13 +165,13 @@ mod tests {
         let names: Vec<String> = (0..1601).map(|nth| format!("c{nth}")).collect();
         let names: Vec<&str> = names.iter().map(String::as_str).collect();
         for (columns, of, key, expected) in [
-            (1017, Type::Boolean, 16, ""),
-            (1018, Type::Boolean, 0, "m"),
-            (1601, Type::Boolean, 0, "pm"),
-            (17, Type::Int32, 17, "m"),
-            (33, Type::Int32, 33, "pm"),
-            (4, Type::Text, 4, ""),
-            (1, Type::Scaled(Some(70), 0), 1, "m"),
+            (1017, ColumnType::Boolean, 16, ""),
+            (1018, ColumnType::Boolean, 0, "m"),
+            (1601, ColumnType::Boolean, 0, "pm"),
+            (17, ColumnType::Int32, 17, "m"),
+            (33, ColumnType::Int32, 33, "pm"),
+            (4, ColumnType::Text, 4, ""),
+            (1, ColumnType::Scaled(Some(70), 0), 1, "m"),
         ] {
             assert_eq!(
                 refusing(&layout(&names[..columns], of, key), &[]),
@@ -175,6 +179,6 @@ mod tests {
                 "{columns} {of:?} {key}"
             );
         }
-        assert_eq!(refusing(&layout(&names[..1], Type::Boolean, 0), &names[1..1018]), "m");
+        assert_eq!(refusing(&layout(&names[..1], ColumnType::Boolean, 0), &names[1..1018]), "m");
     }
 }

@@ -17,9 +17,9 @@ use std::sync::Arc;
 use oncesink_engine::tables::{Alteration, Foreseen, Managed};
 use oncesink_engine::{Class, Failure, Record};
 
-use self::columns::Given;
-use self::sql::Layout;
-use super::dry::Declarer;
+use self::columns::ColumnInputs;
+use self::sql::TableLayout;
+use super::dry::TableFactory;
 use crate::decode::arena::Arena;
 use crate::decode::schema::Schema;
 use crate::map::used::Used;
@@ -28,10 +28,10 @@ use crate::route::topic::Taker;
 use crate::route::topic::{Step, Topic, Walker};
 
 /// A mapping with the table or the columns that it lacks for a record.
-type Need<'m, T> = (&'m Mapping<T>, Result<Layout, String>);
+type MissingDdl<'m, T> = (&'m Mapping<T>, Result<TableLayout, String>);
 
 /// The index of a table mapping, with the schemas of a row and of its record key.
-type Shape = (usize, [Option<Arc<Schema>>; 2]);
+type SeenSchemas = (usize, [Option<Arc<Schema>>; 2]);
 
 impl<T: Table> Mappings<T> {
     /// Returns the tables of a topic that the sink may create or add columns to.
@@ -52,7 +52,7 @@ impl<T: Table> Mappings<T> {
         let (mut alterations, mut altered, mut refusal) = (Vec::new(), None::<Self>, None);
         for mut records in records.chunk_by(|one, other| one.topic() == other.topic()) {
             while let Some((nth, alteration, next)) =
-                altered.as_ref().unwrap_or(self).next(records, &mut refusal)
+                altered.as_ref().unwrap_or(self).next_alteration(records, &mut refusal)
             {
                 alterations.push(alteration);
                 (altered, records) = (Some(next), &records[nth..]);
@@ -66,13 +66,13 @@ impl<T: Table> Mappings<T> {
 
     /// Returns the first DDL statement that the records of one topic need and that is not refused, with the
     /// index of its record and the resulting mappings.
-    fn next(
+    fn next_alteration(
         &self,
         records: &[Record<'_>],
         refusal: &mut Option<Failure>,
     ) -> Option<(usize, Alteration, Self)> {
         let topic = self.topic(records.first()?.topic()).ok()?;
-        let declarer = topic.mappings().find_map(|mapping| mapping.declarer)?;
+        let table_factory = topic.mappings().find_map(|mapping| mapping.table_factory)?;
         let arena = Arena::default();
         let (mut walker, mut seen) = (Walker::new(topic, &arena), Vec::new());
         for (nth, record) in records.iter().enumerate() {
@@ -87,7 +87,7 @@ impl<T: Table> Mappings<T> {
             // Create tables first, because a new table may take fields for which another table would
             // otherwise get columns.
             needs.sort_by_key(|(mapping, _)| mapping.absent.is_none());
-            match needs.into_iter().next().map(|need| self.meet(need, declarer, record)) {
+            match needs.into_iter().next().map(|need| self.generate_ddl(need, table_factory, record)) {
                 Some(Ok((alteration, next))) => return Some((nth, alteration, next)),
                 Some(Err(failure)) => _ = refusal.get_or_insert(failure),
                 None => {}
@@ -98,13 +98,13 @@ impl<T: Table> Mappings<T> {
 
     /// Generates the DDL for a missing table or columns. It fails unless the configuration is valid for the
     /// resulting table.
-    fn meet(
+    fn generate_ddl(
         &self,
-        (mapping, layout): Need<'_, T>,
-        declarer: Declarer<T>,
+        (mapping, layout): MissingDdl<'_, T>,
+        table_factory: TableFactory<T>,
         record: &Record<'_>,
     ) -> Result<(Alteration, Self), Failure> {
-        let (table, quoted, target) = (mapping.table.display(), mapping.table.sql(), declarer.target);
+        let (table, quoted, target) = (mapping.table.display(), mapping.table.sql(), table_factory.target);
         let layout = layout.map_err(|why| {
             let at = format!("{}/{}@{}", record.topic(), record.partition(), record.offset());
             Failure::new(
@@ -113,10 +113,15 @@ impl<T: Table> Mappings<T> {
             )
         })?;
         let (sql, result) = match &mapping.absent {
-            Some(name) => (layout.create(name, target), (declarer.table)(&layout.declared(name, target))),
+            Some(name) => {
+                (layout.create(name, target), (table_factory.table)(&layout.declared(name, target)))
+            }
             None => {
                 let more = layout.declared(&TableName { schema: None, table: table.clone() }, target);
-                (layout.add(&quoted, target), (declarer.extended)(&mapping.table, (declarer.table)(&more)))
+                (
+                    layout.add(&quoted, target),
+                    (table_factory.extended)(&mapping.table, (table_factory.table)(&more)),
+                )
             }
         };
         let alteration = Alteration { table, quoted, creates: mapping.absent.is_some(), sql };
@@ -124,20 +129,21 @@ impl<T: Table> Mappings<T> {
         if let Some(why) = limits::refusal(&layout, mapping.absent.as_ref(), &existing, target) {
             return Err(alteration.refused(why));
         }
-        let next = self.with(&Arc::new(result), declarer).map_err(|why| alteration.refused(why))?;
+        let next =
+            self.with_table(&Arc::new(result), table_factory).map_err(|why| alteration.refused(why))?;
         Ok((alteration, next))
     }
 
     /// Returns a copy of the mappings in which `new` replaces the table with the same name.
-    fn with(&self, new: &Arc<T>, declarer: Declarer<T>) -> Result<Self, String> {
+    fn with_table(&self, new: &Arc<T>, table_factory: TableFactory<T>) -> Result<Self, String> {
         let again = |taker: &Taker<T>| match taker {
             Taker::Skip(when) => Ok(Taker::Skip(when.clone())),
             Taker::Write(old) => match (old.section.clone(), &old.absent) {
                 (section, _) if !old.is_statement() && old.table.display() == new.display() => {
-                    declarer.onto(section, Arc::clone(new))
+                    table_factory.map_table(section, Arc::clone(new))
                 }
-                (section, Some(name)) => declarer.before(section, name.clone()),
-                (section, None) => declarer.onto(section, Arc::clone(&old.table)),
+                (section, Some(name)) => table_factory.map_absent_table(section, name.clone()),
+                (section, None) => table_factory.map_table(section, Arc::clone(&old.table)),
             },
         };
         let mut mappings = Self::default();
@@ -149,14 +155,14 @@ impl<T: Table> Mappings<T> {
 }
 
 /// Returns whether a row has a schema that differs from those of the recent rows.
-fn is_new<T: Table>(step: &Step<'_, '_, T>, seen: &mut Vec<Shape>) -> bool {
+fn is_new<T: Table>(step: &Step<'_, '_, T>, seen: &mut Vec<SeenSchemas>) -> bool {
     const COMPARED: usize = 64;
     let key = step.input.key.as_ref().ok().and_then(|key| key.at(&[])?.schema);
     let types = [step.row.and_then(|row| row.schema.clone()), key];
     let addresses =
         |types: &[Option<Arc<Schema>>; 2]| types.each_ref().map(|one| one.as_ref().map(Arc::as_ptr));
     let is_same =
-        |(section, others): &Shape| *section == step.section && addresses(others) == addresses(&types);
+        |(section, others): &SeenSchemas| *section == step.section && addresses(others) == addresses(&types);
     // If mappings share a record, it is always examined, because the fields that the others use can vary
     // between records.
     let is_new =
@@ -168,43 +174,43 @@ fn is_new<T: Table>(step: &Step<'_, '_, T>, seen: &mut Vec<Shape>) -> bool {
 }
 
 impl<T: Table> Topic<T> {
-    fn need(&self, step: &Step<'_, '_, T>) -> Option<Need<'_, T>> {
+    fn need(&self, step: &Step<'_, '_, T>) -> Option<MissingDdl<'_, T>> {
         let mapping = self.sections[step.section].mapping()?;
         if step.element > Some(0) || (mapping.absent.is_none() && !mapping.section.adds_columns) {
             return None;
         }
-        let mut given = given(mapping);
-        self.gather(step, &mut given);
+        let mut inputs = column_inputs(mapping);
+        self.gather(step, &mut inputs);
         if mapping.absent.is_some() {
-            return Some((mapping, given.table()));
+            return Some((mapping, inputs.table()));
         }
-        let columns = given.added(mapping.table.columns(), &|name| step.is_taken(name));
+        let columns = inputs.added(mapping.table.columns(), &|name| step.is_taken(name));
         let columns = Some(columns).filter(|columns| !columns.as_ref().is_ok_and(Vec::is_empty))?;
-        Some((mapping, columns.map(|columns| Layout { columns, ..Layout::default() })))
+        Some((mapping, columns.map(|columns| TableLayout { columns, ..TableLayout::default() })))
     }
 
-    fn gather<'s, 'b: 's>(&self, step: &Step<'_, 'b, T>, given: &mut Given<'s>) {
-        given.rows.extend(step.row.cloned());
-        given.values.extend(step.input.value.map(|value| value.node.clone()));
-        given.keys.extend(step.input.key.as_ref().ok().and_then(|key| key.at(&[])));
+    fn gather<'s, 'b: 's>(&self, step: &Step<'_, 'b, T>, inputs: &mut ColumnInputs<'s>) {
+        inputs.rows.extend(step.row.cloned());
+        inputs.values.extend(step.input.value.map(|value| value.node.clone()));
+        inputs.keys.extend(step.input.key.as_ref().ok().and_then(|key| key.at(&[])));
         if !step.is_at_top() {
             return;
         }
         let takers = self.mappings().filter(|other| step.input.is_taken_by(other));
         for rows in takers.filter_map(|other| other.section.rows.as_ref()).filter(|rows| !rows.is_empty()) {
-            given.elsewhere.ask(rows);
+            inputs.elsewhere.ask(rows);
         }
         // The metadata fields that a source adds to a flattened event are not columns of its table.
-        let section = given.section;
+        let section = inputs.section;
         let members = step.input.value.filter(|_| section.is_debezium).and_then(|value| value.members().ok());
         for (name, _) in members.into_iter().flatten().filter(|(name, _)| section.is_event_field(name)) {
-            given.elsewhere.ask(&[name.to_string()]);
+            inputs.elsewhere.ask(&[name.to_string()]);
         }
     }
 }
 
 /// Returns an empty sample for a mapping, in which only the configured field paths are marked as used.
-fn given<T: Table>(mapping: &Mapping<T>) -> Given<'_> {
+fn column_inputs<T: Table>(mapping: &Mapping<T>) -> ColumnInputs<'_> {
     let (section, mut elsewhere) = (&mapping.section, Used::default());
     for (name, keys) in &section.columns {
         let paths = keys.value.from.iter().filter_map(|place| mapping.in_row(place));
@@ -212,5 +218,12 @@ fn given<T: Table>(mapping: &Mapping<T>) -> Given<'_> {
             .filter(|path| !path.is_empty() && *path != std::slice::from_ref(name))
             .for_each(|path| elsewhere.ask(path));
     }
-    Given { section, rows: Vec::new(), values: Vec::new(), keys: Vec::new(), elsewhere, by_value: None }
+    ColumnInputs {
+        section,
+        rows: Vec::new(),
+        values: Vec::new(),
+        keys: Vec::new(),
+        elsewhere,
+        by_value: None,
+    }
 }

@@ -6,7 +6,7 @@
 
 use oncesink_engine::BadRecord;
 
-use super::types::{KEY_CHARACTERS, Type};
+use super::types::{ColumnType, KEY_CHARACTERS};
 use crate::compat::capability::{Class, Target};
 use crate::inspect::dry::DeclaredColumn;
 use crate::map::cell::encode_cell;
@@ -17,28 +17,29 @@ use crate::route::topic::Step;
 impl<T: Table> Step<'_, '_, T> {
     /// Appends the statement that widens the column to a bad record's message, if the sink manages the table.
     #[cold]
-    pub(crate) fn with_room(&self, row: &RowReader<'_>, mut bad: Box<BadRecord>) -> Box<BadRecord> {
+    pub(crate) fn with_widening_hint(&self, row: &RowReader<'_>, mut bad: Box<BadRecord>) -> Box<BadRecord> {
         let index =
             self.mapping.table.columns().iter().position(|column| Some(&column.name) == bad.column.as_ref());
-        bad.message.extend(index.and_then(|index| self.room(row, index)));
+        bad.message.extend(index.and_then(|index| self.widening_hint(row, index)));
         bad
     }
 
-    fn room(&self, row: &RowReader<'_>, index: usize) -> Option<String> {
-        let (mapping, declarer, cell) = (self.mapping, self.mapping.declarer?, row.cells[index].as_ref()?);
+    fn widening_hint(&self, row: &RowReader<'_>, index: usize) -> Option<String> {
+        let (mapping, table_factory, cell) =
+            (self.mapping, self.mapping.table_factory?, row.cells[index].as_ref()?);
         let (column, converter, target) =
-            (&mapping.table.columns()[index], &mapping.converters[index], declarer.target);
+            (&mapping.table.columns()[index], &mapping.converters[index], table_factory.target);
         encode_cell(mapping, self.input.record, index, column, cell, &mut Vec::new()).err()?;
         let (raw, form) = cell.text(&converter.form)?;
         let scale = DeclaredColumn::new("", &column.type_name, target).of.number(1).unwrap_or(0);
         let key = mapping.table.primary_key();
-        let name = |of: Type| match converter.detail.element {
+        let name = |of: ColumnType| match converter.detail.element {
             Some(_) => of.name(target) + "[]",
             None if key.contains(&column.name) => of.name_in_key(target, KEY_CHARACTERS / key.len()),
             None => of.name(target),
         };
         let takes = |name: &String| {
-            declarer.of_one_column(name).encode(0, Cell::Json(raw), form, &mut Vec::new()).is_ok()
+            table_factory.table_with_column(name).encode(0, Cell::Json(raw), form, &mut Vec::new()).is_ok()
         };
         let name = wider(converter.class, scale).into_iter().map(name).find(takes)?;
         Some(statement(mapping, index, &name, target))
@@ -46,17 +47,17 @@ impl<T: Table> Step<'_, '_, T> {
 }
 
 /// Returns the wider types for a class, starting with the narrowest.
-fn wider(class: Class, scale: i32) -> Vec<Type> {
+fn wider(class: Class, scale: i32) -> Vec<ColumnType> {
     match class {
-        Class::Integer | Class::Year => vec![Type::Integer, Type::AnyDecimal, Type::Text],
-        Class::Unsigned => vec![Type::Uint64, Type::AnyDecimal, Type::Text],
-        Class::Decimal => vec![Type::Scaled(None, scale), Type::AnyDecimal, Type::Text],
-        Class::Float => vec![Type::Double, Type::Text],
-        Class::Text | Class::Enum | Class::Set | Class::Uuid | Class::Boolean => vec![Type::Text],
-        Class::Bytes => vec![Type::Bytes],
-        Class::TimeOfDay => vec![Type::Time],
-        Class::Date | Class::WallTime => vec![Type::Wall],
-        Class::Instant => vec![Type::Instant],
+        Class::Integer | Class::Year => vec![ColumnType::Integer, ColumnType::AnyDecimal, ColumnType::Text],
+        Class::Unsigned => vec![ColumnType::Uint64, ColumnType::AnyDecimal, ColumnType::Text],
+        Class::Decimal => vec![ColumnType::Scaled(None, scale), ColumnType::AnyDecimal, ColumnType::Text],
+        Class::Float => vec![ColumnType::Double, ColumnType::Text],
+        Class::Text | Class::Enum | Class::Set | Class::Uuid | Class::Boolean => vec![ColumnType::Text],
+        Class::Bytes => vec![ColumnType::Bytes],
+        Class::TimeOfDay => vec![ColumnType::Time],
+        Class::Date | Class::WallTime => vec![ColumnType::LocalTimestamp],
+        Class::Instant => vec![ColumnType::Instant],
         _ => Vec::new(),
     }
 }

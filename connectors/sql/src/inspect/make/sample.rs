@@ -3,11 +3,11 @@
 
 use oncesink_engine::Record;
 
-use super::{given, limits};
-use crate::config::Way;
+use super::{column_inputs, limits};
+use crate::config::WriteMode;
 use crate::decode::arena::Arena;
 use crate::decode::document::Node;
-use crate::inspect::dry::Declarer;
+use crate::inspect::dry::TableFactory;
 use crate::plan::{Keys, Mapping, Mappings, Table, TableKeys, TableName};
 use crate::route::topic::Taker;
 use crate::route::topic::{Action, Topic, Walker};
@@ -15,8 +15,8 @@ use crate::route::topic::{Action, Topic, Walker};
 const SAMPLED: &str =
     "-- These records have no schema. The types fit the sampled values; other values may not fit.\n";
 
-impl<T: Table> Declarer<T> {
-    /// See [`Dry::ddl`](crate::inspect::dry::Dry::ddl).
+impl<T: Table> TableFactory<T> {
+    /// See [`OfflineConnector::ddl`](crate::inspect::dry::OfflineConnector::ddl).
     pub(crate) fn sampled(
         self,
         keys: &Keys,
@@ -25,9 +25,9 @@ impl<T: Table> Declarer<T> {
     ) -> Result<Vec<(String, String)>, String> {
         let mut takers = Vec::new();
         for (name, section) in keys.sections(topic) {
-            let taker = match section.way {
-                Way::Skip => Ok(Taker::Skip(section.when)),
-                _ => section.table(topic).and_then(|table| self.before(section, table)),
+            let taker = match section.write_mode {
+                WriteMode::Skip => Ok(Taker::Skip(section.when)),
+                _ => section.table(topic).and_then(|table| self.map_absent_table(section, table)),
             };
             takers.push(taker.map_err(|why| format!("{name}: {why}"))?);
         }
@@ -55,8 +55,8 @@ impl<T: Table> Declarer<T> {
     ) -> Result<Option<String>, String> {
         let arena = Arena::default();
         let by_value = |values: &[Node<'_>], is_debezium| self.type_of(values, is_debezium);
-        let (mut walker, mut given, mut bad) = (Walker::new(topic, &arena), given(mapping), None);
-        given.by_value = Some(&by_value);
+        let (mut walker, mut inputs, mut bad) = (Walker::new(topic, &arena), column_inputs(mapping), None);
+        inputs.by_value = Some(&by_value);
         for record in records {
             let walked = walker.walk(record, &mut |step| {
                 if step.action == Action::Write && std::ptr::eq(step.mapping, mapping) {
@@ -64,20 +64,20 @@ impl<T: Table> Declarer<T> {
                     // be returned.
                     let read = step.input.value.filter(|_| step.is_at_top()).map(|value| value.members());
                     read.transpose().map_err(|(reason, why)| record.bad_record(reason, why))?;
-                    topic.gather(step, &mut given);
+                    topic.gather(step, &mut inputs);
                 }
                 Ok(())
             });
             bad = bad.or(walked.err());
         }
-        if given.rows.is_empty() {
+        if inputs.rows.is_empty() {
             return bad.map_or(Ok(None), |bad| Err(format!("no sampled record has a row; {bad}")));
         }
-        let layout = given.table()?;
+        let layout = inputs.table()?;
         let refusal = limits::refusal(&layout, Some(name), &[], self.target);
         let mut text: String =
             refusal.iter().map(|why| format!("-- This statement will not work: {why}.\n")).collect();
-        text.extend(given.rows.iter().any(|row| row.schema.is_none()).then_some(SAMPLED));
+        text.extend(inputs.rows.iter().any(|row| row.schema.is_none()).then_some(SAMPLED));
         Ok(Some(text + &layout.create(name, self.target)))
     }
 }

@@ -2,23 +2,23 @@
 //!
 //! Invariant: every name is quoted.
 
-use super::types::{KEY_CHARACTERS, Type};
+use super::types::{ColumnType, KEY_CHARACTERS};
 use crate::compat::capability::Target;
-use crate::inspect::dry::{Declared, DeclaredColumn};
+use crate::inspect::dry::{DeclaredColumn, DeclaredTable};
 use crate::plan::{TableName, quote};
 
 /// A column to create.
 #[derive(Clone, Debug)]
 pub(crate) struct NewColumn {
     pub(crate) name: String,
-    pub(crate) of: Type,
+    pub(crate) of: ColumnType,
     /// Whether the column is an array of its type. Databases without arrays use JSON instead.
     pub(crate) is_array: bool,
 }
 
 /// The columns and key of a new table, or the columns to add to an existing one.
 #[derive(Debug, Default)]
-pub(crate) struct Layout {
+pub(crate) struct TableLayout {
     pub(crate) columns: Vec<NewColumn>,
     /// The number of leading columns that form the key.
     pub(crate) key: usize,
@@ -35,7 +35,7 @@ fn ending(target: Target) -> &'static str {
     if target == Target::Mysql { ") ENGINE = InnoDB CHARACTER SET utf8mb4;\n" } else { ");\n" }
 }
 
-impl Layout {
+impl TableLayout {
     pub(super) fn type_name(&self, nth: usize, target: Target) -> String {
         let NewColumn { of, is_array, .. } = self.columns[nth];
         if nth < self.key && !is_array {
@@ -105,8 +105,8 @@ impl Layout {
         )
     }
 
-    pub(super) fn declared(&self, name: &TableName, target: Target) -> Declared {
-        let mut declared = Declared::named(name);
+    pub(super) fn declared(&self, name: &TableName, target: Target) -> DeclaredTable {
+        let mut declared = DeclaredTable::named(name);
         for (nth, NewColumn { name, .. }) in self.columns.iter().enumerate() {
             declared.columns.push(DeclaredColumn::new(name, &self.type_name(nth, target), target));
             declared.primary.extend((nth < self.key && !self.is_shared).then(|| name.clone()));

@@ -10,7 +10,7 @@ pub(crate) const KEY_CHARACTERS: usize = 760;
 /// A column type, independent of the database. Type inference from samples relies on the order of the
 /// variants up to `JsonText`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Type {
+pub(crate) enum ColumnType {
     Integer,
     /// A decimal that was inferred from a sample, whose values SQLite was checked to store exactly as
     /// numbers.
@@ -20,7 +20,7 @@ pub(crate) enum Type {
     Boolean,
     Date,
     Time,
-    Wall,
+    LocalTimestamp,
     Instant,
     Bytes,
     Text,
@@ -44,10 +44,10 @@ pub(crate) enum Type {
     Bits(usize),
 }
 
-impl Type {
+impl ColumnType {
     /// Returns the type of the column for a field with this schema, and whether it is an array of that type.
-    pub(crate) fn of_column(schema: &Schema, is_debezium: bool) -> (Self, bool) {
-        let of = Self::of(schema.element().map_or(schema, |element| &**element), is_debezium);
+    pub(crate) fn for_column(schema: &Schema, is_debezium: bool) -> (Self, bool) {
+        let of = Self::from_schema(schema.element().map_or(schema, |element| &**element), is_debezium);
         (of, schema.element().is_some() && of != Self::Json)
     }
 
@@ -61,36 +61,36 @@ impl Type {
     }
 
     /// Returns the type for a value with this schema. An array counts as JSON here.
-    pub(crate) fn of(schema: &Schema, is_debezium: bool) -> Self {
-        use schema::Type as Of;
+    pub(crate) fn from_schema(schema: &Schema, is_debezium: bool) -> Self {
+        use schema::Type as SchemaType;
         match (schema.of, &schema.kind) {
-            (Of::Int16, _) => Self::Int16,
-            (Of::Int32, _) => Self::Int32,
-            (Of::Int64, _) => Self::Integer,
-            (Of::Uint32, _) => Self::Uint32,
-            (Of::Uint64, _) => Self::Uint64,
-            (Of::Float32, _) => Self::Float,
-            (Of::Float64, _) => Self::Double,
-            (Of::Boolean, _) => Self::Boolean,
-            (Of::Text, _) => Self::Text,
-            (Of::Bytes, _) => Self::Bytes,
-            (Of::Decimal { precision, scale }, _) => Self::Scaled(precision, scale),
-            (Of::VariableDecimal, _) => Self::AnyDecimal,
-            (Of::Day, _) => Self::Date,
-            (Of::TimeOfDay, _) => Self::Time,
-            (Of::Wall, _) => Self::Wall,
+            (SchemaType::Int16, _) => Self::Int16,
+            (SchemaType::Int32, _) => Self::Int32,
+            (SchemaType::Int64, _) => Self::Integer,
+            (SchemaType::Uint32, _) => Self::Uint32,
+            (SchemaType::Uint64, _) => Self::Uint64,
+            (SchemaType::Float32, _) => Self::Float,
+            (SchemaType::Float64, _) => Self::Double,
+            (SchemaType::Boolean, _) => Self::Boolean,
+            (SchemaType::Text, _) => Self::Text,
+            (SchemaType::Bytes, _) => Self::Bytes,
+            (SchemaType::Decimal { precision, scale }, _) => Self::Scaled(precision, scale),
+            (SchemaType::VariableDecimal, _) => Self::AnyDecimal,
+            (SchemaType::Day, _) => Self::Date,
+            (SchemaType::TimeOfDay, _) => Self::Time,
+            (SchemaType::Wall, _) => Self::LocalTimestamp,
             // With time.precision.mode=connect, Debezium writes a local timestamp as if it were UTC.
-            (Of::Instant, Kind::Instant(_)) if is_debezium => Self::Wall,
-            (Of::Instant, _) => Self::Instant,
-            (Of::TimeWithOffset, _) => Self::TimeWithOffset,
-            (Of::Year, _) => Self::Year,
-            (Of::Span, Kind::Duration(Unit::Seconds)) => Self::Seconds,
-            (Of::Span, Kind::Duration(_)) => Self::CountedSpan,
-            (Of::Span, _) => Self::IsoSpan,
-            (Of::Uuid, _) => Self::Uuid,
-            (Of::Bits(length @ 1..=4096), _) => Self::Bits(length),
-            (Of::Bits(_), _) => Self::Bytes,
-            (Of::Document | Of::Array, _) => Self::Json,
+            (SchemaType::Instant, Kind::Instant(_)) if is_debezium => Self::LocalTimestamp,
+            (SchemaType::Instant, _) => Self::Instant,
+            (SchemaType::TimeWithOffset, _) => Self::TimeWithOffset,
+            (SchemaType::Year, _) => Self::Year,
+            (SchemaType::Span, Kind::Duration(Unit::Seconds)) => Self::Seconds,
+            (SchemaType::Span, Kind::Duration(_)) => Self::CountedSpan,
+            (SchemaType::Span, _) => Self::IsoSpan,
+            (SchemaType::Uuid, _) => Self::Uuid,
+            (SchemaType::Bits(length @ 1..=4096), _) => Self::Bits(length),
+            (SchemaType::Bits(_), _) => Self::Bytes,
+            (SchemaType::Document | SchemaType::Array, _) => Self::Json,
         }
     }
 
@@ -110,7 +110,7 @@ impl Type {
             Self::Boolean => ["boolean", "boolean", "BOOLEAN"],
             Self::Date => ["date", "date", "DATE"],
             Self::Time => ["time", "time(6)", "TIME"],
-            Self::Wall => ["timestamp", "datetime(6)", "TIMESTAMP"],
+            Self::LocalTimestamp => ["timestamp", "datetime(6)", "TIMESTAMP"],
             // MySQL's timestamp ends in 2038.
             Self::Instant => ["timestamptz", "datetime(6)", "TIMESTAMPTZ"],
             Self::TimeWithOffset => ["timetz", "varchar(32)", "TEXT"],
@@ -162,6 +162,6 @@ fn scaled(precision: Option<u32>, scale: i32, target: Target) -> String {
             format!("decimal({},{scale})", digits.unwrap_or(65))
         }
         (Target::Sqlite, Some(digits @ ..=15)) => format!("DECIMAL({digits},{scale})"),
-        _ => Type::Text.name(target),
+        _ => ColumnType::Text.name(target),
     }
 }

@@ -8,7 +8,7 @@ use oncesink_engine::Reason;
 use super::{Converted, Converter, Writer, is_count};
 use crate::compat::capability::Class;
 use crate::compat::column::NonFinite;
-use crate::config::{Conversion, Times};
+use crate::config::{EpochUnitOption, ValueConversion};
 use crate::decode::debezium::Connector;
 use crate::decode::json;
 use crate::decode::markers::{self, UNITS, YEAR, YEAR_1, YEAR_10000};
@@ -156,7 +156,7 @@ impl Converter {
     pub(super) fn interval<'b>(&self, raw: &'b str, writer: Writer<'_, '_>) -> Converted<'b> {
         // Intervals are always microseconds, but MySQL's time follows time.precision.mode.
         let is_of_mysql = || writer.connector() == Some(Connector::Mysql);
-        let is_nanos = self.times == Some(Times::EpochNs) && is_of_mysql();
+        let is_nanos = self.times == Some(EpochUnitOption::EpochNs) && is_of_mysql();
         self.typed(raw, &Kind::Duration(if is_nanos { Unit::Nanoseconds } else { Unit::Microseconds }))
     }
 
@@ -242,14 +242,14 @@ impl Converter {
         // A larger number is no date but a timestamp, such as an Oracle DATE.
         let is_days = self.class == Class::Date
             && writer.is_debezium()
-            && self.conversion != Some(Conversion::Date)
+            && self.conversion != Some(ValueConversion::Date)
             && value::integer::<i32>(raw).is_ok();
         Ok(Some(match (self.times, writer) {
             _ if is_days => Unit::Days,
-            (Some(Times::EpochS), _) => Unit::Seconds,
-            (Some(Times::EpochMs), _) => Unit::Milliseconds,
-            (Some(Times::EpochUs), _) => Unit::Microseconds,
-            (Some(Times::EpochNs), _) => Unit::Nanoseconds,
+            (Some(EpochUnitOption::EpochS), _) => Unit::Seconds,
+            (Some(EpochUnitOption::EpochMs), _) => Unit::Milliseconds,
+            (Some(EpochUnitOption::EpochUs), _) => Unit::Microseconds,
+            (Some(EpochUnitOption::EpochNs), _) => Unit::Nanoseconds,
             (_, Writer::Anybody) => return Ok(None),
             (None, _) => {
                 return unknown(
@@ -282,7 +282,7 @@ impl Converter {
         if let Some(cell) = self.special_number(raw, &kind, false, writer) {
             return cell;
         }
-        if self.times != Some(Times::Adaptive) || !self.has_shorter_unit(raw, unit, writer) {
+        if self.times != Some(EpochUnitOption::Adaptive) || !self.has_shorter_unit(raw, unit, writer) {
             return self.typed(raw, &kind);
         }
         let shorter: Vec<String> =
@@ -319,7 +319,7 @@ impl Converter {
 
     /// Applies `as = "date"`, which drops the time of day from a timestamp.
     pub(crate) fn day_only<'b>(&self, cell: RowCell<'b>) -> Converted<'b> {
-        let time = cell.text(&self.form).filter(|_| self.conversion == Some(Conversion::Date));
+        let time = cell.text(&self.form).filter(|_| self.conversion == Some(ValueConversion::Date));
         let Some((raw, form)) = time.filter(|(raw, form)| value::date(raw, form).is_err()) else {
             return Ok(cell);
         };

@@ -5,7 +5,7 @@ use oncesink_engine::Reason;
 use super::RowReader;
 use crate::compat::capability::Class;
 use crate::compat::column::{Table, Takes};
-use crate::config::Conversion;
+use crate::config::ValueConversion;
 use crate::decode::document::Node;
 use crate::decode::json::{self, Refusal};
 use crate::decode::key::Key;
@@ -39,7 +39,7 @@ impl<'b> RowReader<'b> {
         // What has no types: bytes where the column takes bytes, else a string, or the count of a time that `times` explains.
         let beside = |bytes: &'b [u8]| -> Result<RowCell<'b>, Refusal> {
             Ok(match column.takes {
-                _ if converter.conversion == Some(Conversion::BigEndian) => {
+                _ if converter.conversion == Some(ValueConversion::BigEndian) => {
                     unscaled::big_endian(bytes).map_or_else(RowCell::unfit, own)
                 }
                 Takes::Bytes => RowCell::Bytes(bytes.into()),

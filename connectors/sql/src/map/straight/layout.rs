@@ -4,7 +4,7 @@
 
 use crate::compat::column::{Table, Takes};
 use crate::compat::table_config::Mode;
-use crate::compat::typed::Meaning;
+use crate::compat::typed::TypedConversion;
 use crate::decode::decoder::Value;
 use crate::decode::output::Output;
 use crate::decode::schema::{Kind, Schema};
@@ -45,7 +45,7 @@ pub(super) enum From<'b> {
 pub(super) struct Field<'b> {
     pub(super) nth: usize,
     pub(super) schema: Option<&'b Schema>,
-    pub(super) meaning: Meaning,
+    pub(super) meaning: TypedConversion,
 }
 
 /// Whether each value is one row, of which nothing but its key decides what becomes of it.
@@ -86,8 +86,8 @@ impl<'b> Layout<'b> {
                 let nth = by_slot[slot]?;
                 let schema = fields[nth].1;
                 let meaning = match column.takes {
-                    Takes::Unsupported => Meaning::Json,
-                    _ => Meaning::of(
+                    Takes::Unsupported => TypedConversion::Json,
+                    _ => TypedConversion::new(
                         schema.map_or(&Kind::Plain, |schema| &schema.kind),
                         &mapping.converters[index],
                     ),

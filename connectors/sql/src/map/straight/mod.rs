@@ -84,7 +84,7 @@ impl<'t, 'b, T: Table> Straight<'t, 'b, T> {
         if !layout.beside.is_empty() || mapping.reads_key {
             self.walker.beside(record, |step| self.beside.read_beside(step, &layout.beside))?;
         }
-        let at = groups.of_these(mapping.table.columns().len(), &layout.columns);
+        let at = groups.index_for_slice(mapping.table.columns().len(), &layout.columns);
         let group = groups.group_mut(at);
         let mut row = Row { mapping, record, layout, beside: &self.beside, json: &mut self.decoders.out };
         group.begin_row();

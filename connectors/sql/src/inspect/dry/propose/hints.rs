@@ -2,13 +2,13 @@
 //!
 //! A hint must never quote a value from a record.
 
-use super::sample::Field;
+use super::sample::SampledField;
 
 /// Returns the `as` for a field of integers that look like times since 1970.
 ///
 /// Numbers of seconds, microseconds and nanoseconds are also common as identifiers, so for them the name must
 /// suggest a time too.
-pub(super) fn epoch_unit(field: &Field<'_>) -> Option<&'static str> {
+pub(super) fn epoch_unit(field: &SampledField<'_>) -> Option<&'static str> {
     /// From September 2001 to the year 2100.
     const SECONDS: std::ops::Range<i64> = 1_000_000_000..4_102_444_800;
     const UNITS: [(i64, &str); 4] =

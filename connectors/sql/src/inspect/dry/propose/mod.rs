@@ -10,17 +10,17 @@ mod types;
 
 use oncesink_engine::Record;
 
-use self::names::Names;
+use self::names::NameAllocator;
 pub use self::names::toml_string;
-use self::sample::{Field, Sample, fields};
-use self::types::Choice;
-use super::Declarer;
+use self::sample::{RecordSample, SampledField, fields};
+use self::types::ProposedType;
+use super::TableFactory;
 use crate::decode::arena::Arena;
 use crate::decode::document::Envelopes;
 use crate::decode::key::Key;
 use crate::decode::schema::Kind;
-use crate::inspect::make::sql::{Layout, NewColumn};
-use crate::inspect::make::types::Type;
+use crate::inspect::make::sql::{NewColumn, TableLayout};
+use crate::inspect::make::types::ColumnType;
 use crate::map::convert::Writer;
 use crate::plan::{Table, TableName, snake_case};
 
@@ -33,7 +33,7 @@ const COLUMNS_MAX: usize = 180;
 
 /// The options for a proposed table.
 #[derive(Debug)]
-pub struct Wish<'w> {
+pub struct ProposalRequest<'w> {
     /// The topic, from which the table's name is derived.
     pub topic: &'w str,
     /// The names of other tables, which the new table must not use.
@@ -48,7 +48,7 @@ pub struct Wish<'w> {
 
 /// A proposed table with its table mapping.
 #[derive(Debug)]
-pub struct Proposal {
+pub struct TableProposal {
     /// The table's name.
     pub table: String,
     /// The `CREATE TABLE` statement, including its semicolon.
@@ -65,9 +65,9 @@ pub struct Proposal {
     pub appends: bool,
 }
 
-struct Column {
+struct ProposedColumn {
     name: String,
-    of: Type,
+    of: ColumnType,
     is_array: bool,
     remark: Option<String>,
     /// The field path, if the column is not filled from the field with the same name.
@@ -76,12 +76,12 @@ struct Column {
 }
 
 /// A proposal that is being built.
-struct Draft<'d, 'b, T> {
-    declarer: &'d Declarer<T>,
-    sample: &'d Sample<'b>,
-    names: Names,
+struct ProposalBuilder<'d, 'b, T> {
+    table_factory: &'d TableFactory<T>,
+    sample: &'d RecordSample<'b>,
+    names: NameAllocator,
     is_snake_case: bool,
-    columns: Vec<Column>,
+    columns: Vec<ProposedColumn>,
     primary: Vec<String>,
     /// The JSON column for the fields that have no column of their own.
     rest: Option<String>,
@@ -90,36 +90,36 @@ struct Draft<'d, 'b, T> {
 }
 
 pub(super) fn propose<T: Table>(
-    declarer: &Declarer<T>,
-    wish: &Wish<'_>,
+    table_factory: &TableFactory<T>,
+    request: &ProposalRequest<'_>,
     records: &[Record<'_>],
-) -> Result<Proposal, String> {
+) -> Result<TableProposal, String> {
     let arena = Arena::default();
-    let sample = Sample::of(records, &arena)?;
-    let mut draft = Draft::new(declarer, &sample, wish.snake_case);
-    if let Some(name) = wish.ledger {
-        draft.beside(name, Type::Text, Some("key"), false);
+    let sample = RecordSample::read(records, &arena)?;
+    let mut draft = ProposalBuilder::new(table_factory, &sample, request.snake_case);
+    if let Some(name) = request.ledger {
+        draft.add_extra_column(name, ColumnType::Text, Some("key"), false);
     }
-    let format = match (sample.is_debezium, wish.ledger) {
+    let format = match (sample.is_debezium, request.ledger) {
         (false, _) => draft.plain(),
         (true, Some(_)) => draft.history(),
-        (true, None) => draft.copy().unwrap_or_else(|why| {
-            draft = Draft::new(declarer, &sample, wish.snake_case);
+        (true, None) => draft.replica().unwrap_or_else(|why| {
+            draft = ProposalBuilder::new(table_factory, &sample, request.snake_case);
             draft.notes.push(format!("each change event becomes a row of its own, since {why}"));
             draft.history()
         }),
     };
-    if wish.ledger.is_none() {
-        draft.beside_the_value(records);
+    if request.ledger.is_none() {
+        draft.add_key_and_header_notes(records);
     }
-    if wish.offsets {
-        draft.beside("kafka_partition", Type::Int32, Some("partition"), false);
-        draft.beside("kafka_offset", Type::Integer, Some("offset"), false);
+    if request.offsets {
+        draft.add_extra_column("kafka_partition", ColumnType::Int32, Some("partition"), false);
+        draft.add_extra_column("kafka_offset", ColumnType::Integer, Some("offset"), false);
     }
-    let stem = wish.topic.rsplit('.').next().filter(|_| sample.is_debezium).unwrap_or(wish.topic);
-    let table = names::table(stem, wish.taken);
+    let stem = request.topic.rsplit('.').next().filter(|_| sample.is_debezium).unwrap_or(request.topic);
+    let table = names::table(stem, request.taken);
     let mut names = draft.columns.iter().map(|column| &column.name);
-    Ok(Proposal {
+    Ok(TableProposal {
         camel_case: names.find(|name| hints::is_camel_case(name)).cloned(),
         appends: draft.primary.is_empty(),
         sql: draft.sql(&table),
@@ -130,11 +130,11 @@ pub(super) fn propose<T: Table>(
     })
 }
 
-impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
-    fn new(declarer: &'d Declarer<T>, sample: &'d Sample<'b>, is_snake_case: bool) -> Self {
-        let names = Names::of_columns(declarer.target);
+impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
+    fn new(table_factory: &'d TableFactory<T>, sample: &'d RecordSample<'b>, is_snake_case: bool) -> Self {
+        let names = NameAllocator::for_columns(table_factory.target);
         Self {
-            declarer,
+            table_factory,
             sample,
             names,
             is_snake_case,
@@ -148,17 +148,17 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
 
     fn plain(&mut self) -> &'static str {
         let top = fields(&self.sample.rows);
-        let flat: Vec<Field<'b>> = top.iter().cloned().flat_map(flattened).collect();
-        self.key("mode = \"insert\"", "one row per record; \"upsert\" keeps one row per key");
+        let flat: Vec<SampledField<'b>> = top.iter().cloned().flat_map(flattened).collect();
+        self.add_option("mode = \"insert\"", "one row per record; \"upsert\" keeps one row per key");
         if self.sample.has_tombstones {
-            self.key("delete = \"none\"", "records without a value are skipped");
+            self.add_option("delete = \"none\"", "records without a value are skipped");
             self.notes.push(
                 "some records are tombstones (they have no value), and are skipped. To make them delete \
                  rows, give the table a primary key, and set mode = \"upsert\" and delete = \"tombstone\""
                     .to_owned(),
             );
         }
-        self.place(if flat.len() > COLUMNS_MAX { top } else { flat });
+        self.add_field_columns(if flat.len() > COLUMNS_MAX { top } else { flat });
         if self.sample.is_registered {
             "of a schema registry"
         } else if self.sample.has_envelopes {
@@ -170,7 +170,7 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
 
     /// Proposes a replica of the source table of change events. Objects are not flattened, because an update
     /// must replace a whole object.
-    fn copy(&mut self) -> Result<&'static str, &'static str> {
+    fn replica(&mut self) -> Result<&'static str, &'static str> {
         let (key, mut fields) = (self.sample.key()?, fields(&self.sample.rows));
         let is_whole = self.sample.is_whole();
         fields.retain(|field| is_whole || !matches!(field.path[0].as_str(), "__deleted" | "__op"));
@@ -180,10 +180,10 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
                 .find(|field| field.path == part.path)
                 .ok_or("their key has a field that their rows do not")?;
             field.values.extend(part.values);
-            self.primary.push(self.spelled(&part.path[0]));
+            self.primary.push(self.column_name_for(&part.path[0]));
         }
-        self.key("format = \"debezium\"", "upserts and deletes, by the table's primary key");
-        self.place(fields);
+        self.add_option("format = \"debezium\"", "upserts and deletes, by the table's primary key");
+        self.add_field_columns(fields);
         let can_be_key = |name: &String| {
             self.columns
                 .iter()
@@ -197,12 +197,12 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
     }
 
     fn history(&mut self) -> &'static str {
-        self.key("format = \"debezium\"", "reads the row from each change event");
-        self.key("mode = \"insert\"", "a history of the changes");
-        self.place(fields(&[&self.sample.rows[..], &self.sample.gone].concat()));
+        self.add_option("format = \"debezium\"", "reads the row from each change event");
+        self.add_option("mode = \"insert\"", "a history of the changes");
+        self.add_field_columns(fields(&[&self.sample.rows[..], &self.sample.deleted_rows].concat()));
         if self.sample.is_whole() {
-            self.beside("op", Type::Text, Some("value.op"), false);
-            self.beside("source", Type::JsonText, Some("value.source"), true);
+            self.add_extra_column("op", ColumnType::Text, Some("value.op"), false);
+            self.add_extra_column("source", ColumnType::JsonText, Some("value.source"), true);
         } else if self.sample.has_tombstones {
             self.notes.push("records without a value are skipped".to_owned());
         }
@@ -211,17 +211,18 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
 
     /// Adds a column for each field. Fields that can keep their names are handled first, so that no generated
     /// name takes one of them.
-    fn place(&mut self, mut fields: Vec<Field<'b>>) {
-        let Sample { is_debezium, has_envelopes, ref rows, .. } = *self.sample;
+    fn add_field_columns(&mut self, mut fields: Vec<SampledField<'b>>) {
+        let RecordSample { is_debezium, has_envelopes, ref rows, .. } = *self.sample;
         let writer = if is_debezium { Writer::Debezium(None) } else { Writer::Anybody };
         let root = if is_debezium { "row" } else { "value" };
         let is_flattened = is_debezium && !self.sample.is_whole();
         let mut left = fields.len();
         fields.truncate(COLUMNS_MAX);
         if self.is_snake_case {
-            self.key("names = \"snake-case\"", "the field orderId goes to the column order_id");
+            self.add_option("names = \"snake-case\"", "the field orderId goes to the column order_id");
         }
-        let wanted: Vec<String> = fields.iter().map(|field| self.spelled(&field.path.join("_"))).collect();
+        let wanted: Vec<String> =
+            fields.iter().map(|field| self.column_name_for(&field.path.join("_"))).collect();
         // Fields with the same name in snake case would go to one column, so each is mapped explicitly.
         let is_shared = |name: &String| {
             let same =
@@ -231,7 +232,7 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
         let kept: Vec<bool> = fields
             .iter()
             .zip(&wanted)
-            .map(|(field, name)| field.path.len() == 1 && !is_shared(name) && self.names.keep(name))
+            .map(|(field, name)| field.path.len() == 1 && !is_shared(name) && self.names.reserve(name))
             .collect();
         for ((field, wanted), is_kept) in fields.iter().zip(wanted).zip(kept) {
             let (name, from) = match names::place(root, &field.path) {
@@ -239,21 +240,21 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
                 from if is_kept && is_flattened && wanted.starts_with("__") => (wanted, from),
                 _ if is_kept => (wanted, None),
                 None => continue,
-                from => (self.names.like(&wanted), from),
+                from => (self.names.reserve_similar(&wanted), from),
             };
-            let Choice { of, is_array, remark } = types::choose(self.declarer, field, writer);
-            let is_bare_number = of == Type::Integer && remark.is_none() && !is_debezium;
+            let ProposedType { of, is_array, remark } = types::choose(self.table_factory, field, writer);
+            let is_bare_number = of == ColumnType::Integer && remark.is_none() && !is_debezium;
             if let Some(unit) = hints::epoch_unit(field).filter(|_| is_bare_number) {
                 self.notes.push(format!(
                     "column {} stores numbers that look like times. To store them as times, change its type \
                      to {} and set as = \"{unit}\" for it in columns",
                     names::toml_key(&name),
-                    Type::Instant.name(self.declarer.target)
+                    ColumnType::Instant.name(self.table_factory.target)
                 ));
             }
             // Without `optional`, `check` would mistake a rare field for a misspelled one.
             let optional = from.is_some() && field.present().count() < rows.len();
-            self.columns.push(Column { name, of, is_array, remark, from, optional });
+            self.columns.push(ProposedColumn { name, of, is_array, remark, from, optional });
             left -= 1;
         }
         if is_debezium && rows.iter().any(|row| row.schema.is_none()) {
@@ -265,29 +266,29 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
             );
         }
         if left == 0 {
-            return self.key(
+            return self.add_option(
                 "unknown_fields = \"error\"",
                 "rejects records with new fields; or \"ignore\", \"column:<json column>\"",
             );
         }
-        let rest = self.beside("other_fields", Type::Json, None, false);
-        self.key(&format!("unknown_fields = \"column:{rest}\""), "fields without a column");
+        let rest = self.add_extra_column("other_fields", ColumnType::Json, None, false);
+        self.add_option(&format!("unknown_fields = \"column:{rest}\""), "fields without a column");
         self.notes.push(format!(
             "fields that exceed the column limit, or that no field path can address, are stored in the JSON \
              column {rest}: {left} so far"
         ));
         self.rest = Some(rest);
         if has_envelopes && !is_debezium {
-            self.key("rows = \"value\"", "unwraps the envelope");
+            self.add_option("rows = \"value\"", "unwraps the envelope");
         }
     }
 
     /// Returns the name that the column for a field would ideally have.
-    fn spelled(&self, field: &str) -> String {
+    fn column_name_for(&self, field: &str) -> String {
         if self.is_snake_case { snake_case(field) } else { field.to_owned() }
     }
 
-    fn beside_the_value(&mut self, records: &[Record<'_>]) {
+    fn add_key_and_header_notes(&mut self, records: &[Record<'_>]) {
         let keys: Vec<&Record<'_>> = records.iter().filter(|record| record.key().is_some()).collect();
         if self.primary.is_empty() && !keys.is_empty() {
             let arena = Arena::default();
@@ -303,18 +304,22 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
             let type_of = |keys: Vec<Key<'_>>| {
                 let values: Vec<_> = keys.iter().filter_map(|key| key.at(&[])).collect();
                 if keys.iter().any(is_struct) {
-                    Type::JsonText
+                    ColumnType::JsonText
                 } else if values.iter().all(|node| node.schema.is_none()) {
-                    Type::Text
+                    ColumnType::Text
                 } else {
-                    match types::choose(self.declarer, &Field { path: Vec::new(), values }, Writer::Anybody) {
-                        Choice { of, is_array: false, .. } => of,
-                        _ => Type::JsonText,
+                    match types::choose(
+                        self.table_factory,
+                        &SampledField { path: Vec::new(), values },
+                        Writer::Anybody,
+                    ) {
+                        ProposedType { of, is_array: false, .. } => of,
+                        _ => ColumnType::JsonText,
                     }
                 }
             };
             match read.map(type_of) {
-                Some(of) => drop(self.beside("kafka_key", of, Some("key"), false)),
+                Some(of) => drop(self.add_extra_column("kafka_key", of, Some("key"), false)),
                 None => self.notes.push(
                     "the record keys are not text, and are not written; columns.<column> = { from = \
                      \"key\", as = \"big-endian\" } reads a number written by Java's LongSerializer or \
@@ -330,9 +335,9 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
     }
 
     /// Adds a column that does not correspond to a field of the row, and returns its name.
-    fn beside(&mut self, name: &str, of: Type, from: Option<&str>, optional: bool) -> String {
-        let name = self.names.like(name);
-        self.columns.push(Column {
+    fn add_extra_column(&mut self, name: &str, of: ColumnType, from: Option<&str>, optional: bool) -> String {
+        let name = self.names.reserve_similar(name);
+        self.columns.push(ProposedColumn {
             name: name.clone(),
             of,
             is_array: false,
@@ -343,18 +348,18 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
         name
     }
 
-    fn key(&mut self, line: &str, comment: &str) {
+    fn add_option(&mut self, line: &str, comment: &str) {
         self.keys.push(format!("{line:<27} # {comment}\n"));
     }
 
     fn section(&self, table: &str) -> String {
-        let columns: String = self.columns.iter().filter_map(Column::line).collect();
+        let columns: String = self.columns.iter().filter_map(ProposedColumn::line).collect();
         format!("table = {}\n{}{columns}", toml_string(table), self.keys.concat())
     }
 
     /// Returns the statement that `create` and `preview --ddl` produce for this mapping, with comments.
     fn sql(&self, table: &str) -> String {
-        let mut columns: Vec<&Column> = self.columns.iter().collect();
+        let mut columns: Vec<&ProposedColumn> = self.columns.iter().collect();
         columns.sort_by_key(|column| {
             let in_key = self.primary.iter().position(|name| *name == column.name).unwrap_or(usize::MAX);
             (
@@ -363,27 +368,31 @@ impl<'d, 'b, T: Table> Draft<'d, 'b, T> {
                 column.from.as_ref().map(|_| column.name.clone()),
             )
         });
-        let new = |column: &&Column| NewColumn {
+        let new = |column: &&ProposedColumn| NewColumn {
             name: column.name.clone(),
             of: column.of,
             is_array: column.is_array,
         };
-        let layout =
-            Layout { columns: columns.iter().map(new).collect(), key: self.primary.len(), is_shared: false };
+        let layout = TableLayout {
+            columns: columns.iter().map(new).collect(),
+            key: self.primary.len(),
+            is_shared: false,
+        };
         let comments: Vec<_> = columns.iter().map(|column| column.remark.as_deref()).collect();
         let name = TableName { schema: None, table: table.to_owned() };
-        layout.create_with_comments(&name, self.declarer.target, &comments)
+        layout.create_with_comments(&name, self.table_factory.target, &comments)
     }
 }
 
-impl Column {
+impl ProposedColumn {
     fn can_be_key(&self) -> bool {
-        !self.is_array && !matches!(self.of, Type::Json | Type::JsonText)
+        !self.is_array && !matches!(self.of, ColumnType::Json | ColumnType::JsonText)
     }
 
     /// Returns the column's line in the table mapping, or `None` if it needs no options.
     fn line(&self) -> Option<String> {
-        let more = [(self.of == Type::JsonText, "as = \"json-text\""), (self.optional, "optional = true")];
+        let more =
+            [(self.of == ColumnType::JsonText, "as = \"json-text\""), (self.optional, "optional = true")];
         let more =
             more.iter().filter(|(holds, _)| *holds).map(|(_, key)| *key).collect::<Vec<_>>().join(", ");
         let value = match self.from.as_deref().map(toml_string) {
@@ -396,7 +405,7 @@ impl Column {
 }
 
 /// Returns the nested fields of a field that is always a small object. Otherwise returns the field itself.
-fn flattened(field: Field<'_>) -> Vec<Field<'_>> {
+fn flattened(field: SampledField<'_>) -> Vec<SampledField<'_>> {
     let is_struct = field.present().all(|node| {
         node.raw.starts_with('{')
             && node.schema.as_ref().is_none_or(|schema| matches!(schema.kind, Kind::Struct(_)))

@@ -14,11 +14,11 @@ use crate::plan::Path;
 const BYTES_MAX: usize = 63;
 
 /// The names that are already in use, in lower case because MySQL and SQLite ignore case.
-pub(super) struct Names(HashSet<String>);
+pub(super) struct NameAllocator(HashSet<String>);
 
-impl Names {
+impl NameAllocator {
     /// Starts with the names of the database's system columns.
-    pub(super) fn of_columns(target: Target) -> Self {
+    pub(super) fn for_columns(target: Target) -> Self {
         // SQLite allows a column named rowid, but it would hide the row's own id.
         Self::without(if target == Target::Sqlite { &["rowid"] } else { system_columns(target) })
     }
@@ -28,7 +28,7 @@ impl Names {
     }
 
     /// Reserves a name unchanged, and returns true, if it is free and valid on every database.
-    pub(super) fn keep(&mut self, name: &str) -> bool {
+    pub(super) fn reserve(&mut self, name: &str) -> bool {
         let is_odd = |c: char| c.is_control() || c > '\u{ffff}';
         (1..=BYTES_MAX).contains(&name.len())
             && name.trim() == name
@@ -37,7 +37,7 @@ impl Names {
     }
 
     /// Reserves and returns a valid, free name that is similar to this one.
-    pub(super) fn like(&mut self, name: &str) -> String {
+    pub(super) fn reserve_similar(&mut self, name: &str) -> String {
         let words: Vec<&str> = name
             .split(|c: char| !c.is_alphanumeric() || c > '\u{ffff}')
             .filter(|word| !word.is_empty())
@@ -46,7 +46,7 @@ impl Names {
         stem.truncate(stem.floor_char_boundary(BYTES_MAX - "_1000".len()));
         let stem = stem.trim_end_matches('_');
         let numbered = (2_usize..).map(|nth| format!("{stem}_{nth}"));
-        std::iter::once(stem.to_owned()).chain(numbered).find(|name| self.keep(name)).unwrap_or_default()
+        std::iter::once(stem.to_owned()).chain(numbered).find(|name| self.reserve(name)).unwrap_or_default()
     }
 }
 
@@ -57,7 +57,7 @@ pub(super) fn table(topic: &str, taken: &[String]) -> String {
     let is_reserved =
         ["pg_", "sqlite_", "oncesink_", "kafka_offsets"].iter().any(|prefix| name.starts_with(prefix));
     let prefix = if is_reserved || !name.starts_with(char::is_alphabetic) { "topic_" } else { "" };
-    Names::without(taken).like(&format!("{prefix}{name}"))
+    NameAllocator::without(taken).reserve_similar(&format!("{prefix}{name}"))
 }
 
 /// Quotes a text as a TOML string. TOML has the escapes of JSON, and also requires one for U+007F.

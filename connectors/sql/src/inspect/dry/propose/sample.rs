@@ -13,13 +13,13 @@ use crate::decode::key::Key;
 
 /// The rows, keys and format of a sample of records from one topic.
 #[derive(Default)]
-pub(super) struct Sample<'b> {
+pub(super) struct RecordSample<'b> {
     /// The record values that are objects.
     pub(super) values: Vec<Node<'b>>,
     /// The rows to write: the values themselves, or the rows inside change events.
     pub(super) rows: Vec<Node<'b>>,
     /// The `before` rows of delete events.
-    pub(super) gone: Vec<Node<'b>>,
+    pub(super) deleted_rows: Vec<Node<'b>>,
     /// The record key of each written or deleted row of a change event, if the key is an object.
     keys: Vec<Option<Node<'b>>>,
     /// The database, schema and table that each change event comes from.
@@ -30,9 +30,9 @@ pub(super) struct Sample<'b> {
     pub(super) has_tombstones: bool,
 }
 
-impl<'b> Sample<'b> {
+impl<'b> RecordSample<'b> {
     /// Reads a sample, and skips the records that cannot be read. If no record has a row, the error says why.
-    pub(super) fn of(records: &[Record<'b>], arena: &'b Arena) -> Result<Self, String> {
+    pub(super) fn read(records: &[Record<'b>], arena: &'b Arena) -> Result<Self, String> {
         let (mut sample, mut envelopes) = (Self::default(), Envelopes::new(true, arena));
         let (mut read, mut refusal) = (Vec::new(), None);
         for record in records {
@@ -92,7 +92,7 @@ impl<'b> Sample<'b> {
         }
         match Event::read(value, key) {
             Ok(Event::Row(row) | Event::Bare(row)) => self.rows.push(row),
-            Ok(Event::Delete(before)) => self.gone.extend(before),
+            Ok(Event::Delete(before)) => self.deleted_rows.extend(before),
             _ => return,
         }
         self.keys.push(key.filter(|key| key.members().is_some()).and_then(|key| key.at(&[])));
@@ -110,7 +110,7 @@ impl<'b> Sample<'b> {
 
     /// Returns the key fields that all change events have. The error says why writing by key could merge
     /// distinct rows.
-    pub(super) fn key(&self) -> Result<Vec<Field<'b>>, &'static str> {
+    pub(super) fn key(&self) -> Result<Vec<SampledField<'b>>, &'static str> {
         if self.sources.len() > 1 {
             return Err("they come from several tables");
         }
@@ -139,12 +139,12 @@ fn is_event<'b>(value: &Document<'b>, key: Option<&Key<'b>>) -> Option<bool> {
 
 /// A field path with the values that the sampled rows have there.
 #[derive(Clone)]
-pub(super) struct Field<'b> {
+pub(super) struct SampledField<'b> {
     pub(super) path: Vec<String>,
     pub(super) values: Vec<Node<'b>>,
 }
 
-impl<'b> Field<'b> {
+impl<'b> SampledField<'b> {
     /// Returns the values other than nulls and Debezium's placeholders for unavailable values.
     pub(super) fn present(&self) -> impl Iterator<Item = &Node<'b>> {
         self.values.iter().filter(|node| node.raw != "null" && !is_unavailable(node.raw))
@@ -153,13 +153,13 @@ impl<'b> Field<'b> {
 
 /// Returns the fields of some objects in the order in which they first appear. The fields of a schema are
 /// included even if no object has a value for them.
-pub(super) fn fields<'b>(objects: &[Node<'b>]) -> Vec<Field<'b>> {
-    let (mut fields, mut places) = (Vec::<Field<'b>>::new(), HashMap::<String, usize>::new());
+pub(super) fn fields<'b>(objects: &[Node<'b>]) -> Vec<SampledField<'b>> {
+    let (mut fields, mut places) = (Vec::<SampledField<'b>>::new(), HashMap::<String, usize>::new());
     let mut add = |name: &str, raw, schema| {
         let at = places.get(name).copied().unwrap_or(fields.len());
         if at == fields.len() {
             places.insert(name.to_owned(), at);
-            fields.push(Field { path: vec![name.to_owned()], values: Vec::new() });
+            fields.push(SampledField { path: vec![name.to_owned()], values: Vec::new() });
         }
         fields[at].values.push(Node { raw, schema });
     };

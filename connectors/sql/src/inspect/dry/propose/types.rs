@@ -4,39 +4,41 @@
 //! does not fit. Otherwise the type holds each value whole. A number becomes a float only if a schema says
 //! so, and a string never becomes a number.
 
-use super::sample::Field;
+use super::sample::SampledField;
 use crate::compat::capability::Target;
 use crate::decode::document::Node;
 use crate::decode::schema::Kind;
-use crate::inspect::dry::Declarer;
-use crate::inspect::make::types::Type;
+use crate::inspect::dry::TableFactory;
+use crate::inspect::make::types::ColumnType;
 use crate::map::cell::RowCell;
 use crate::map::convert::{Converter, Writer};
 use crate::plan::{Cell, Table};
 use crate::value::{self, Form, Unit};
 
 /// The type that is proposed for a column.
-pub(super) struct Choice {
-    pub(super) of: Type,
+pub(super) struct ProposedType {
+    pub(super) of: ColumnType,
     pub(super) is_array: bool,
     /// A comment for the reader of the statement.
     pub(super) remark: Option<String>,
 }
 
-impl<T: Table> Declarer<T> {
+impl<T: Table> TableFactory<T> {
     /// Chooses a type for a mapping that already exists. The type must not need an `as` option, which the
     /// mapping lacks.
-    pub(crate) fn type_of(&self, values: &[Node<'_>], is_debezium: bool) -> (Type, bool) {
+    pub(crate) fn type_of(&self, values: &[Node<'_>], is_debezium: bool) -> (ColumnType, bool) {
         let writer = if is_debezium { Writer::Debezium(None) } else { Writer::Anybody };
-        let field = Field { path: Vec::new(), values: values.to_vec() };
+        let field = SampledField { path: Vec::new(), values: values.to_vec() };
         match choose(self, &field, writer) {
-            Choice { of: Type::JsonText, .. } => declared(&field, writer).unwrap_or((Type::Json, false)),
-            Choice { of, is_array, .. } => (of, is_array),
+            ProposedType { of: ColumnType::JsonText, .. } => {
+                declared(&field, writer).unwrap_or((ColumnType::Json, false))
+            }
+            ProposedType { of, is_array, .. } => (of, is_array),
         }
     }
 }
 
-impl Type {
+impl ColumnType {
     /// Returns the types to try, in order, for values that suggest this type.
     fn wider(self, target: Target) -> &'static [Self] {
         match self {
@@ -50,7 +52,7 @@ impl Type {
             Self::Boolean => &[Self::Boolean],
             Self::Date => &[Self::Date, Self::Text, Self::Integer],
             Self::Time => &[Self::Time, Self::Integer],
-            Self::Wall => &[Self::Wall, Self::Text, Self::Integer],
+            Self::LocalTimestamp => &[Self::LocalTimestamp, Self::Text, Self::Integer],
             Self::Instant => &[Self::Instant, Self::Text, Self::Integer],
             Self::Bytes => &[Self::Bytes],
             _ => &[Self::Text],
@@ -59,30 +61,34 @@ impl Type {
 }
 
 /// Returns the type that `create` chooses for the field, if every value has a schema and they all agree.
-fn declared(field: &Field<'_>, writer: Writer<'_, '_>) -> Option<(Type, bool)> {
+fn declared(field: &SampledField<'_>, writer: Writer<'_, '_>) -> Option<(ColumnType, bool)> {
     let schemas = field.values.iter().filter_map(|node| node.schema.as_deref());
-    let mut types = schemas.map(|schema| Type::of_column(schema, !matches!(writer, Writer::Anybody)));
+    let mut types = schemas.map(|schema| ColumnType::for_column(schema, !matches!(writer, Writer::Anybody)));
     let first = types.next()?;
     (types.all(|other| other == first) && field.present().all(|node| node.schema.is_some())).then_some(first)
 }
 
-pub(super) fn choose<T: Table>(declarer: &Declarer<T>, field: &Field<'_>, writer: Writer<'_, '_>) -> Choice {
-    let target = declarer.target;
+pub(super) fn choose<T: Table>(
+    table_factory: &TableFactory<T>,
+    field: &SampledField<'_>,
+    writer: Writer<'_, '_>,
+) -> ProposedType {
+    let target = table_factory.target;
     let Some((of, is_array)) = declared(field, writer) else {
-        let (of, remark) = widen(declarer, field, writer);
-        return Choice { of, is_array: false, remark };
+        let (of, remark) = widen(table_factory, field, writer);
+        return ProposedType { of, is_array: false, remark };
     };
     let name = of.column_name(is_array, target);
-    if !takes_all(declarer, &name, field, writer) {
+    if !takes_all(table_factory, &name, field, writer) {
         let remark = Some(format!("{name} cannot hold every sampled value"));
-        return Choice { of: widen(declarer, field, writer).0, is_array: false, remark };
+        return ProposedType { of: widen(table_factory, field, writer).0, is_array: false, remark };
     }
     let remark = if field.values.iter().any(counts_nanoseconds) {
         Some("nanoseconds are truncated to microseconds".to_owned())
     } else {
-        (of == Type::Instant && target == Target::Mysql).then(|| "UTC".to_owned())
+        (of == ColumnType::Instant && target == Target::Mysql).then(|| "UTC".to_owned())
     };
-    Choice { of, is_array, remark }
+    ProposedType { of, is_array, remark }
 }
 
 fn counts_nanoseconds(node: &Node<'_>) -> bool {
@@ -97,23 +103,23 @@ fn counts_nanoseconds(node: &Node<'_>) -> bool {
 
 /// Returns a type with room to spare that holds every sampled value, and a comment on it.
 fn widen<T: Table>(
-    declarer: &Declarer<T>,
-    field: &Field<'_>,
+    table_factory: &TableFactory<T>,
+    field: &SampledField<'_>,
     writer: Writer<'_, '_>,
-) -> (Type, Option<String>) {
-    let target = declarer.target;
+) -> (ColumnType, Option<String>) {
+    let target = table_factory.target;
     let told = field.values.iter().filter_map(|node| by_schema(node, writer));
     let seen =
         field.present().filter(|node| by_schema(node, writer).is_none()).map(|node| by_value(node.raw));
-    let Some(wanted) = told.chain(seen).reduce(both) else {
-        return (Type::Text, Some("null in every record that was read".to_owned()));
+    let Some(wanted) = told.chain(seen).reduce(common_type) else {
+        return (ColumnType::Text, Some("null in every record that was read".to_owned()));
     };
-    let fits = |candidate: &Type| takes_all(declarer, &candidate.name(target), field, writer);
-    let chosen = wanted.wider(target).iter().copied().find(fits).unwrap_or(Type::JsonText);
+    let fits = |candidate: &ColumnType| takes_all(table_factory, &candidate.name(target), field, writer);
+    let chosen = wanted.wider(target).iter().copied().find(fits).unwrap_or(ColumnType::JsonText);
     let remark = match chosen {
-        Type::JsonText => Some("JSON, stored unchanged".to_owned()),
+        ColumnType::JsonText => Some("JSON, stored unchanged".to_owned()),
         _ if chosen != wanted => Some(format!("{} cannot hold every sampled value", wanted.name(target))),
-        Type::Instant if target == Target::Mysql => Some("UTC".to_owned()),
+        ColumnType::Instant if target == Target::Mysql => Some("UTC".to_owned()),
         _ => None,
     };
     (chosen, remark)
@@ -121,22 +127,22 @@ fn widen<T: Table>(
 
 /// Returns a type that holds the values of both types. It is JSON for unrelated types, because text would not
 /// distinguish 1 from "1".
-fn both(one: Type, other: Type) -> Type {
-    use Type::{Date, Decimal, Double, Instant, Integer, Json, Text, Time, Wall};
+fn common_type(one: ColumnType, other: ColumnType) -> ColumnType {
+    use ColumnType::{Date, Decimal, Double, Instant, Integer, Json, LocalTimestamp, Text, Time};
     match (one.min(other), one.max(other)) {
         _ if one == other => one,
         (Integer, Decimal) => Decimal,
-        (_, Type::WideDecimal | Double) => Type::WideDecimal,
-        (Date | Time | Wall | Instant, Time | Wall | Instant | Text) => Text,
+        (_, ColumnType::WideDecimal | Double) => ColumnType::WideDecimal,
+        (Date | Time | LocalTimestamp | Instant, Time | LocalTimestamp | Instant | Text) => Text,
         _ => Json,
     }
 }
 
 /// Returns the type that `create` would choose for the value's schema, but wider. Returns `None` for times in
 /// strings, because only the values show their precision.
-fn by_schema(node: &Node<'_>, writer: Writer<'_, '_>) -> Option<Type> {
+fn by_schema(node: &Node<'_>, writer: Writer<'_, '_>) -> Option<ColumnType> {
     let schema = node.schema.as_ref()?;
-    Some(match (Type::of(schema, !matches!(writer, Writer::Anybody)), &schema.kind) {
+    Some(match (ColumnType::from_schema(schema, !matches!(writer, Writer::Anybody)), &schema.kind) {
         // Time columns store at most microseconds, so the number itself is kept.
         (
             _,
@@ -144,33 +150,39 @@ fn by_schema(node: &Node<'_>, writer: Writer<'_, '_>) -> Option<Type> {
             | Kind::Wall(Unit::Nanoseconds)
             | Kind::Instant(Unit::Nanoseconds)
             | Kind::Bits(_),
-        ) => Type::Integer,
-        (Type::Int16 | Type::Int32 | Type::Integer | Type::Uint32 | Type::Year | Type::CountedSpan, _) => {
-            Type::Integer
-        }
-        (Type::Float | Type::Double, _) => Type::Double,
-        (Type::Uint64 | Type::Seconds | Type::Scaled(_, ..=9), _) => Type::Decimal,
-        (Type::Scaled(..) | Type::AnyDecimal, _) => Type::WideDecimal,
-        (Type::Boolean, _) => Type::Boolean,
-        (Type::Text, _) => Type::Text,
+        ) => ColumnType::Integer,
+        (
+            ColumnType::Int16
+            | ColumnType::Int32
+            | ColumnType::Integer
+            | ColumnType::Uint32
+            | ColumnType::Year
+            | ColumnType::CountedSpan,
+            _,
+        ) => ColumnType::Integer,
+        (ColumnType::Float | ColumnType::Double, _) => ColumnType::Double,
+        (ColumnType::Uint64 | ColumnType::Seconds | ColumnType::Scaled(_, ..=9), _) => ColumnType::Decimal,
+        (ColumnType::Scaled(..) | ColumnType::AnyDecimal, _) => ColumnType::WideDecimal,
+        (ColumnType::Boolean, _) => ColumnType::Boolean,
+        (ColumnType::Text, _) => ColumnType::Text,
         (_, Kind::Plain) => return None,
-        (of, kind) if of > Type::JsonText || matches!(kind, Kind::Unzoned) => Type::Text,
+        (of, kind) if of > ColumnType::JsonText || matches!(kind, Kind::Unzoned) => ColumnType::Text,
         (of, _) => of,
     })
 }
 
-fn by_value(raw: &str) -> Type {
+fn by_value(raw: &str) -> ColumnType {
     match raw.as_bytes().first() {
-        Some(b'{' | b'[') => Type::Json,
-        Some(b't' | b'f') => Type::Boolean,
-        Some(b'"') => time(raw).unwrap_or(Type::Text),
-        _ if raw.contains(['.', 'e', 'E']) => Type::Decimal,
-        _ => Type::Integer,
+        Some(b'{' | b'[') => ColumnType::Json,
+        Some(b't' | b'f') => ColumnType::Boolean,
+        Some(b'"') => time(raw).unwrap_or(ColumnType::Text),
+        _ if raw.contains(['.', 'e', 'E']) => ColumnType::Decimal,
+        _ => ColumnType::Integer,
     }
 }
 
 /// Returns the time type of a string, if a column of that type would keep all its digits.
-fn time(raw: &str) -> Option<Type> {
+fn time(raw: &str) -> Option<ColumnType> {
     let form = Form::default();
     let digits = raw
         .split_once(['.', ','])
@@ -178,21 +190,21 @@ fn time(raw: &str) -> Option<Type> {
     if digits > 6 {
         None
     } else if raw.len() == "\"2026-11-30\"".len() {
-        value::date(raw, &form).ok().map(|_| Type::Date)
+        value::date(raw, &form).ok().map(|_| ColumnType::Date)
     } else if value::instant(raw, 6, &form).is_ok() {
-        Some(Type::Instant)
+        Some(ColumnType::Instant)
     } else {
-        value::wall(raw, 6, &form).ok().map(|_| Type::Wall)
+        value::wall(raw, 6, &form).ok().map(|_| ColumnType::LocalTimestamp)
     }
 }
 
 fn takes_all<T: Table>(
-    declarer: &Declarer<T>,
+    table_factory: &TableFactory<T>,
     type_name: &str,
-    field: &Field<'_>,
+    field: &SampledField<'_>,
     writer: Writer<'_, '_>,
 ) -> bool {
-    let table = declarer.of_one_column(type_name);
+    let table = table_factory.table_with_column(type_name);
     let converter = Converter::new(&table, 0, Form::default(), None);
     field.present().all(|node| match converter.cell(node, writer) {
         RowCell::NonFinite(value) => table.non_finite(0, value).is_some(),
